@@ -95,6 +95,8 @@ export const errorCodes = {
     'The execution succeeded during a partition, but the run uses the result of another execution.',
   IMAGE_NOT_FOUND:
     'No node and no registry provides a container image, or the one that the run has pinned.',
+  IMAGE_UNAVAILABLE:
+    'A container image repeatedly could not be made ready, usually for lack of disk space.',
   IMAGE_CONFLICT:
     'The two sides of a partition ran modules of one run in different images of the same name.',
   MODULE_SERVICE: 'A service of the module failed before it was ready, or was not ready in time.',

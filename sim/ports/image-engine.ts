@@ -64,6 +64,12 @@ export class ImageDisk {
   registry: ReadonlyMap<string, SimImage> = new Map();
   pullMs = 1000;
   isDown = false;
+  /** Whether `load` fails for lack of space. */
+  isFull = false;
+  /** The names whose lookup fails although the engine is up. */
+  readonly unreadable = new Set<string>();
+  /** The images for other platforms, by name. Such a name is tagged, as in containerd's store. */
+  readonly platforms = new Map<string, readonly SimImage[]>();
   /** Whether `load` needs all layers, including those that the engine has. */
   needsAllLayers = false;
   /** The number of calls that the engine has received. */
@@ -106,11 +112,15 @@ export class SimImageEngine implements ImageEngine {
   find(name: string, done: EngineDone<NamedImage | undefined>): void {
     this.#disk.calls.find++;
     const image = this.#disk.images.get(this.#disk.tags.get(name) ?? '');
-    this.#later(
-      LOOKUP_MS,
-      done,
-      () => image && { id: image.id, architecture: image.architecture, changedAt: image.createdAt },
-    );
+    this.#later<NamedImage | undefined>(LOOKUP_MS, done, () => {
+      if (this.#disk.unreadable.has(name)) return new ImageError('missing', 'content not found');
+      if (image === undefined) return undefined;
+      const named = { id: image.id, architecture: image.architecture, changedAt: image.createdAt };
+      const others = this.#disk.platforms
+        .get(name)
+        ?.map(({ id, architecture }) => ({ id, architecture }));
+      return others === undefined ? named : { ...named, others, isTagged: true };
+    });
   }
 
   get(id: ImageId, done: EngineDone<StoredImage | undefined>): void {
@@ -154,6 +164,7 @@ export class SimImageEngine implements ImageEngine {
   load(id: ImageId, parts: readonly ImagePart[], done: EngineDone<void>): void {
     this.#disk.calls.load++;
     this.#later(ARCHIVE_MS, done, () => {
+      if (this.#disk.isFull) return new ImageError('exhausted', 'no space left on device');
       const contents = new Map<string, Uint8Array>();
       for (const { digest, cid } of parts) {
         const bytes = this.#blobs.whole.get(cid)?.bytes;

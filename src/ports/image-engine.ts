@@ -5,10 +5,14 @@ import type { ImageFailure, ImageId } from './images.ts';
 /** The image that a name refers to in one engine. */
 export interface NamedImage {
   readonly id: ImageId;
-  /** The processor architecture as images spell it, such as `amd64`. */
+  /** The processor architecture as images spell it, such as `amd64`, or '' if it is unknown. */
   readonly architecture: string;
   /** When the image was built or, if the engine records that, last tagged, in wall-clock ms. */
   readonly changedAt: number;
+  /** The images for other platforms that have the same name. */
+  readonly others?: readonly Pick<NamedImage, 'id' | 'architecture'>[];
+  /** Whether these images were given tags of Skein's own, so that they survive a rebuild. */
+  readonly isTagged?: boolean;
 }
 
 export interface StoredImage {
@@ -16,6 +20,8 @@ export interface StoredImage {
   readonly reference: string;
   /** The digests of the uncompressed layers, lowest layer first. */
   readonly layers: readonly string[];
+  /** The digest by which the image can be pulled. It is set only if the engine may fail to save it. */
+  readonly registryDigest?: string;
 }
 
 /** An image's configuration or one of its layers, stored as a blob. */
@@ -54,6 +60,6 @@ export interface ImageEngine {
    * @param parts The configuration and all layers that the engine lacks. Their blobs are local.
    */
   load(id: ImageId, parts: readonly ImagePart[], done: EngineDone<void>): void;
-  /** Removes the tag that `load` added. The image goes with it unless it has another tag. */
+  /** Removes the tag that `load` or `find` added, and the image unless it has another tag. */
   remove(id: ImageId, done: EngineDone<void>): void;
 }

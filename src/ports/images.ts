@@ -5,10 +5,12 @@ export type ImageId = string;
 
 export interface ImageFailure {
   /**
-   * `missing`: no node and no registry provides the image, so the module fails. `unavailable`: this
-   * node's engine is down, or its disk is full, so the module is requeued without using an attempt.
+   * - `missing`: no node and no registry provides a usable image, so the module fails.
+   * - `unavailable`: this node's engine is down, so the module is requeued without using an attempt.
+   * - `exhausted`: the engine is up, but this image took too much space or time. The module is
+   *   requeued a few times, and the node keeps running other modules.
    */
-  readonly type: 'missing' | 'unavailable';
+  readonly type: 'missing' | 'unavailable' | 'exhausted';
   /** A message for users that names the image and the cause. */
   readonly reason: string;
 }

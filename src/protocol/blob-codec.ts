@@ -241,7 +241,13 @@ const listed = union({
    * Asks which image has this name on the recipient, and whether it has `image` (unless that is
    * ''). The reply is `imageReport`. Requests about images are repeated until they are answered.
    */
-  findImage: struct({ id: count, name: imageName, image: digest }),
+  findImage: struct({
+    id: count,
+    name: imageName,
+    image: digest,
+    /** The sender's architecture, which chooses among the platforms of an image. */
+    architecture: added(6, text(NAME_LENGTH_MAX)),
+  }),
   /** Asks the recipient to pull an image from its registry. The reply is `imageDone`. */
   pullImage: struct({ id: count, name: imageName }),
   /** Asks the recipient to store these parts of an image as blobs. The reply is `imageDone`. */
@@ -261,6 +267,10 @@ const listed = union({
     /** Whether the node has the requested image, whose layers then follow. */
     hasWanted: flag,
     layers: values(digest, IMAGE_LAYERS_MAX),
+    /** The `ImageFailure` type of `error`, or '' if there is no error. */
+    errorType: added(6, text(NAME_LENGTH_MAX)),
+    /** `StoredImage.registryDigest` of the requested image. */
+    registryDigest: added(6, digest),
   }),
   imageDone: struct({
     id: count,

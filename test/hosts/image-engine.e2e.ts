@@ -64,6 +64,15 @@ async function roundTrip(): Promise<void> {
   assert.equal(await get(), undefined);
   assert.notEqual(await find(TEST_IMAGE), undefined);
 
+  if (boxEngine === 'podman') {
+    writeFileSync(join(context, 'Dockerfile'), 'FROM scratch\nCOPY Dockerfile /\n');
+    const build = ['build', '-q', '--no-cache', '--manifest', 'app:1'];
+    client(...build, context);
+    const foreign = client(...build, '--platform', 'linux/s390x', context).trim();
+    const { others = [] } = (await find(APP))!;
+    assert.deepEqual(others.at(-1), { id: `sha256:${foreign}`, architecture: 's390x' });
+  }
+
   execFileSync('box-engine', ['stop']);
   await assert.rejects(find(APP), { type: 'unavailable' });
   await assert.rejects(load(config, top), { type: 'unavailable' });

@@ -1,20 +1,25 @@
 /** Goal: a node gets exactly the image that it needs, or a failure that says whose it is. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import type { LocalImage, ResolvedImage } from '../../src/ports/images.ts';
 import { IMAGE_COPIES_MAX, IMAGE_RECENT_MS } from '../../src/runtime/images/limits.ts';
 import { buildImage, type SimImage } from '../../sim/ports/image-engine.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import { Lab } from './blob-lab.ts';
+import { chain } from '../../sim/scenarios/apart.ts';
+import { Scene } from '../../sim/scenarios/scene.ts';
+import { inImage } from '../../sim/workload/containers.ts';
 
 const APP = 'docker.io/library/app:1';
 
-class Engines extends Lab {
+class Engines extends Scene {
   readonly a = this.cluster.nodes[0]!;
   readonly b = this.cluster.nodes[1]!;
 
   constructor() {
-    super('images', 2);
+    super({ seed: 'images', mutants: new Set() }, { nodes: 2 });
+    this.form();
   }
 
   build(node: SimNode, layers: readonly string[], architecture?: string): SimImage {
@@ -141,4 +146,77 @@ test('the least recently used copies beyond the limit are removed, but not recen
   lab.run(IMAGE_RECENT_MS + 1000);
   const removed = images.filter(({ id }) => !lab.b.images.images.has(id));
   assert.deepEqual(removed, images.slice(1, 3));
+});
+
+test('an unreadable image fails its lookup on every node, but not a run that has another', () => {
+  const lab = new Engines();
+  const image = lab.build(lab.b, ['old']);
+  lab.a.images.unreadable.add(APP);
+  for (const node of [lab.a, lab.b])
+    assertFails(lab.resolve(node), 'missing', /cannot be read on .*: content not found/);
+  assert.equal(lab.ensure(lab.a, image).type, 'ready');
+});
+
+test('a node gets its own platform of an image that was built for several', () => {
+  const lab = new Engines();
+  const image = lab.build(lab.a, ['x64']);
+  lab.build(lab.a, ['arm'], 'arm64');
+  lab.a.images.platforms.set(APP, [image]);
+  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id: image.id });
+});
+
+function inApp(durationMs: number): ModuleSpec {
+  return inImage(chain(durationMs)[0]!, APP);
+}
+
+test('an image that does not fit fails only its own module', () => {
+  const lab = new Engines();
+  lab.build(lab.a, ['large']);
+  lab.b.images.isFull = true;
+  lab.crash(lab.b);
+  lab.b.capabilities = { labels: { [lab.b.name]: '' } };
+  lab.boot(lab.b);
+  lab.run(10_000);
+  const onB = (module: ModuleSpec): ModuleSpec => ({
+    ...module,
+    requires: { ...module.requires, labels: [lab.b.name] },
+  });
+  const key = lab.submit([onB(inApp(100))]);
+  lab.until('the failure', () => lab.runOf(key)?.phase === 'failed', 9000, 10);
+  const { code, message } = lab.runOf(key)!.modules[0]!.outcome!.error!;
+  assert.equal(code, 'IMAGE_UNAVAILABLE');
+  assert.match(message, /no space left on device.*requeued 3 times/);
+  lab.demandSuccess(lab.submit([onB(chain(100)[0]!)]), 1000);
+});
+
+test('modules wait for a busy node if their image does not fit on a free one [full]', () => {
+  const lab = new Engines();
+  lab.build(lab.a, ['large']);
+  lab.b.images.isFull = true;
+  const modules = Array.from({ length: 6 }, (_, at) => ({ ...inApp(50_000), name: `m${at}` }));
+  const key = lab.submit(modules);
+  lab.until('the end', () => isRunFinal(lab.runOf(key)?.phase ?? 'queued'), 900_000, 1000);
+  const run = lab.runOf(key)!;
+  assert.equal(run.phase, 'succeeded', run.reason);
+  assert.ok(lab.b.images.calls.load > 0);
+  assert.ok(run.modules.every(({ failures }) => failures === 0));
+});
+
+test('the tags that protect rebuilt images are removed, unless a run needs them [full]', () => {
+  const lab = new Engines();
+  lab.a.images.platforms.set(APP, []);
+  const pinned = lab.build(lab.a, ['pinned']);
+  lab.submit([{ ...inApp(3 * IMAGE_RECENT_MS), timeoutMs: 4 * IMAGE_RECENT_MS }]);
+  lab.run(3000);
+  const later = Array.from({ length: IMAGE_COPIES_MAX }, (_, at) => {
+    const image = lab.build(lab.a, [`layer ${at}`]);
+    lab.resolve(lab.a);
+    return image;
+  });
+  lab.run(IMAGE_RECENT_MS + 1000);
+  // Receiving an image starts a cleanup.
+  lab.ensure(lab.a, lab.build(lab.b, ['received']));
+  lab.run(1000);
+  const removed = [pinned, ...later].filter(({ id }) => !lab.a.images.images.has(id));
+  assert.deepEqual(removed, [later[0]]);
 });

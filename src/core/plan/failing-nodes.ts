@@ -12,6 +12,8 @@
  * This state lives in the leader's memory and is built from applied entries. A new leader starts
  * empty.
  */
+import { usesImages } from '../cell/images/pins.ts';
+import { specOf } from '../cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent } from '../cell/spec/types.ts';
 import type { NodeId } from '../lib/ids.ts';
@@ -52,6 +54,8 @@ interface Streak {
   until: number;
   /** Whether a probe module has been sent to the node. */
   isTried: boolean;
+  /** Whether the node itself has reported that it cannot run the pipeline's containers. */
+  isReported: boolean;
 }
 
 interface Suspect {
@@ -99,9 +103,14 @@ const blamedCodes: ReadonlySet<string> = new Set([
  * more.
  */
 const TALLY_MAX = 64;
+/**
+ * The backoff step at which a reported failure starts. A module is requeued only a few times, so it
+ * needs minutes rather than seconds to find a free slot on another node.
+ */
+const REPORTED_TIMES_MIN = 4;
 
 function newStreak(): Streak {
-  return { failures: new Map(), times: 0, since: 0, until: 0, isTried: false };
+  return { failures: new Map(), times: 0, since: 0, until: 0, isTried: false, isReported: false };
 }
 
 function forgetOldest<K>(map: Map<K, unknown>, sizeMax: number): void {
@@ -137,6 +146,10 @@ export class FailingNodes {
     { phase, fence, at }: Extract<CellEvent, { type: 'module' }>,
   ): void {
     const { nodeId, outcome, reusedFrom, executions } = module;
+    const last = executions.at(-1);
+    const isRequeued = phase === 'ready' && last?.fence === fence && last.code === 'NODE_EXHAUSTED';
+    if (isRequeued && usesImages(specOf(module)))
+      return this.exhausted(state, module.run.spec.name, last.nodeId, at);
     if (nodeId === '' || outcome === null) return;
     if (phase === 'succeeded' && reusedFrom === 0) this.succeeded(module.run.spec.name, nodeId);
     // The `ready` phase does not prove that this execution failed: a module requeued for another
@@ -241,6 +254,40 @@ export class FailingNodes {
   ): void {
     this.count(pipeline, node, 'failed');
     if (durationMs > QUICK_FAILURE_MS_MAX) return;
+    const { own, whole } = this.streaksOf(state, pipeline, node);
+    for (const row of [own, whole]) {
+      row.failures.set(pipeline, (row.failures.get(pipeline) ?? 0) + 1);
+      forgetOldest(row.failures, COMPARED_PIPELINES_MAX);
+      // Ignore executions that were already in progress when the node was first avoided. They are
+      // no new evidence.
+      if (row.until > now && !row.isTried) continue;
+      row.isTried = false;
+      const isOne = row === whole && row.failures.size === 1;
+      if (isOne || !this.isFailing(node, row)) continue;
+      if (row.times === 0) row.since = now;
+      row.times++;
+      row.until = now + avoidedMs(row);
+    }
+  }
+
+  /** A node that has no space for an image keeps its slots, so only this pipeline avoids it. */
+  private exhausted(state: CellState, pipeline: string, node: NodeId, now: number): void {
+    const { own } = this.streaksOf(state, pipeline, node);
+    own.failures.set(pipeline, (own.failures.get(pipeline) ?? 0) + 1);
+    own.isReported = true;
+    if (own.until > now && !own.isTried) return;
+    own.isTried = false;
+    if (own.times === 0) own.since = now;
+    own.times = Math.max(own.times + 1, REPORTED_TIMES_MIN);
+    own.until = now + avoidedMs(own);
+  }
+
+  /** Returns the node's streaks for this pipeline and for all pipelines, creating them if needed. */
+  private streaksOf(
+    state: CellState,
+    pipeline: string,
+    node: NodeId,
+  ): { readonly own: Streak; readonly whole: Streak } {
     let suspect = this.suspects.get(node);
     if (suspect === undefined) {
       const bootId = state.sessions.get(state.sessionOfNode.get(node) ?? 0)?.bootId ?? '';
@@ -251,19 +298,7 @@ export class FailingNodes {
     suspect.pipelines.delete(pipeline);
     suspect.pipelines.set(pipeline, own);
     forgetOldest(suspect.pipelines, COMPARED_PIPELINES_MAX);
-    for (const row of [own, suspect.whole]) {
-      row.failures.set(pipeline, (row.failures.get(pipeline) ?? 0) + 1);
-      forgetOldest(row.failures, COMPARED_PIPELINES_MAX);
-      // Ignore executions that were already in progress when the node was first avoided. They are
-      // no new evidence.
-      if (row.until > now && !row.isTried) continue;
-      row.isTried = false;
-      const isOne = row === suspect.whole && row.failures.size === 1;
-      if (isOne || !this.isFailing(node, row)) continue;
-      if (row.times === 0) row.since = now;
-      row.times++;
-      row.until = now + avoidedMs(row);
-    }
+    return { own, whole: suspect.whole };
   }
 
   private count(pipeline: string, node: NodeId, what: keyof Tally): void {
@@ -285,7 +320,8 @@ export class FailingNodes {
   }
 
   /** Whether this failure streak would be unlikely on a healthy node. */
-  private isFailing(node: NodeId, { failures }: Streak): boolean {
+  private isFailing(node: NodeId, { failures, isReported }: Streak): boolean {
+    if (isReported) return true;
     let chance = 1;
     for (const [pipeline, count] of failures) {
       const all = this.comparisons.get(pipeline);

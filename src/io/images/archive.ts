@@ -3,18 +3,24 @@
  * the OCI layout, and containerd's image store keeps layers compressed. All have a `manifest.json`
  * that names the files of the configuration and the layers.
  */
-import { createHash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
-import { posix } from 'node:path';
 import { pipeline, type Transform } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import zlib from 'node:zlib';
 import type { ImagePart } from '../../ports/image-engine.ts';
 import type { ImageId } from '../../ports/images.ts';
-import { readEntry, readTarIndex, TAR_END, tarHeader, tarPadding, type TarEntry } from './tar.ts';
+import { platformImages } from './platforms.ts';
+import {
+  JSON_BYTES_MAX,
+  readEntry,
+  scanTarFile,
+  TAR_END,
+  tarHeader,
+  tarPadding,
+  type TarEntry,
+} from './tar.ts';
 
-/** The size of the largest manifest or configuration, which are read into memory. */
-const JSON_BYTES_MAX = 16 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
 type Bytes = AsyncIterable<Uint8Array>;
@@ -25,34 +31,21 @@ export interface SavedImage {
   read(digest: string): Bytes;
 }
 
-/** Opens an archive of one image. */
-export async function openArchive(file: FileHandle): Promise<SavedImage> {
-  const index = await readTarIndex(file);
-  const entryOf = (path: string): TarEntry => {
-    const entry = index.get(posix.normalize(path));
-    if (entry === undefined) throw new Error(`the archive has no file ${path}`);
-    return entry;
-  };
-  const readJson = (path: string): Promise<Buffer> => {
-    checkJsonSize(entryOf(path).size);
-    return readEntry(file, entryOf(path));
-  };
-  const manifest = JSON.parse((await readJson('manifest.json')).toString()) as readonly {
-    readonly Config: string;
-    readonly Layers: readonly string[] | null;
-  }[];
-  if (manifest.length !== 1) throw new Error(`the archive has ${manifest.length} images, not one`);
-  const { Config, Layers } = manifest[0]!;
-  const config = await readJson(Config);
-  const id = `sha256:${hash('sha256', config)}`;
-  const paths = new Map(layersOf(config).map((digest, at) => [digest, Layers?.[at]]));
-  paths.set(id, Config);
+/**
+ * Opens an archive of one image.
+ * @param wanted Chooses among the image's platforms. The default is the engine's own.
+ */
+export async function openArchive(file: FileHandle, wanted?: ImageId): Promise<SavedImage> {
+  const archive = await scanTarFile(file);
+  const images = platformImages(archive);
+  const { id, paths, isComplete } = images.find((image) => image.id === wanted) ?? images[0];
+  if (!isComplete) throw new Error('the engine saved the image without some of its files');
   return {
     id,
     read(digest) {
-      const path = paths.get(digest);
-      if (path === undefined) throw new Error(`the image has no layer ${digest}`);
-      return verified(digest, uncompressed(file, entryOf(path)));
+      const stored = archive.entries.get(paths.get(digest) ?? '');
+      if (stored === undefined) throw new Error(`the image has no layer ${digest}`);
+      return verified(digest, uncompressed(file, stored));
     },
   };
 }

@@ -14,34 +14,41 @@ const UNKNOWN_IMAGE = /no such image|image not known|failed to find image|invali
 
 /**
  * Runs a short command about an image. Returns its output, or undefined if there is no such image.
- * @throws ImageError
+ * @throws Error with the client's last line.
  */
 export async function query(engine: Engine, args: readonly string[]): Promise<string | undefined> {
   const { ok, stdout, stderr } = await callEngine(engine, args);
   if (ok) return stdout;
   if (UNKNOWN_IMAGE.test(stderr)) return undefined;
-  throw new ImageError('unavailable', `${engine.name}: ${lastLine(stderr) || 'no answer'}`);
+  if (stderr.trim() === '') throw new ImageError('exhausted', `${engine.name}: no answer`);
+  throw new Error(`${engine.name}: ${lastLine(stderr)}`);
 }
 
 export interface TransferOptions {
   readonly input?: AsyncIterable<Uint8Array>;
-  readonly output?: FileHandle;
+  /** A file for the client's output, or a function that reads it to its end. */
+  readonly output?: FileHandle | ((stream: AsyncIterable<Buffer>) => Promise<void>);
   readonly signal: AbortSignal;
 }
 
 /**
  * Runs a command that moves a whole image.
- * @throws Error with the client's last line, or the error of `input`.
+ * @throws Error with the client's last line, or the error of `input` or `output`.
  */
 export async function transfer(
   engine: Engine,
   args: readonly string[],
   { input, output, signal }: TransferOptions,
 ): Promise<void> {
+  const isPiped = typeof output === 'function';
   const client = spawn(engine.path, args, {
     cwd: '/',
     env: engineEnvironment(),
-    stdio: [input === undefined ? 'ignore' : 'pipe', output?.fd ?? 'ignore', 'pipe'],
+    stdio: [
+      input === undefined ? 'ignore' : 'pipe',
+      isPiped ? 'pipe' : (output?.fd ?? 'ignore'),
+      'pipe',
+    ],
     timeout: IMAGE_COMMAND_MS,
     signal,
   });
@@ -65,9 +72,11 @@ export async function transfer(
   }
   // A client that fails closes its input, and its own message is more useful than EPIPE.
   if (input !== undefined) await pipeline(untilError(input), client.stdin!).catch(() => undefined);
+  const unusable = isPiped && (await output(client.stdout!).catch((error: Error) => error));
   const failure = await ended;
   if (unread !== undefined) throw unread;
   if (failure !== '') throw new Error(`${engine.name} ${args[0]}: ${failure}`);
+  if (unusable instanceof Error) throw unusable;
 }
 
 function lastLine(text: string): string {

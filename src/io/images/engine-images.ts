@@ -1,7 +1,8 @@
 /** The image store of Docker or podman. */
 import { createReadStream } from 'node:fs';
-import { open, rm, statfs } from 'node:fs/promises';
+import { open, rm, statfs, type FileHandle } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
+import { Readable } from 'node:stream';
 import { sizeText } from '../../core/lib/size-text.ts';
 import {
   ImageError,
@@ -13,9 +14,12 @@ import type { ImageId } from '../../ports/images.ts';
 import type { DirectoryBlobStore } from '../blobs/directory-store.ts';
 import { importFile } from '../blobs/import-file.ts';
 import { wholeFile } from '../blobs/layout.ts';
-import type { Engine } from '../containers/engine.ts';
-import { hexOf, openArchive, writeArchive, type SavedImage } from './archive.ts';
+import { callEngine, type Engine } from '../containers/engine.ts';
+import { hexOf, openArchive, writeArchive } from './archive.ts';
 import { query, transfer } from './client.ts';
+import { listedImages } from './manifest-list.ts';
+import { aliasArchive, platformImages, type PlatformImages } from './platforms.ts';
+import { scanTarStream } from './tar.ts';
 
 /** The repository of Skein's own tags. Each tag is the hash of the image's configuration. */
 const REPOSITORY = 'localhost/skein-image';
@@ -25,15 +29,23 @@ const SEARCHED_IMAGES_MAX = 500;
 const STORE_KIND_MS = 60_000;
 const IDENTIFIED_MAX = 1000;
 
-/** The fields of `image inspect` that are used. Only Docker has `Metadata`. */
+/**
+ * The fields of `image inspect` that are used. Only Docker has `Metadata`. For an incomplete image
+ * (see `PlatformImage`), Docker 28 reports neither the architecture nor the layers.
+ */
 interface Inspected {
   readonly Id: string;
   readonly RepoTags?: readonly string[] | null;
-  readonly Architecture: string;
+  readonly Architecture?: string;
   readonly Created?: string;
   readonly Size: number;
-  readonly RootFS: { readonly Layers?: readonly string[] | null };
+  readonly RootFS?: { readonly Layers?: readonly string[] | null };
   readonly Metadata?: { readonly LastTagTime?: string };
+}
+
+interface Identified {
+  readonly images: PlatformImages;
+  readonly taggedAt: string | undefined;
 }
 
 /** The methods are those of the port `ImageEngine`, but return promises. */
@@ -41,8 +53,8 @@ export class EngineImages {
   readonly #engine: Engine;
   readonly #store: DirectoryBlobStore;
   readonly #signal: AbortSignal;
-  /** Maps the IDs in containerd's image store, which are hashes of manifests, to Skein's. */
-  readonly #identified = new Map<string, ImageId>();
+  /** Maps the IDs in containerd's image store, which are hashes of manifests, to their images. */
+  readonly #identified = new Map<string, Identified>();
   #storeKind = { isContainerd: false, validUntil: 0 };
 
   constructor(engine: Engine, store: DirectoryBlobStore, signal: AbortSignal) {
@@ -51,30 +63,54 @@ export class EngineImages {
     this.#signal = signal;
   }
 
-  async find(name: string): Promise<NamedImage | undefined> {
+  /** Tries twice, because a build may replace the image while it is being examined. */
+  find(name: string): Promise<NamedImage | undefined> {
+    return this.#find(name).catch((error: unknown) => {
+      if (error instanceof ImageError) throw error;
+      return this.#find(name);
+    });
+  }
+
+  async #find(name: string): Promise<NamedImage | undefined> {
     // `build -t app` makes `docker.io/library/app` in Docker, but `localhost/app` in podman.
     const built = name.replace(/^docker\.io\/(?:library\/)?/, 'localhost/');
     const hasAlias = this.#engine.name === 'podman' && built !== name;
-    const image =
-      (hasAlias ? await this.#inspect(built) : undefined) ?? (await this.#inspect(name));
+    const local = hasAlias ? await this.#inspect(built) : undefined;
+    const image = local ?? (await this.#inspect(name));
     if (image === undefined) return undefined;
     const times = [image.Created, image.Metadata?.LastTagTime];
+    const changedAt = Math.max(0, ...times.map((time) => Date.parse(time ?? '') || 0));
+    const architecture = image.Architecture ?? '';
+    if (!(await this.#isContainerd())) {
+      const found = { id: `sha256:${image.Id.replace('sha256:', '')}`, architecture, changedAt };
+      const matched = local === undefined ? name : built;
+      const mayBeList =
+        this.#engine.name === 'podman' && image.RepoTags?.includes(matched) !== true;
+      return mayBeList ? { ...found, others: await listedImages(this.#engine, matched) } : found;
+    }
+    const images = await this.#identify(image);
+    await this.#keep(image, images);
+    const [own, ...others] = images;
     return {
-      id: await this.#identify(image),
-      architecture: image.Architecture,
-      changedAt: Math.max(0, ...times.map((time) => Date.parse(time ?? '') || 0)),
+      id: own.id,
+      architecture: own.architecture || architecture,
+      changedAt,
+      others: others.map((other) => ({ id: other.id, architecture: other.architecture })),
+      isTagged: true,
     };
   }
 
-  /**
-   * An image that the engine had before gets no tag, because Docker would then report it as the
-   * most recently tagged one.
-   */
   async get(id: ImageId): Promise<StoredImage | undefined> {
     const image = await this.#locate(id);
     if (image === undefined) return undefined;
-    const isTagged = image.RepoTags?.includes(tagOf(id)) === true;
-    return { reference: isTagged ? tagOf(id) : image.Id, layers: image.RootFS.Layers ?? [] };
+    const reference = image.RepoTags?.includes(tagOf(id)) === true ? tagOf(id) : image.Id;
+    const layers = image.RootFS?.Layers ?? [];
+    if (layers.length === 0 && (await this.#isContainerd())) await this.#identify(image);
+    const incomplete = [...this.#identified.values()].find(
+      ({ images: [own] }) => own.id === id && !own.isComplete,
+    );
+    const registryDigest = incomplete?.images[0].manifest?.digest;
+    return { reference, layers, ...(registryDigest !== undefined && { registryDigest }) };
   }
 
   pull(name: string): Promise<void> {
@@ -101,7 +137,8 @@ export class EngineImages {
   async save(id: ImageId, digests: readonly string[]): Promise<readonly ImagePart[]> {
     const image = await this.#locate(id);
     if (image === undefined) throw new Error(`${this.#engine.name} no longer has the image`);
-    return this.#withArchive(image, async (saved) => {
+    return this.#withArchive(image, async (file) => {
+      const saved = await openArchive(file, id);
       if (saved.id !== id) throw new Error(`${this.#engine.name} saved another image, ${saved.id}`);
       const parts: ImagePart[] = [];
       for (const digest of digests)
@@ -130,7 +167,9 @@ export class EngineImages {
 
   async #locate(id: ImageId): Promise<Inspected | undefined> {
     if (!(await this.#isContainerd())) return this.#inspect(`sha256:${hexOf(id)}`);
-    const known = [...this.#identified].filter(([, each]) => each === id).map(([own]) => own);
+    const known = [...this.#identified]
+      .filter(([, { images }]) => images[0].id === id)
+      .map(([own]) => own);
     for (const reference of [tagOf(id), ...known]) {
       const image = await this.#inspect(reference);
       if (image !== undefined) return image;
@@ -138,15 +177,53 @@ export class EngineImages {
     return undefined;
   }
 
-  /** Only an archive shows the configuration of an image in containerd's store. */
-  async #identify(image: Inspected): Promise<ImageId> {
-    if (!(await this.#isContainerd())) return `sha256:${image.Id.replace('sha256:', '')}`;
-    const id =
-      this.#identified.get(image.Id) ??
-      (await this.#withArchive(image, (saved) => Promise.resolve(saved.id)));
+  /** The archive is only scanned, so this needs no disk space. */
+  async #identify({ Id, Metadata }: Inspected): Promise<PlatformImages> {
+    // A pull can add a platform or a missing layer without changing the ID.
+    const taggedAt = Metadata?.LastTagTime;
+    const known = this.#identified.get(Id);
+    if (known !== undefined && known.taggedAt === taggedAt) return known.images;
+    let images!: PlatformImages;
+    await transfer(this.#engine, ['save', Id], {
+      output: async (stream) => void (images = platformImages(await scanTarStream(stream))),
+      signal: this.#signal,
+    });
     if (this.#identified.size >= IDENTIFIED_MAX) this.#identified.clear();
-    this.#identified.set(image.Id, id);
-    return id;
+    this.#identified.set(Id, { images, taggedAt });
+    return images;
+  }
+
+  /**
+   * Gives each platform's image a tag of Skein's own, because containerd's store deletes an image
+   * as soon as a build takes its name. The other stores leave it without a name.
+   */
+  async #keep(source: Inspected, images: PlatformImages): Promise<void> {
+    for (const image of images) {
+      if (image.manifest === undefined) continue;
+      // The image that runs here keeps all platforms, so that `--platform` can still choose one.
+      const manifests = (image === images[0] ? images : [image]).flatMap(
+        ({ manifest }) => manifest ?? [],
+      );
+      const { digest, bytes } = aliasArchive(tagOf(image.id), manifests);
+      const tagged = await this.#inspect(tagOf(image.id));
+      if (tagged !== undefined && (tagged.Id === digest || !image.isComplete)) continue;
+      const options = { input: Readable.from([bytes]), signal: this.#signal };
+      // Without the tag, the image still runs for as long as it has its name.
+      await transfer(this.#engine, ['load', '--quiet'], options).catch(() => undefined);
+      if ((await this.#inspect(source.Id)) === undefined) {
+        // The new tag may refer to content that the engine has already deleted.
+        await this.remove(image.id);
+        if (tagged !== undefined) await query(this.#engine, ['tag', tagged.Id, tagOf(image.id)]);
+        throw new Error('the image was replaced while it was being examined');
+      }
+      if (tagged !== undefined) await this.#removeUnnamed(tagged.Id);
+    }
+  }
+
+  /** Removes the image that `load` has taken a tag from. Docker refuses while a container uses it. */
+  async #removeUnnamed(reference: string): Promise<void> {
+    if ((await this.#inspect(reference))?.RepoTags?.length === 0)
+      await callEngine(this.#engine, ['rmi', reference]);
   }
 
   async #isContainerd(): Promise<boolean> {
@@ -163,11 +240,11 @@ export class EngineImages {
   }
 
   /** Saves an image to a file that has no name, so that it cannot outlive this process. */
-  async #withArchive<T>(image: Inspected, use: (saved: SavedImage) => Promise<T>): Promise<T> {
+  async #withArchive<T>(image: Inspected, use: (file: FileHandle) => Promise<T>): Promise<T> {
     const { bavail, bsize } = await statfs(this.#store.path);
     if (bavail * bsize < image.Size)
       throw new ImageError(
-        'unavailable',
+        'exhausted',
         `saving the image needs ${sizeText(image.Size)} in the data directory, which has ${sizeText(bavail * bsize)} free`,
       );
     const path = this.#store.temporary();
@@ -175,7 +252,7 @@ export class EngineImages {
     try {
       await rm(path);
       await transfer(this.#engine, ['save', image.Id], { output, signal: this.#signal });
-      return await use(await openArchive(output));
+      return await use(output);
     } finally {
       await output.close();
     }

@@ -4,6 +4,10 @@ import type { DirectoryBlobStore } from '../blobs/directory-store.ts';
 import { findEngine, forgetEngine, knownEngine } from '../containers/engine.ts';
 import { EngineImages } from './engine-images.ts';
 
+/** Errors that may not recur. An engine that was restarting already answers again when it is probed. */
+const TRANSIENT =
+  /no space left|quota exceeded|cannot connect to|error during connect|database is locked|\b(?:EOF|EMFILE|ENFILE|EAGAIN|ENOMEM|EDQUOT)\b/i;
+
 /** @param signal Ends the engine's clients when the node stops. */
 export function realImageEngine(store: DirectoryBlobStore, signal: AbortSignal): ImageEngine {
   const byClient = new Map<string, EngineImages>();
@@ -27,13 +31,13 @@ export function realImageEngine(store: DirectoryBlobStore, signal: AbortSignal):
   };
 }
 
-/** A failure is the node's if its disk is full or its engine no longer answers. */
+/** A failure is the image's unless the engine is down, or a resource has run out. */
 async function classified(error: Error): Promise<ImageError> {
   // The node must stop advertising an engine that has died.
   if (knownEngine() !== undefined) forgetEngine();
+  if ((await findEngine()) === undefined) return new ImageError('unavailable', error.message);
   if (error instanceof ImageError) return error;
-  const isOwn = /no space left/i.test(error.message) || (await findEngine()) === undefined;
-  return new ImageError(isOwn ? 'unavailable' : 'missing', error.message);
+  return new ImageError(TRANSIENT.test(error.message) ? 'exhausted' : 'missing', error.message);
 }
 
 function engineDown(): ImageError {

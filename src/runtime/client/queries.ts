@@ -14,6 +14,7 @@ import { legacyNamesIn } from '../../core/cell/state/legacy-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';
+import { pinnedImages } from '../../core/cell/images/pins.ts';
 import { explainCache } from '../../core/plan/explain/cache.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
@@ -102,6 +103,7 @@ export function* answerInSlices(
     return plain(yield* workLoss(state, argument as NodeId, slice));
   if (query === 'blobHolders' && typeof argument === 'string')
     return yield* blobHolders(state, argument as Cid, slice);
+  if (query === 'pinnedImages') return pinnedImages(state);
   return answerAtOnce(state, context, query, argument);
 }
 

@@ -9,7 +9,7 @@ import { IMAGE_NAME_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
-import { LocalImages } from './local-images.ts';
+import { LocalImages, type ReadPinned } from './local-images.ts';
 import { ImageReceiver } from './receiver.ts';
 import { ImageRequests } from './requests.ts';
 import { ImageResolver } from './resolver.ts';
@@ -27,8 +27,8 @@ export class ClusterImages implements Images {
   readonly #resolving = new SharedWork<ResolvedImage>('repeat');
   readonly #ensuring = new SharedWork<LocalImage>('join');
 
-  constructor(context: NodeContext, blobs: Blobs) {
-    const local = new LocalImages(context, blobs);
+  constructor(context: NodeContext, blobs: Blobs, readPinned: ReadPinned) {
+    const local = new LocalImages(context, blobs, readPinned);
     const requests = new ImageRequests(context);
     const resolver = new ImageResolver(context, requests);
     this.#context = context;

@@ -11,8 +11,8 @@ export const IMAGE_SEARCH_PAUSE_MS = 5000;
 /** The number of other nodes that try to pull an image before the node that needs it does. */
 export const IMAGE_PULLERS_MAX = 2;
 /**
- * Container images that a node keeps from other nodes. @limit files The least recently used are
- * removed first, but none that was used in the last hour.
+ * Container images that a node keeps under its own tags. @limit files The least recently used are
+ * removed first, but none that was used in the last hour or that an unfinished run uses.
  */
 export const IMAGE_COPIES_MAX = 20;
 /** How long a received image is protected after its last use, and the interval between cleanups. */

@@ -18,9 +18,13 @@ import { IMAGE_COPIES_MAX, IMAGE_RECENT_MS } from './limits.ts';
 import { SharedWork } from './shared-work.ts';
 import { ImageTable } from './table.ts';
 
+/** Reports the images that unfinished runs have pinned, or undefined if that is not known now. */
+export type ReadPinned = (done: (ids: readonly unknown[] | undefined) => void) => void;
+
 export class LocalImages {
   readonly #context: NodeContext;
   readonly #blobs: Blobs;
+  readonly #readPinned: ReadPinned;
   readonly #table: ImageTable;
   readonly #lookups = new SharedWork<NamedImage | undefined | ImageError>('repeat');
   readonly #pulls = new SharedWork<void | ImageError>('join');
@@ -28,9 +32,10 @@ export class LocalImages {
   #saves: (() => void)[] | undefined;
   #isCleanupScheduled = false;
 
-  constructor(context: NodeContext, blobs: Blobs) {
+  constructor(context: NodeContext, blobs: Blobs, readPinned: ReadPinned) {
     this.#context = context;
     this.#blobs = blobs;
+    this.#readPinned = readPinned;
     this.#table = new ImageTable(context);
   }
 
@@ -53,6 +58,10 @@ export class LocalImages {
       engine.find(name, done),
     );
     if (found instanceof ImageError) return found;
+    if (found?.isTagged === true) {
+      for (const { id } of [found, ...(found.others ?? [])]) this.#table.setCopy(id, this.wall);
+      this.#scheduleCleanup();
+    }
     const last = this.#table.names.get(name);
     const since = last?.image?.id === found?.id ? last?.image?.changedAt : last?.at;
     const earliest = mutant(this.#context.init, 'image-rollback-unseen') ? 0 : (since ?? 0);
@@ -138,7 +147,7 @@ export class LocalImages {
     return undefined;
   }
 
-  /** Delays the removal of a received image. */
+  /** Delays the removal of Skein's tag. */
   used(id: ImageId): void {
     if (this.#table.copies.has(id)) this.#table.setCopy(id, this.wall);
   }
@@ -157,14 +166,20 @@ export class LocalImages {
     this.#context.after(IMAGE_RECENT_MS, () => run(this.#cleanUp(), { done }));
   }
 
-  /** Removes the received images that have expired or exceed the limit. */
+  /** Removes Skein's tags that have expired or exceed the limit, unless a run still needs them. */
   *#cleanUp(): Flow {
     const { copies } = this.#table;
-    const newestFirst = [...copies].toSorted(([, a], [, b]) => b - a);
-    for (const [rank, [id, usedAt]] of newestFirst.entries()) {
-      const keptMs = rank < IMAGE_COPIES_MAX ? retentionMsOf(this.#context) : 0;
-      const isKept = this.wall - usedAt < Math.max(keptMs, IMAGE_RECENT_MS);
-      if (isKept || copies.get(id) !== usedAt) continue;
+    const expired = [...copies]
+      .toSorted(([, a], [, b]) => b - a)
+      .filter(([, usedAt], rank) => {
+        const keptMs = rank < IMAGE_COPIES_MAX ? retentionMsOf(this.#context) : 0;
+        return this.wall - usedAt >= Math.max(keptMs, IMAGE_RECENT_MS);
+      });
+    if (expired.length === 0) return;
+    const pinned = yield* wait(this.#readPinned);
+    if (pinned === undefined) return;
+    for (const [id, usedAt] of expired) {
+      if (pinned.includes(id) || copies.get(id) !== usedAt) continue;
       // The engine refuses while a container uses the image. The next cleanup then tries again.
       const error = yield* this.#call<void>((engine, done) => engine.remove(id, done));
       if (error === undefined && copies.get(id) === usedAt) this.#table.deleteCopy(id);

@@ -37,7 +37,7 @@ export class ImageReceiver {
     let stored = yield* local.get(id);
     for (let round = 0; stored === undefined; round++) {
       const error = yield* this.#search(name, id, round === 0);
-      stored = error?.type === 'unavailable' ? error : yield* local.get(id);
+      stored = isLocal(error) ? error : yield* local.get(id);
       if (stored !== undefined) break;
       deadline ??= context.now() + IMAGE_SEARCH_MS;
       if (context.now() >= deadline)
@@ -73,14 +73,36 @@ export class ImageReceiver {
         ? 'no reachable node has the image that this run uses. Start the node that has it, or submit a new run'
         : `it is on ${context.nameOf(down.node)}, whose container engine is down. Start that engine, or build the image on another node`,
     );
-    for (const holder of ranked(holders, id)) {
-      const error = yield* this.#receive(name, id, holder);
-      if (error === undefined || error.type === 'unavailable') return error;
+    // Holders that can send the image come first, which spares the registry.
+    const needsPull = ({ registryDigest = '' }: NodeReport): number =>
+      Number(registryDigest !== '');
+    for (const holder of ranked(holders, id).toSorted((a, b) => needsPull(a) - needsPull(b))) {
+      const error = yield* this.#obtain(name, id, holder);
+      if (error === undefined || isLocal(error)) return error;
       const message = `the transfer from ${context.nameOf(holder.node)} failed: ${error.message}`;
       context.note('warn', 'image-not-received', `image ${name}: ${message}`, { name, id });
       failure = new ImageError('missing', message);
     }
     return failure;
+  }
+
+  /**
+   * Receives an image, or pulls it if its holder cannot save it. It is pulled by its digest, because
+   * the registry's tag may have moved, and so that none of the user's tags moves.
+   */
+  *#obtain(name: string, id: ImageId, holder: NodeReport): Flow<ImageError | undefined> {
+    const { local } = this.#parts;
+    const { registryDigest = '', layers } = holder;
+    if (registryDigest === '' || layers.length > 0) {
+      const error = yield* this.#receive(name, id, holder);
+      if (registryDigest === '' || error?.type !== 'missing') return error;
+    }
+    const source = `${name.replace(/(?::[^:/@]+)?(?:@.*)?$/, '')}@${registryDigest}`;
+    const pulled = yield* local.pull(source);
+    const found = pulled instanceof ImageError ? pulled : yield* local.find(source);
+    if (!(found instanceof ImageError)) return undefined;
+    const message = `its Docker can run the image but not save it, and pulling ${source} here failed: ${found.message}. Give this node access to the registry`;
+    return new ImageError(found.type, message);
   }
 
   *#receive(name: string, id: ImageId, { node, layers }: NodeReport): Flow<ImageError | undefined> {
@@ -93,7 +115,7 @@ export class ImageReceiver {
       if (parts instanceof ImageError) return parts;
       const loaded = yield* local.load(id, parts);
       error = loaded instanceof ImageError ? loaded : undefined;
-      if (error?.type === 'unavailable') break;
+      if (isLocal(error)) break;
       if (error !== undefined) continue;
       const bytes = parts.reduce((sum, { size }) => sum + size, 0);
       const count = layers.length - skipped;
@@ -128,9 +150,14 @@ export class ImageReceiver {
       fetchAll(blobs, cids, { durable: false, holders: [holder] }, done),
     );
     if (error === undefined) return parts;
-    const type = isSkeinError(error, 'BLOB_NOT_FOUND') ? 'missing' : 'unavailable';
+    const type = isSkeinError(error, 'BLOB_NOT_FOUND') ? 'missing' : 'exhausted';
     return new ImageError(type, error.message);
   }
+}
+
+/** Whether the failure is on this node, so that another holder would not help. */
+function isLocal(error: ImageError | undefined): boolean {
+  return error !== undefined && error.type !== 'missing';
 }
 
 /** Returns the 12 digits by which engines list an image. */

@@ -36,7 +36,7 @@ export class ImageResolver {
     const id = this.#choose(after) ?? after.reports.find(({ node }) => node === puller)?.image;
     if (id !== undefined && id !== '') return { type: 'resolved', id };
     const reason = `image ${name} was pulled by ${this.#context.nameOf(puller)}, which no longer reports it`;
-    return { type: 'unavailable', reason };
+    return { type: 'exhausted', reason };
   }
 
   /** An image for another architecture is a last resort, which this engine may be able to emulate. */
@@ -46,7 +46,7 @@ export class ImageResolver {
   }
 
   /**
-   * Asks all connected nodes about a name. Fails if this node's engine is down.
+   * Asks all connected nodes about a name. Fails if this node's lookup fails.
    * @param image An image that the nodes should also look for, or ''.
    */
   *survey(name: string, image: ImageId): Flow<Survey | ImageFailure> {
@@ -56,13 +56,25 @@ export class ImageResolver {
       .filter((peer) => ports.transport.levelOf(peer) >= IMAGES_LEVEL);
     const answers = yield* all([self, ...peers].map((node) => this.#ask(node, name, image)));
     const [own] = answers;
+    // An image that cannot be read may be the newest, so no other is chosen in its place.
+    const broken = (image === '' ? answers : [own]).find((each) => each?.errorType === 'missing');
+    if (broken !== undefined) {
+      const reason = `image ${name} cannot be read on ${this.#context.nameOf(broken.node)}: ${broken.error}. Remove it there, or build or pull it again`;
+      return { type: 'missing', reason };
+    }
     if (own?.error === '') return { own, reports: answers.filter((each) => each !== undefined) };
     const reason = `image ${name} could not be looked up: ${own?.error ?? 'the node was suspended'}`;
-    return { type: 'unavailable', reason };
+    return { type: failureType(own), reason };
   }
 
   *#ask(node: NodeId, name: string, image: ImageId): Flow<NodeReport | undefined> {
-    const reply = yield* this.#requests.send(node, { type: 'findImage', name, image });
+    const architecture = imageArchitecture(this.#context.capabilities.arch);
+    const reply = yield* this.#requests.send(node, {
+      type: 'findImage',
+      name,
+      image,
+      architecture,
+    });
     if (reply?.type !== 'imageReport') return undefined;
     return { ...reply, node, changedAt: this.#context.now() - reply.ageMs };
   }
@@ -93,8 +105,14 @@ export class ImageResolver {
         ? 'is on no reachable node'
         : `is on no reachable node for ${architecture} (${context.nameOf(foreign.node)} has it for ${foreign.architecture})`;
     return {
-      type: again?.error === '' ? 'missing' : 'unavailable',
+      type: again?.error === '' ? 'missing' : failureType(again),
       reason: `image ${name} ${where}, and pulling it failed ${[...errors.values()].join('; ')}`,
     };
   }
+}
+
+/** Returns the kind of failure of this node's own lookup. */
+function failureType(own: NodeReport | undefined): ImageFailure['type'] {
+  const type = own?.errorType;
+  return type === 'missing' || type === 'exhausted' ? type : 'unavailable';
 }

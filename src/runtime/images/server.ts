@@ -36,7 +36,7 @@ export class ImageServer {
     const { id } = request;
     switch (request.type) {
       case 'findImage':
-        return yield* this.#report(id, request.name, request.image);
+        return yield* this.#report(request);
       case 'pullImage': {
         const error = yield* this.#local.pull(request.name);
         return { type: 'imageDone', id, error: errorText(error), parts: [] };
@@ -49,23 +49,34 @@ export class ImageServer {
     }
   }
 
-  *#report(id: number, name: string, wanted: string): Flow<ImageReply> {
+  *#report(request: Extract<ImageRequest, { readonly type: 'findImage' }>): Flow<ImageReply> {
+    const { id, name, image: wanted } = request;
     const local = this.#local;
     const found = yield* local.find(name);
-    const stored = wanted === '' || found instanceof ImageError ? found : yield* local.get(wanted);
+    // A run's image may be sound although the one that now has its name is not.
+    const isDown = found instanceof ImageError && found.type === 'unavailable';
+    const result = wanted === '' || isDown ? found : yield* local.get(wanted);
+    const stored = result !== undefined && 'layers' in result ? result : undefined;
     // A node whose engine is down reports the last state, so that an older image does not win.
     const named = found instanceof ImageError ? local.lastFound(name) : found;
-    const layers = stored !== undefined && 'layers' in stored ? stored.layers : undefined;
+    const image =
+      [named, ...(named?.others ?? [])].find(
+        (each) => each?.architecture === request.architecture,
+      ) ?? named;
+    const nodeArchitecture = imageArchitecture(this.#context.capabilities.arch);
     return {
       type: 'imageReport',
       id,
-      error: errorText(stored),
-      nodeArchitecture: imageArchitecture(this.#context.capabilities.arch),
-      image: named?.id ?? '',
-      architecture: named?.architecture ?? '',
+      error: errorText(result),
+      nodeArchitecture,
+      image: image?.id ?? '',
+      // An image of unknown architecture is still the one that this node would run.
+      architecture: image === undefined ? '' : image.architecture || nodeArchitecture,
       ageMs: named === undefined ? 0 : Math.max(0, local.wall - named.changedAt),
-      hasWanted: layers !== undefined,
-      layers: layers?.slice(0, IMAGE_LAYERS_MAX) ?? [],
+      hasWanted: stored !== undefined,
+      layers: stored?.layers.slice(0, IMAGE_LAYERS_MAX) ?? [],
+      errorType: result instanceof ImageError ? result.type : '',
+      registryDigest: stored?.registryDigest ?? '',
     };
   }
 }

@@ -28,7 +28,7 @@ export class ImageTable {
   readonly names = new Map<string, Sighting>();
   /** The layers and configurations that were stored as blobs, by digest. */
   readonly parts = new Map<string, ImagePart>();
-  /** When each image that was received from another node was last used, in wall-clock ms. */
+  /** When each image that has a tag of Skein's own was last used, in wall-clock ms. */
   readonly copies = new Map<ImageId, number>();
   #state: 'written' | 'scheduled' | 'writing' | 'outdated' = 'written';
 

@@ -111,9 +111,14 @@ function refusal({ verdict, images }: PinReply): NoImages {
     : ended('MODULE_FENCED', 'its claim ended while its images were being resolved');
 }
 
-/** An engine that is down is the node's problem, so the module is requeued without an attempt. */
+const FAILURE_CODES = {
+  missing: 'IMAGE_NOT_FOUND',
+  unavailable: 'NODE_EXHAUSTED',
+  exhausted: 'IMAGE_UNAVAILABLE',
+} as const;
+
 function failed({ type, reason }: ImageFailure): NoImages {
-  return ended(type === 'missing' ? 'IMAGE_NOT_FOUND' : 'NODE_EXHAUSTED', reason);
+  return ended(FAILURE_CODES[type], reason);
 }
 
 function ended(code: string, message: string): NoImages {

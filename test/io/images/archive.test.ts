@@ -12,7 +12,7 @@ import test, { type TestContext } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { openArchive, writeArchive, type SavedImage } from '../../../src/io/images/archive.ts';
-import { readTarIndex, TAR_END, tarHeader } from '../../../src/io/images/tar.ts';
+import { scanTarFile, scanTarStream, TAR_END, tarHeader } from '../../../src/io/images/tar.ts';
 
 const skip = spawnSync('tar', ['--version']).status !== 0 && 'needs tar';
 /** BusyBox can write only its own format. */
@@ -115,6 +115,19 @@ test('a written archive has empty files for the layers that are left out', { ski
   assert.deepEqual(Layers.map(read), ['', 'top', 'top']);
 });
 
+test('a streamed archive is scanned alike wherever it is split', async () => {
+  const whole = await buffer(written('top'));
+  for (const size of [7, 511, 512, 513, whole.length]) {
+    const pieces = Array.from({ length: Math.ceil(whole.length / size) }, (_, at) =>
+      whole.subarray(at * size, (at + 1) * size),
+    );
+    const { entries, documents } = await scanTarStream(Readable.from(pieces));
+    assert.deepEqual([entries.size, documents.size], [4, 2]);
+    assert.equal(String([...documents.values()][0]), CONFIG);
+  }
+  await assert.rejects(scanTarStream(Readable.from([whole.subarray(0, 1500)])), /truncated/);
+});
+
 test('an archive with a wrong layer ends before its manifest', async () => {
   let sent = '';
   await assert.rejects(async () => {
@@ -131,5 +144,5 @@ test('a layer may have more than 8 GiB', { skip }, async (t) => {
   await file.write(tarHeader('large', size));
   await file.write(TAR_END, 0, TAR_END.byteLength, 512 + size);
   assert.match(execFileSync('tar', ['-tvf', path]).toString(), new RegExp(` ${size} .* large`));
-  assert.deepEqual([...(await readTarIndex(file))], [['large', { offset: 512, size }]]);
+  assert.deepEqual([...(await scanTarFile(file)).entries], [['large', { offset: 512, size }]]);
 });

@@ -56,6 +56,14 @@ export function imagesUsedBy({ images }: RunRecord, template: number): PinnedIma
   return images.filter(({ users }) => users.has(template));
 }
 
+/** Returns the IDs of the images that unfinished runs have pinned. */
+export function pinnedImages({ runs }: CellState): string[] {
+  const ids = new Set<string>();
+  for (const { phase, images } of runs.values())
+    if (!isRunFinal(phase)) for (const { id } of images) ids.add(id);
+  return [...ids];
+}
+
 export function newPin({ name, arch, id }: ImagePin, users: Iterable<number> = []): PinnedImage {
   return { name, arch, id, users: new Set(users) };
 }

@@ -31,7 +31,10 @@ export async function startFailure(
       `the container engine (${engine.name}) does not answer`,
     );
   if (/no space left on device/i.test(said))
-    return new SkeinError('NODE_EXHAUSTED', `the disk of the container engine is full: ${said}`);
+    return new SkeinError(
+      'IMAGE_UNAVAILABLE',
+      `the container engine has no disk space for ${image}: ${said}`,
+    );
   if (!(await callEngine(engine, ['image', 'inspect', '--format={{.Id}}', reference])).ok)
     return new SkeinError('MODULE_SPAWN', `the image ${image} was not found on the node`);
   return new SkeinError(
