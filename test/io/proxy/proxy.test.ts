@@ -85,7 +85,7 @@ const clientOf = (urls: string[], fingerprints: string[] = []): Client =>
     fingerprints,
   });
 const trace = (url: string): ReturnType<Collector['send']> =>
-  new Collector({ url, resource: {} }).send([]);
+  new Collector({ url, resource: {}, ratio: 1 }).send([]);
 
 test('notifications, traces, WebSockets and the CLI use the proxy', async () => {
   assert.equal(await errorOf('http://far.test/hook?a=1'), 'delivered');

@@ -138,7 +138,7 @@ test('the leader sends exactly the runs whose modules got the sampled flag', () 
   ] as const) {
     const backlog = new TraceBacklog(START, ratio);
     backlog.observe({ finished: new Map(runs.entries()), now: START }, 'leader', 0);
-    const sent = ids.flatMap(() => backlog.take()?.runId ?? []);
+    const sent: string[] = ids.flatMap(() => backlog.take()?.runId ?? []);
     assert.deepEqual(
       sent,
       ids.filter((id) => traceparentOf(id, 1, ratio).endsWith('-01')),

@@ -1,4 +1,5 @@
 /** Assigns the files that an HTTP worker uploaded to the declared outputs of its module. */
+import { posix } from 'node:path';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
