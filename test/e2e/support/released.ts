@@ -1,17 +1,58 @@
 /** Builds released versions of Skein from this clone's history, using the packages that are installed here. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
+const root = resolve(import.meta.dirname, '../../..');
+/** Git ignores this directory. It can be deleted whenever no test is running. */
+const cache = join(root, '.skein/releases');
 
 export interface Released {
-  /** The path of the release's `dist/node.js`. Empty if the release is unavailable. */
+  /** The path of `dist/node.js` in the release's tree. Empty if the release is unavailable. */
   readonly program: string;
   /** The reason why the release is unavailable. */
   readonly skip?: string;
+}
+
+/**
+ * Builds a release, unless it has already been built with the same packages. All tests share the
+ * result, so they must not change it.
+ *
+ * @throws Error if the commit is missing and `TEST_REQUIRE_RELEASES` is set, as it is in CI.
+ */
+export function released(commit: string): Released {
+  const skip = reasonToSkip(commit);
+  if (skip !== undefined) return { program: '', skip };
+  const inputs = createHash('sha256')
+    .update(git('rev-parse', commit))
+    .update(root)
+    .update(readFileSync(join(root, 'package-lock.json')))
+    .update(readFileSync(import.meta.filename));
+  const tree = join(cache, `${commit}-${inputs.digest('hex').slice(0, 12)}`);
+  if (!existsSync(tree)) {
+    mkdirSync(cache, { recursive: true });
+    // The rename ensures that no other process sees an incomplete build.
+    const staging = mkdtempSync(join(cache, 'building-'));
+    try {
+      build(commit, staging);
+      renameSync(staging, tree);
+    } catch (error) {
+      rmSync(staging, { recursive: true, force: true });
+      if (!existsSync(tree)) throw error;
+    }
+  }
+  return { program: join(tree, 'dist/node.js') };
 }
 
 /**
@@ -23,36 +64,53 @@ export function releasedSource(
   commit: string,
   ...paths: readonly string[]
 ): { readonly folder: string; readonly skip?: string } {
-  const git = (...args: readonly string[]): Buffer =>
-    execFileSync('git', args, {
-      cwd: root,
-      stdio: ['ignore', 'pipe', 'ignore'],
-      maxBuffer: 2 ** 30,
-    });
-  try {
-    git('cat-file', '-e', `${commit}^{commit}`);
-  } catch {
-    const skip = `the upgrade from ${commit} is NOT TESTED: this clone lacks the commit (try git fetch --unshallow)`;
-    if (process.env['TEST_REQUIRE_RELEASES'] !== undefined) throw new Error(skip);
-    return { folder: '', skip };
-  }
+  const skip = reasonToSkip(commit);
+  if (skip !== undefined) return { folder: '', skip };
   const folder = mkdtempSync(join(tmpdir(), `skein-${commit}-`));
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
-  execFileSync('tar', ['x', '-C', folder], { input: git('archive', commit, ...paths) });
-  symlinkSync(resolve(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  unpack(commit, folder, paths);
   return { folder };
 }
 
-/** Builds a release in the directory of `releasedSource`. */
-export function released(commit: string): Released {
-  const { folder, skip } = releasedSource(commit);
-  if (skip !== undefined) return { program: '', skip };
-  const { scripts } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+function reasonToSkip(commit: string): string | undefined {
+  try {
+    git('cat-file', '-e', `${commit}^{commit}`);
+    return undefined;
+  } catch {
+    const skip = `the upgrade from ${commit} is NOT TESTED: this clone lacks the commit (try git fetch --unshallow)`;
+    if (process.env['TEST_REQUIRE_RELEASES'] !== undefined) throw new Error(skip);
+    return skip;
+  }
+}
+
+function unpack(commit: string, tree: string, paths: readonly string[]): void {
+  execFileSync('tar', ['x', '-C', tree], { input: git('archive', commit, ...paths) });
+  symlinkSync(join(root, 'node_modules'), join(tree, 'node_modules'), 'junction');
+}
+
+/** Runs the release's own build, without installing packages or emitting type declarations. */
+function build(commit: string, tree: string): void {
+  unpack(commit, tree, []);
+  const script = join(tree, '.build/main.mjs');
+  if (existsSync(script)) {
+    const text = readFileSync(script, 'utf8');
+    writeFileSync(script, text.replaceAll(/^(?:installTools|writeTypes)\(\);$/gm, ''));
+  }
+  const { scripts } = JSON.parse(readFileSync(join(tree, 'package.json'), 'utf8')) as {
     readonly scripts: { readonly build: string };
   };
-  // The last command builds the programs. Earlier commands only emit type declarations.
+  // The first release has no build script. Its last command builds the programs.
   const command = scripts.build.split('&&').at(-1)!;
   const PATH = [join(root, 'node_modules/.bin'), process.env['PATH']].join(delimiter);
-  execFileSync(command, { cwd: folder, shell: true, env: { ...process.env, PATH } });
-  return { program: join(folder, 'dist/node.js') };
+  execFileSync(command, { cwd: tree, shell: true, env: { ...process.env, PATH } });
+  for (const unused of ['test', 'sim', 'bench'])
+    rmSync(join(tree, unused), { recursive: true, force: true });
+}
+
+function git(...args: readonly string[]): Buffer {
+  return execFileSync('git', args, {
+    cwd: root,
+    stdio: ['ignore', 'pipe', 'ignore'],
+    maxBuffer: 2 ** 30,
+  });
 }
