@@ -50,6 +50,7 @@ scenario('backup and restore', {}, async (cluster, step) => {
   const plain = await submit('n0', held(release));
   const deploy = "  deploy: { needs: [wait], effectful: true, run: 'true' }\n";
   const effectful = await submit('n0', held(release) + deploy);
+  const waiting = await submit('n0', 'modules: { gate: { wait: { event: go } } }');
   await cluster.run(plain, 'has started', ({ modules }) => modules.claimed > 0);
   await cli('n0', ['node', 'drain', 'n1']);
 
@@ -57,7 +58,7 @@ scenario('backup and restore', {}, async (cluster, step) => {
     // Delete the copies of the node that makes the backup.
     const { blobs } = await cluster.node('n0').get<{ blobs: { cid: string }[] }>('/api/v1/blobs');
     for (const { cid } of blobs) await cluster.node('n0').ask('DELETE', `/api/v1/blobs/${cid}`);
-    assert.match(await cli('n0', ['backup', file]), /Saved 3 runs and [6-9] files/);
+    assert.match(await cli('n0', ['backup', file]), /Saved 4 runs and [6-9] files/);
     assert.equal(statSync(file).mode & 0o777, 0o600);
     assert.match(await cli('n0', ['backup', file], 2), /already exists/);
     assert.match(await cli('n1', ['backup', path('other')], 2), /does not store the state/);
@@ -79,6 +80,9 @@ scenario('backup and restore', {}, async (cluster, step) => {
     assert.match(await cli('n2', ['restore', file]), /Run \w+ was paused/);
     assert.match(await cli('n2', ['restore', file], 2), /is not empty/);
     const node = await cluster.launch('n2', { bootstrap: [] });
+    // A signal is taken as soon as there is a leader.
+    await until('a leader', () => node.event('leader-elected'));
+    await cli('n2', ['runs', 'signal', waiting, 'go']);
     await cluster.ready([node]);
     await cli('n2', ['runs', 'download', finished, '--out', path('results')]);
     const [large = ''] = readdirSync(path('results'), { recursive: true, encoding: 'utf8' }).filter(
@@ -104,10 +108,10 @@ scenario('backup and restore', {}, async (cluster, step) => {
   await step('if the original cluster returns, the two merge and no run is lost', async () => {
     await cluster.launch('n0');
     await cluster.ready();
-    for (const run of [finished, plain, effectful, later])
+    for (const run of [finished, plain, effectful, waiting, later])
       assert.equal(await phaseOf('n2', run), 'succeeded');
     const { runs } = await cluster.node('n0').get<{ runs: unknown[] }>('/api/v1/runs');
-    assert.equal(runs.length, 4);
+    assert.equal(runs.length, 5);
   });
 
   await step('skein stop needs a choice among several nodes, and waits for the end', async () => {

@@ -17,6 +17,7 @@ import {
 import { buffer } from 'node:stream/consumers';
 import { join } from 'node:path';
 import { apply } from '../../core/cell/cell.ts';
+import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import { isFinal, isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { succeed } from '../../core/cell/successor.ts';
@@ -125,6 +126,10 @@ async function unpack(
     yields: false,
     level: state.level,
   });
+  // A takeover allows a session TTL for the old cell's executions to end, and takes no signal or
+  // approval until then. A restored cell has no lease to wait out.
+  const { divergedCells } = state.lineage;
+  for (const [cell, diverged] of divergedCells) if (isSilent(diverged)) divergedCells.delete(cell);
   const paused = pauseEffectful(state, now);
   // Requeue the modules that were running, without counting a node loss against them. The
   // sessions of drained nodes are left to expire, because leaving would end the drain.
