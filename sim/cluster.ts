@@ -225,6 +225,7 @@ export class Cluster {
       node.level,
       node.wireVersion,
     );
+    transport.clusterKey = node.clusterKey;
     const executor = new SimExecutor(
       this.kernel,
       process,
@@ -260,6 +261,7 @@ export class Cluster {
           node.runtime?.blobs.added(cid, size),
         ),
         sealer: node.sealer,
+        ...(node.keyState !== 'confirmed' && { newKey: node.newKey }),
         compressor: node.compresses
           ? new SimCompressor(process, () => node.compressSlowness)
           : undefined,
@@ -274,7 +276,7 @@ export class Cluster {
         ...node.capabilities,
         ...(node.exitWhenIdleMs !== undefined && { temporary: true }),
       },
-      vote: node.exitWhenIdleMs === undefined,
+      vote: node.votes && node.exitWhenIdleMs === undefined,
       takeover: this.init.takeover ?? 'never',
       level: node.level,
       timing: mutants === undefined ? this.init.timing : mutatedTiming(this.init.timing, mutants),

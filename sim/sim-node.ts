@@ -15,6 +15,7 @@ import type { Process } from './kernel/kernel.ts';
 import { MachineClock } from './kernel/machine-clock.ts';
 import { SyncedLog } from './synced-log.ts';
 import type { SimTransport } from './ports/transport.ts';
+import type { NewKey } from '../src/ports/new-key.ts';
 import type { ElasticInit } from '../src/ports/elastic.ts';
 
 export type NodeState = 'up' | 'paused' | 'down';
@@ -66,6 +67,16 @@ export class SimNode implements NodeView {
   level = LEVEL;
   /** Wire protocol version, read at boot. Only nodes with the same version can connect. */
   wireVersion = 1;
+  /** Read at boot. Only nodes with the same cluster key can connect. */
+  clusterKey = '';
+  /** Whether the key has been replaced, and what has happened since. Persists across restarts. */
+  keyState: 'confirmed' | 'new' | 'accepted' = 'confirmed';
+  readonly newKey: NewKey = {
+    isAccepted: () => this.keyState === 'accepted',
+    confirm: () => void (this.keyState = 'confirmed'),
+  };
+  /** False for `--no-vote`. Read at boot. */
+  votes = true;
   /** Duration of each event-loop turn; above 0 only on a slow machine. */
   turnCostMs = 0;
   /** Called before each of this node's disk operations. */

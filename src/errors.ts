@@ -46,8 +46,7 @@ export const errorCodes = {
     'There is no known leader, or it did not respond in time. The outcome of a write is unknown until it is retried with the same key.',
   NO_QUORUM: 'The cluster has lost its quorum (a majority of the voters) and cannot accept writes.',
   CELL_CLOSED: 'The cell (Raft group) was closed, because its nodes have joined another cell.',
-  KEY_MISMATCH:
-    'A peer most likely has a different cluster key, or the data directory belongs to another key.',
+  KEY_MISMATCH: 'A peer most likely has a different cluster key.',
   KEY_ROTATION_FAILED:
     'The cluster key was not changed, because a node is unreachable, too old or in another rotation.',
   VERSION_MISMATCH:

@@ -2,6 +2,7 @@
 import { cancelOnTheWay } from '../scenarios/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
+import { replacedKey } from '../scenarios/replaced-key.ts';
 import { eitherOfTwo } from '../scenarios/either-of-two.ts';
 import { replacedInTurn } from '../scenarios/replaced-in-turn.ts';
 import { heldUpStandby } from '../scenarios/held-up-standby.ts';
@@ -89,6 +90,7 @@ export const cellDrills = {
   replacedLongAgo,
   oneNumberTwice,
   eitherOfTwo,
+  replacedKey,
   resumeApart,
   secretsApart,
   pinsApart,

@@ -142,6 +142,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'orphans-live', invariants: ['S20'], drill: 'killedWorker', seed: '1' },
   { mutant: 'rivals-ignored', invariants: ['S42', 'S20'], drill: 'cable', seed: '1' },
   { mutant: 'yield-ignored', invariants: ['S42'], drill: 'halves', seed: '1' },
+  { mutant: 'new-key-trusted', invariants: ['S1'], drill: 'replacedKey', seed: '1' },
+  { mutant: 'stranger-confirms-key', invariants: ['S1'], drill: 'replacedKey', seed: '1' },
   { mutant: 'nobody-goes-on', invariants: ['L3'], drill: 'eitherOfTwo', seed: '1' },
   { mutant: 'stale-beacons-confirmed', invariants: ['S47', 'L1'], drill: 'idleCluster', seed: '1' },
   { mutant: 'held-up-goes-on', invariants: ['L5'], drill: 'heldUpStandby', seed: '1' },

@@ -83,6 +83,7 @@ export interface Endpoint {
   readonly process: Process;
   readonly level: number;
   readonly wireVersion: number;
+  readonly clusterKey: string;
   readonly listening: boolean;
   addresses(): string[];
   queued(to: NodeId, channel: Channel): number;

@@ -226,6 +226,7 @@ export class Network implements Medium {
       const target = to.transport;
       if (!this.#answers(from, to)) unanswered();
       else if (target?.listening !== true) done({ outcome: 'refused' });
+      else if (target.clusterKey !== from.clusterKey) unanswered();
       else {
         if (from.process.alive) this.#join(from, target);
         done({ outcome: 'connected', bootId: target.bootId });
@@ -292,6 +293,7 @@ export class Network implements Medium {
   }
 
   #join(a: Endpoint, b: Endpoint): void {
+    if (a.clusterKey !== b.clusterKey) return;
     if (a.wireVersion !== b.wireVersion) {
       a.met(b);
       b.met(a);

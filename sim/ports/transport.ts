@@ -27,6 +27,8 @@ export class SimTransport implements Transport, Endpoint {
   readonly level: number;
   /** The wire protocol version. Only peers with the same version can connect. */
   readonly wireVersion: number;
+  /** Only peers with the same key can connect. Set it before `start`. */
+  clusterKey = '';
   readonly #network: Medium;
   readonly #ends = new Map<NodeId, ConnectionEnd>();
   /** The values of `#ends` in the same order, so that gossip can pick peers by index. */

@@ -58,6 +58,7 @@ import { heldUpStandby } from './held-up-standby.ts';
 import { lateNetwork } from './late-network.ts';
 import { oneNumberTwice } from './one-number-twice.ts';
 import { replacedLongAgo } from './replaced-long-ago.ts';
+import { replacedKey } from './replaced-key.ts';
 import { eitherOfTwo } from './either-of-two.ts';
 import { demotedNode } from './demoted-node.ts';
 import { flippedSnapshot } from './flipped-snapshot.ts';
@@ -134,6 +135,7 @@ export const scenarios: readonly Scenario[] = [
   joinWithEmptyLog,
   joinAsWorker,
   eitherOfTwo,
+  replacedKey,
   replacedInTurn,
   twoApart,
   resumeApart,

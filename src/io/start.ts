@@ -49,6 +49,7 @@ import { loadNodeCertificate } from './http/tls/node-certificate.ts';
 import { chooseKey } from './key/choose-key.ts';
 import type { ClusterKey } from './key/cluster-key.ts';
 import type { Keyring } from './key/keyring.ts';
+import { newKeyOf } from './key/new-key.ts';
 import { KeyRotator } from './key/rotation.ts';
 import { KeyringSealer } from './key/sealer.ts';
 import { secretReader, startWebhooks, type Webhooks } from './webhooks/start-webhooks.ts';
@@ -466,6 +467,7 @@ function createRuntime(
       blobs: blobStore,
       imageEngine: realImageEngine(blobStore, stopped.signal),
       sealer: new KeyringSealer(keyring),
+      ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       compressor: zstdCompressor(),
       notifier: realNotifier,
       sendWakePacket,

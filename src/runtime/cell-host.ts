@@ -214,6 +214,9 @@ export class CellHost {
     this.#task = 'mending';
     yield* this.#disk.completePending();
     this.#task = undefined;
+    // A replica that has not started neither votes nor stands for election.
+    const { keyWait } = this.#context;
+    if (keyWait.isWaiting) yield* wait((done) => keyWait.whenOver(done));
     this.#replica?.start();
     // The last process exited while restoring the previous log, or while switching to another merge
     // target.
@@ -515,6 +518,7 @@ export class CellHost {
   // ── Messages ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   raft(from: NodeId, envelope: RaftEnvelope): void {
+    if (this.#context.keyWait.isWaiting) return;
     const replica = this.#replica;
     if (!isMemberOf(envelope.from, from) || envelope.to !== (replica?.self ?? this.member)) return; // Addressed to another disk of this node, or the sender is forged.
     if (replica === undefined) {

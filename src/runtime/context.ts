@@ -8,6 +8,7 @@ import type { Timer } from '../ports/clock.ts';
 import { encodeBlob, type BlobMessage } from '../protocol/blob-codec.ts';
 import type { WorkMessage } from '../protocol/messages.ts';
 import { encodeWork } from '../protocol/work-codec.ts';
+import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
 import { PacedSender } from './paced-sender.ts';
@@ -41,6 +42,7 @@ export class NodeContext {
   readonly paced: PacedSender = new PacedSender(this);
   /** The merges in which this node is the leader of either side, for `status`. */
   readonly merges: MergeReports = new MergeReports(this);
+  readonly keyWait: KeyWait = new KeyWait(this);
   /** Delivers a message to this node as if it came from the network. The runtime sets this. */
   receiveWork: (from: NodeId, message: WorkMessage) => void = () => {};
   receiveBlob: (from: NodeId, message: BlobMessage) => void = () => {};

@@ -27,6 +27,7 @@ import type { EnsureOff } from '../ports/fencing.ts';
 import type { EvaluateImageNames } from '../ports/image-names.ts';
 import type { Notifier, NotifyTarget } from '../ports/notifier.ts';
 import type { ImageEngine } from '../ports/image-engine.ts';
+import type { NewKey } from '../ports/new-key.ts';
 import type { Observer } from '../ports/observer.ts';
 import type { Random } from '../ports/random.ts';
 import type { Sealer } from '../ports/sealer.ts';
@@ -75,6 +76,8 @@ export interface NodePorts {
   readonly imageEngine?: ImageEngine;
   /** If it is undefined, this node cannot wake others. */
   readonly sendWakePacket?: SendWakePacket;
+  /** Set if the node's cluster key was replaced, and no member is known to have the new one. */
+  readonly newKey?: NewKey;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as

@@ -177,6 +177,16 @@ export const runtimeMutants = [
     breaks: 'A node without a log forgets its cell at every restart.',
   },
   {
+    name: 'new-key-trusted',
+    rule: 'merges: replaced key',
+    breaks: 'A node with a new cluster key leads or takes over before it has met a member.',
+  },
+  {
+    name: 'stranger-confirms-key',
+    rule: 'merges: replaced key',
+    breaks: 'Any node with the new cluster key ends the wait for a member.',
+  },
+  {
     name: 'previous-log-wiped',
     rule: 'raft: previous log',
     breaks: 'A node that moves to another cell wipes its log before it has received the new one.',

@@ -939,6 +939,8 @@ export class RuntimeNodeApi implements NodeApi {
     replication: Replication | undefined,
   ): Pick<ClusterStatus, 'advice' | 'safer'> {
     const { context, discovery, phase, host, replica, hasQuorum: quorum } = this.#runtime;
+    if (context.keyWait.isWaiting && phase !== 'damaged')
+      return { advice: 'unknown until the cluster key is confirmed', safer: '' };
     if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
     if (phase === 'damaged') return { advice: host.damageText, safer: '' };
     const alive = (seats: ClusterStatus['voters']): number =>

@@ -38,6 +38,8 @@ export type ConditionCode =
   | 'watch-failed'
   /** A merge found secrets that were set on both sides. The leader reports it. */
   | 'secret-conflict'
+  /** The node's cluster key was replaced, and it is waiting for a member with the same key. */
+  | 'key-unconfirmed'
   /** The node's clock differs from the majority's. */
   | 'clock-differs'
   /** Other nodes run a version that is incompatible with this one. */

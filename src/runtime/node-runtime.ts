@@ -247,6 +247,7 @@ export class NodeRuntime {
         this.history.note(beacon.node, this.context.now(), beacon);
         // A node from outside this cell needs beacons to find it.
         if (beacon.cell?.id !== finder.cell) this.#idle.wake();
+        this.context.keyWait.beaconReceived(beacon);
         finder.beaconReceived(beacon);
       },
       confirmed: (beacon) => this.history.note(beacon.node, this.context.now(), beacon),
@@ -381,6 +382,7 @@ export class NodeRuntime {
   start(): void {
     const { transport } = this.context.ports;
     this.host.recover();
+    this.context.keyWait.start(this.host);
     this.blobs.start();
     this.caches.start();
     this.images.start();
@@ -576,6 +578,7 @@ export class NodeRuntime {
    * Continues all runs, because an operator has declared the unreachable nodes permanently lost.
    */
   recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
+    if (this.context.keyWait.isWaiting) return done(this.context.keyWait.refusal());
     // Also check for a live leader, because `phase` can still be `stalled` just after an election.
     // A takeover would then cost the working cell a voter.
     const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
@@ -664,6 +667,7 @@ export class NodeRuntime {
 
   #tick(): void {
     this.#noteLeader();
+    this.context.keyWait.tick();
     this.#finder.tick();
     this.discovery.forgetOld();
     this.host.tick();

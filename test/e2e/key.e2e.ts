@@ -72,7 +72,7 @@ scenario('key rotation', { size: 2, profile: 'default' }, async (cluster, step) 
     await cluster.ready();
   });
 
-  await step('an offline node is named, and must join again after --force', async () => {
+  await step('an offline node is named, and needs the new key after --force', async () => {
     const before = await keyOf(cluster, 'n0');
     await cluster.kill(cluster.node('n2'));
     await cluster.leader();
@@ -85,12 +85,8 @@ scenario('key rotation', { size: 2, profile: 'default' }, async (cluster, step) 
     assert.match(forced.stdout, /n2 did not get the new key/, forced.stderr);
 
     const withNew = { env: { SKEIN_KEY: await keyOf(cluster, 'n0') } };
-    const stopped = await cluster.launch('n2', withNew);
-    assert.equal((await stopped.exited).code, 4);
-    await until('it explains', () => /key accept --data-dir/.test(stopped.errors));
     const dataDir = ['--data-dir', cluster.dataDir('n2')];
     assert.ok((await runCli(cluster, ['key', 'show', ...dataDir])).stdout.includes(before));
-    assert.equal((await runCli(cluster, ['key', 'accept', ...dataDir])).code, 0);
     await cluster.launch('n2', withNew);
     await cluster.ready();
     await cluster.check();

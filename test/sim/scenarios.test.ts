@@ -28,6 +28,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'nodes-sleep',
   'queue-at-holder',
   'removed-returns',
+  'replaced-key',
   'sleep-apart',
   'slow-follower',
   'snapshot-crash',

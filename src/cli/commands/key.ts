@@ -8,6 +8,7 @@ import type { RotationJson } from '../../io/http/routes/key.ts';
 import { acceptKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
 import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
+import type { Keyring } from '../../io/key/keyring.ts';
 import { programName } from '../../io/program-name.ts';
 import { runningNodeKey } from '../client/node-key.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
@@ -64,7 +65,8 @@ export const addKey: AddCommand = (program, context) => {
     .document({
       summary: 'Allow a data directory to switch to another cluster key',
       details: [
-        'A node refuses to start with another key than its cluster had. This command allows the key in `SKEIN_KEY` or in the key file, from the next start on. The runs of the node are kept, and are merged into the cluster that has that key.',
+        'A node that is started with another key than its cluster had waits until it meets a member with that key. This command ends the wait, whether the node is running or not. It can also allow the key in `SKEIN_KEY` or in the key file before the node starts with it.',
+        'The node may then lead or take over on its own. Its runs are kept, and are merged into the cluster that has that key.',
       ],
       examples: [['Accept a key file that was replaced', 'skein key accept']],
     })
@@ -87,18 +89,24 @@ async function show(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
 
 /** Returns the key in a stopped node's data directory, unless the user has named another valid key. */
 async function recordedKey(io: CliIo, flags: KeyFlags): Promise<string | undefined> {
-  const isNamed = (io.env['SKEIN_KEY'] ?? '') !== '' || (io.env['SKEIN_KEY_FILE'] ?? '') !== '';
   if (flags.keyFile !== undefined) return undefined;
   const dataDir = namedDataDir(io, flags) ?? knownDataDirs(io.env)[0];
   if (dataDir === undefined) return undefined;
   if (flags.dataDir !== undefined) checkExists(dataDir);
-  const { Keyring } = await import('../../io/key/keyring.ts');
-  const keyring = Keyring.read(dataDir);
-  if (isNamed && flags.dataDir === undefined)
+  const keyring = await readKeyring(dataDir);
+  if (isKeyNamed(io, flags) && flags.dataDir === undefined)
     return keyring?.wasRotatedOut(givenKey(io, flags)) === true ? keyring.key : undefined;
   // After `skein join`, the key file has the key that the node will start with.
   const isOutdated = flags.dataDir === undefined && hasAcceptedKey(dataDir);
-  return isOutdated ? undefined : keyring?.key;
+  return isOutdated ? undefined : keyring?.confirmedKey;
+}
+
+async function readKeyring(dataDir: string): Promise<Keyring | undefined> {
+  return (await import('../../io/key/keyring.ts')).Keyring.read(dataDir);
+}
+
+function isKeyNamed({ env }: CliIo, { keyFile }: KeyFlags): boolean {
+  return [keyFile, env['SKEIN_KEY'], env['SKEIN_KEY_FILE']].some((value = '') => value !== '');
 }
 
 /** Returns the key in SKEIN_KEY or in the key file. */
@@ -133,17 +141,54 @@ function checkExists(dataDir: string): void {
   });
 }
 
-function accept(io: CliIo, flags: KeyFlags): ExitCode {
-  const dataDir = namedDataDir(io, flags) ?? firstDataDir(io.env);
+/** Returns the keyring of the node that is waiting for a member with its key, if there is one. */
+async function waitingKeyring(io: CliIo, flags: KeyFlags): Promise<Keyring | undefined> {
+  const named = namedDataDir(io, flags);
+  const dataDirs = named === undefined ? knownDataDirs(io.env) : [named];
+  // A node does not start with an unreadable keyring, so it cannot be waiting.
+  const keyrings = await Promise.all(
+    dataDirs.map((dir) => readKeyring(dir).catch(() => undefined)),
+  );
+  const waiting = keyrings.filter((one): one is Keyring => one?.isConfirmed === false);
+  if (waiting.length <= 1) return waiting[0];
+  const list = waiting.map(({ dataDir }) => dataDir).join(', ');
+  throw new SkeinError('OPTION_INVALID', `Several nodes are waiting with a new key: ${list}`, {
+    option: 'data-dir',
+    hint: 'Choose one with --data-dir.',
+  });
+}
+
+/** Returns the key of the waiting node, unless the user has named or saved another one. */
+function keyToAccept(io: CliIo, flags: KeyFlags, waiting: Keyring | undefined): string {
+  if (waiting === undefined || isKeyNamed(io, flags)) return givenKey(io, flags);
+  const keyFile = resolve(io.cwd, defaultKeyFile(io.env));
+  if (!existsSync(keyFile)) return waiting.key;
+  const saved = givenKey(io, flags);
+  const isLeftOver = waiting.keyFile !== keyFile && waiting.earlierKeys.includes(saved);
+  return isLeftOver ? waiting.key : saved;
+}
+
+async function accept(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
+  const waiting = await waitingKeyring(io, flags);
+  const dataDir = waiting?.dataDir ?? namedDataDir(io, flags) ?? firstDataDir(io.env);
   checkExists(dataDir);
-  const key = givenKey(io, flags);
+  const key = keyToAccept(io, flags, waiting);
   try {
     acceptKey(dataDir, key);
   } catch (cause) {
     const message = `The data directory ${dataDir} cannot be changed: ${(cause as Error).message}`;
     throw new SkeinError('OPTION_INVALID', message, { option: 'data-dir' }, { cause });
   }
+  if (waiting?.key === key) {
+    line(io.stdout, `The node in ${dataDir} keeps its key, and no longer waits for a member.`);
+    return exitCodes.ok;
+  }
   line(io.stdout, `The node in ${dataDir} switches to this key when it is next started with it.`);
+  if (waiting !== undefined)
+    line(
+      io.stderr,
+      'warning: the node is still waiting, because it was started with another key; to accept that one, give it in SKEIN_KEY or with --key-file',
+    );
   return exitCodes.ok;
 }
 

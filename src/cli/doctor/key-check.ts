@@ -31,6 +31,11 @@ export function checkKey(
 function compareKeys(io: CliIo, options: NodeOptions, dataDir: string, running: string): KeyCheck {
   const keyring = Keyring.read(dataDir);
   const recorded = running || (keyring?.key ?? '');
+  if (keyring?.isConfirmed === false && !isKeyAccepted(dataDir, recorded)) {
+    const detail = `the key was changed, and the node has not met a member with the same key: ${described(recorded, dataDir)}`;
+    const advice = `Start the other nodes with this key, or restart this node with theirs, which last had the fingerprint ${fingerprintOf(keyring.confirmedKey)}. To continue without them, run \`skein key accept\`.`;
+    return [(running === '' ? warn : fail)('key', detail, advice), recorded];
+  }
   const keyFile = resolve(io.cwd, options.keyFile || defaultKeyFile(io.env));
   if (options.key === '' && !existsSync(keyFile)) {
     if (recorded !== '') return [pass('key', described(recorded, dataDir)), recorded];
@@ -61,7 +66,8 @@ function compareKeys(io: CliIo, options: NodeOptions, dataDir: string, running: 
       warn('key', detail, 'The node switches to the second key at its next start.'),
       running || text,
     ];
-  const advice = `A node does not start with these settings. \`skein key show\` prints the key of the node. ${accept}`;
+  const advice =
+    'With these settings, the node starts with the second key, and waits for a member that has it too, unless it is the only one. `skein key show` prints the first key, and `skein key accept` skips the wait.';
   return [(running === '' ? fail : warn)('key', detail, advice), running || text];
 }
 

@@ -33,8 +33,11 @@ interface CapturedState {
   readonly refs: Map<Cid, boolean>;
 }
 
-/** @throws SkeinError REQUEST_INVALID if this node does not store the state */
+/** @throws SkeinError REQUEST_INVALID if this node does not store the state, NO_QUORUM */
 export function createBackup(source: BackupSource, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  // A waiting node has not applied its log, so its backup would lack the latest runs.
+  const { keyWait } = source.runtime.context;
+  if (keyWait.isWaiting) throw keyWait.refusal();
   if (source.runtime.current === undefined) throw noState();
   return encodeBackup(padded(recordsOf(source, signal)));
 }

@@ -1,7 +1,7 @@
 /**
  * Decides which cluster key a node starts with, from the key that it is given and the key that its
- * data directory has recorded. A log that other nodes share changes its key only by a rotation or
- * with the user's consent. Otherwise the node would continue the cluster's runs on its own.
+ * data directory has recorded. If a node that has shared its log is given another key, that key is
+ * unconfirmed, and the runtime waits for a member that has it (`runtime/cluster/key-wait.ts`).
  */
 import { existsSync } from 'node:fs';
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
@@ -20,18 +20,28 @@ export interface ChosenKey {
 
 /**
  * The caller holds the data directory's lock.
- * @throws SkeinError KEY_MISMATCH, OPTION_INVALID
+ * @throws SkeinError OPTION_INVALID
  */
 export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
   const recorded = Keyring.read(dataDir);
-  const given = loadClusterKey({ ...init, ...(recorded && { initial: recorded.key }) });
+  const given = loadClusterKey({ ...init, ...(recorded && { initial: lastingKey(recorded) }) });
   try {
     const keyring = recorded ?? Keyring.create(dataDir, given.text, given.path);
     const isDefaultFile = given.path !== '' && (init.keyFile ?? '') === '';
+    // Giving the old key again corrects a mistake. Falling back to the default file does not.
+    const isCorrected =
+      given.text === keyring.confirmedKey &&
+      (!isDefaultFile || (keyring.keyFile === given.path && keyring.key !== given.text));
+    // An unconfirmed key lasts only while it is given, unless the user has accepted it since.
+    if (!keyring.isConfirmed && given.text !== keyring.key) {
+      if (!isCorrected) useAcceptance(keyring);
+      keyring.revert();
+    }
+    if (isCorrected) keyring.confirm();
     const notes = reconcile(keyring, given, isDefaultFile);
     if (keyring.key === given.text) {
       keyring.setKeyFile(given.path);
-      if (isKeyAccepted(dataDir, given.text)) clearAcceptedKey(dataDir);
+      useAcceptance(keyring);
     }
     const warnings = [...given.warnings, ...notes];
     return { key: { ...given, text: keyring.key, psk: pskOf(keyring.key), warnings }, keyring };
@@ -46,6 +56,18 @@ export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
   }
 }
 
+/** Returns the key that the node keeps if it is given none. */
+function lastingKey({ dataDir, key, confirmedKey }: Keyring): string {
+  return isKeyAccepted(dataDir, key) ? key : confirmedKey;
+}
+
+/** Confirms the current key if the user has accepted it. An acceptance counts once. */
+function useAcceptance(keyring: Keyring): void {
+  if (!isKeyAccepted(keyring.dataDir, keyring.key)) return;
+  keyring.confirm();
+  clearAcceptedKey(keyring.dataDir);
+}
+
 /** Updates the keyring if the given key is to be used. Returns warnings for the user. */
 function reconcile(keyring: Keyring, given: ClusterKey, isDefaultFile: boolean): string[] {
   if (given.text === keyring.key) return [];
@@ -53,6 +75,7 @@ function reconcile(keyring: Keyring, given: ClusterKey, isDefaultFile: boolean):
   // A new key is shown or written to a key file only after its rotation has taken effect.
   if (pending?.key === given.text) {
     keyring.commit(pending);
+    keyring.confirm();
     return [];
   }
   const origin = given.path === '' ? 'SKEIN_KEY' : given.path;
@@ -69,17 +92,10 @@ function reconcile(keyring: Keyring, given: ClusterKey, isDefaultFile: boolean):
         `ignoring the key in ${origin}, because the data directory has another cluster key; to switch to the key in that file, run \`${command('accept')}\` and restart the node`,
       ];
     if (keyring.hasMetPeers && existsSync(logDirectory(dataDir))) {
-      const file =
-        isDefaultFile || given.path === '' ? '' : ` --key-file ${shellQuoteFile(origin)}`;
-      const accept = `${given.path === '' ? 'SKEIN_KEY=… ' : ''}${command('accept')}${file}`;
-      throw new SkeinError(
-        'KEY_MISMATCH',
-        `The data directory ${dataDir} belongs to a cluster with another key than the one in ${origin}`,
-        {
-          path: dataDir,
-          hint: `If the cluster's key has changed, run \`${accept}\` and start the node again. Otherwise use the key that \`${command('show')}\` prints, or another --data-dir for another cluster.`,
-        },
-      );
+      keyring.replaceUnconfirmed(given.text, given.path);
+      return [
+        `the key in ${origin} differs from the one that this node's cluster had; the node uses it, and keeps the old key for its secrets. Unless it is the only member, it waits for a member with the new key, or for \`${command('accept')}\``,
+      ];
     }
   }
   keyring.replace(given.text, given.path);

@@ -39,6 +39,13 @@ const stateSchema = z.looseObject({
   hasMetPeers: z.boolean(),
   /** A rotation that this node has stored, but whose outcome it does not know yet. */
   pending: rotationSchema.optional(),
+  /**
+   * Set while the node is waiting for a member that has `key`. It holds the state from before the
+   * key was replaced, so that a mistake can be undone.
+   */
+  replaced: z
+    .object({ key: keySchema, keyFile: z.string(), pending: rotationSchema.optional() })
+    .optional(),
   /** The earlier keys, oldest first. `rotation` is set if a rotation retired the key. */
   earlier: z.array(z.object({ key: keySchema, rotation: outcomeSchema.optional() })),
 });
@@ -91,6 +98,16 @@ export class Keyring {
     return this.#state.keyFile;
   }
 
+  /** False while the node has to wait for a member that has the current key. */
+  get isConfirmed(): boolean {
+    return this.#state.replaced === undefined;
+  }
+
+  /** The last key that the cluster is known to have had. Secret. */
+  get confirmedKey(): string {
+    return this.#state.replaced?.key ?? this.key;
+  }
+
   get hasMetPeers(): boolean {
     return this.#state.hasMetPeers;
   }
@@ -123,8 +140,25 @@ export class Keyring {
 
   /** Switches to a key that the user has given. */
   replace(key: string, keyFile: string): void {
-    const earlier = [...this.#state.earlier.filter((old) => old.key !== key), { key: this.key }];
-    this.#update({ key, keyFile, earlier, pending: undefined });
+    this.#switchTo(key, { keyFile, pending: undefined, replaced: undefined });
+  }
+
+  /** Like `replace`, for a key that may be a mistake. `confirm` or `revert` follows. */
+  replaceUnconfirmed(key: string, keyFile: string): void {
+    const { replaced = { key: this.key, keyFile: this.keyFile, pending: this.pending } } =
+      this.#state;
+    this.#switchTo(key, { keyFile, pending: undefined, replaced });
+  }
+
+  confirm(): void {
+    if (!this.isConfirmed) this.#update({ replaced: undefined });
+  }
+
+  /** Returns to the last confirmed key. The wait continues, as the cluster may have switched. */
+  revert(): void {
+    const { replaced } = this.#state;
+    if (replaced !== undefined && replaced.key !== this.key)
+      this.#switchTo(replaced.key, { keyFile: replaced.keyFile, pending: replaced.pending });
   }
 
   prepare(pending: Rotation): void {
@@ -138,6 +172,11 @@ export class Keyring {
   commit({ key, requestKey, nodes, leftOut }: Rotation): void {
     const retired = { key: this.key, rotation: { requestKey, nodeCount: nodes.length, leftOut } };
     this.#update({ key, earlier: [...this.#state.earlier, retired], pending: undefined });
+  }
+
+  #switchTo(key: string, change: Partial<KeyringState>): void {
+    const earlier = [...this.#state.earlier.filter((old) => old.key !== key), { key: this.key }];
+    this.#update({ ...change, key, earlier });
   }
 
   #update(change: Partial<KeyringState>): void {

@@ -329,9 +329,12 @@ export class Gateway {
 
   /** Resends or times out pending requests. Returns whether any remain. */
   #retry(): boolean {
+    // A wait for the cluster key that has lasted this long needs the user, who should learn of it.
+    const { keyWait, startedAt, timing } = this.#context;
+    const isStuck = keyWait.isWaiting && this.#context.now() - startedAt > timing.stalledMs;
     for (const [id, attempt] of this.#attempts) {
       const isPending = attempt.node !== '' && attempt.node === this.#hooks.target().node;
-      if (attempt.timer.hasExpired(isPending)) {
+      if (isStuck || attempt.timer.hasExpired(isPending)) {
         this.#attempts.delete(id);
         attempt.timer.cancel();
         attempt.fail(this.#gaveUp());
@@ -341,6 +344,7 @@ export class Gateway {
   }
 
   #gaveUp(): SkeinError {
+    if (this.#context.keyWait.isWaiting) return this.#context.keyWait.refusal();
     if (this.#hooks.stalled())
       return new SkeinError(
         'NO_QUORUM',

@@ -114,6 +114,9 @@ export class CellFinder {
   /** Starts the clock of the search. Call this when the transport starts. */
   start(): void {
     this.#seekingSince = this.#context.now();
+    const { keyWait } = this.#context;
+    // The time spent waiting is no evidence that the leader is gone, so the clocks start again.
+    if (keyWait.isWaiting) keyWait.whenOver(() => this.setCell(this.#cell));
   }
 
   /** Announces that the node is stopping. It no longer joins or creates cells. */
@@ -225,7 +228,7 @@ export class CellFinder {
   beaconReceived(beacon: Beacon): void {
     const { host, discovery } = this.#parts();
     const { cell } = beacon;
-    if (cell === null) return;
+    if (cell === null || this.#context.keyWait.isWaiting) return;
     if (cell.id === this.#cell && cell.leader !== '' && !host.hasLiveLeader()) {
       const known = discovery.leaderOf(cell.id);
       if (known !== undefined) this.#hintedBy(known);
@@ -392,7 +395,7 @@ export class CellFinder {
       this.#hasHeardLeader = true;
     }
     this.followLeader();
-    if (this.#stopping) return;
+    if (this.#stopping || this.#context.keyWait.isWaiting) return;
     if (this.#cell !== '' && this.#cell === host.cell && worker.sessionId !== 0) host.heldByCell();
     if (worker.sessionId !== 0 && host.cell === '') this.#known.worksFor(this.#cell);
     if (this.#cell === '') this.#seek(now);
@@ -479,7 +482,8 @@ export class CellFinder {
   /** Predicts the takeover that follows if the `offline` nodes stay unreachable, if there is one. */
   comingTakeover(offline: readonly NodeId[]): { inMs: number; yields: boolean } | undefined {
     const { replica, isMember } = this.#parts().host;
-    const { init, timing } = this.#context;
+    const { init, timing, keyWait } = this.#context;
+    if (keyWait.isWaiting) return undefined;
     if (init.takeover === 'never' || replica === undefined || !isMember) return undefined;
     const { voters } = replica.config;
     const lost = voters.filter((voter) => offline.includes(nodeOfMember(voter)));

@@ -5,6 +5,7 @@
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import type { Disk } from '../../ports/disk.ts';
 import type { NodeContext } from '../context.ts';
 import { readSmall, writeSmall } from '../storage/small-file.ts';
 
@@ -34,7 +35,7 @@ export class KnownCell {
   isMissed(): boolean {
     if (mutant(this.#context.init, 'known-cell-forgotten')) return false;
     if (this.#stored === undefined) {
-      this.#stored = this.#read();
+      this.#stored = readKnownCell(this.#context.ports.disk);
       if (this.#stored !== '')
         this.#context.note(
           'info',
@@ -57,7 +58,7 @@ export class KnownCell {
       this.#since = now;
     }
     if (this.#writing || cell === '' || now - this.#since < SETTLED_MS) return;
-    this.#stored ??= this.#read();
+    this.#stored ??= readKnownCell(this.#context.ports.disk);
     if (this.#stored === cell) return;
     this.#writing = true;
     writeSmall(this.#context.ports.disk, KNOWN_CELL_FILE, cell, true, (error) => {
@@ -66,9 +67,10 @@ export class KnownCell {
       else this.#since = this.#context.now();
     });
   }
+}
 
-  #read(): CellId | '' {
-    const cell = readSmall(this.#context.ports.disk, KNOWN_CELL_FILE);
-    return typeof cell === 'string' ? (cell as CellId) : '';
-  }
+/** Returns the cell that the node last worked for without storing its log, or ''. */
+export function readKnownCell(disk: Disk): CellId | '' {
+  const cell = readSmall(disk, KNOWN_CELL_FILE);
+  return typeof cell === 'string' ? (cell as CellId) : '';
 }

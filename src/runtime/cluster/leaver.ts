@@ -111,7 +111,8 @@ export class Leaver {
         }
         // Only a leader can hand over files, so without one there is nothing to wait for.
         const isUnanswered = at - Math.max(askingSince, this.#repliedAt) >= unansweredMs;
-        if (this.#gone || isUnanswered || at >= departAt || this.#parts.target().cell === '') {
+        const isOutside = this.#parts.target().cell === '' || this.#context.keyWait.isWaiting;
+        if (this.#gone || isUnanswered || at >= departAt || isOutside) {
           timer.cancel();
           if (this.#lastCopies > 0)
             this.#context.note(

@@ -34,7 +34,8 @@ export class RestartDelay {
     const { raft, config } = this.#replica;
     const others = config.standbys.length;
     if (config.voters.length > 1 || others === 0) return true;
-    if (this.#context.now() - this.#context.startedAt >= this.#patienceMs) return true;
+    const since = this.#context.keyWait.endedAt ?? this.#context.startedAt;
+    if (this.#context.now() - since >= this.#patienceMs) return true;
     // If a standby acknowledges this leader's log, it has not taken over.
     return raft.progress().some(({ lastAckedSentAt }) => lastAckedSentAt > -Infinity);
   }

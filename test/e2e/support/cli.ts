@@ -10,8 +10,15 @@ export class Cli {
   ended: Ended | undefined;
   readonly #child: ChildProcess;
 
-  constructor(cluster: Cluster, args: readonly string[]) {
-    const child = spawnTied(process.execPath, [script, ...args], cluster.environmentOf('cli'));
+  constructor(
+    cluster: Cluster,
+    args: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+  ) {
+    const child = spawnTied(process.execPath, [script, ...args], {
+      ...cluster.environmentOf('cli'),
+      ...env,
+    });
     this.#child = child;
     child.stdout!.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
     child.stderr!.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
@@ -31,8 +38,9 @@ export class Cli {
 export async function runCli(
   cluster: Cluster,
   args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly code: number | null; readonly stdout: string; readonly stderr: string }> {
-  const cli = new Cli(cluster, args);
+  const cli = new Cli(cluster, args, env);
   const { code } = await cli.exited;
   return { code, stdout: cli.stdout, stderr: cli.stderr };
 }

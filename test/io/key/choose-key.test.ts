@@ -4,7 +4,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { isSkeinError } from '../../../src/errors.ts';
 import { acceptKey } from '../../../src/io/key/accepted-key.ts';
 import { chooseKey, type ChosenKey } from '../../../src/io/key/choose-key.ts';
 import { defaultKeyFile, formatKey, pskOf } from '../../../src/io/key/cluster-key.ts';
@@ -14,6 +13,7 @@ import { rememberDataDir } from '../../../src/io/data-dir/known-dirs.ts';
 
 const A = formatKey(new Uint8Array(32).fill(1));
 const B = formatKey(new Uint8Array(32).fill(2));
+const C = formatKey(new Uint8Array(32).fill(3));
 const toB = { key: B, requestKey: 'r', coordinator: 'other', nodes: [], leftOut: [] };
 
 interface Host {
@@ -33,11 +33,9 @@ function host(t: TestContext): Host {
   return { env, dataDir, keyFile: defaultKeyFile(env), start };
 }
 
-function isMismatch(error: unknown): boolean {
-  assert.ok(isSkeinError(error, 'KEY_MISMATCH'));
-  const text = `${error.message} ${String(error.data['hint'])}`;
-  assert.match(text, /key accept --data-dir/);
-  return !text.includes(A) && !text.includes(B);
+function outcome({ key, keyring }: ChosenKey): [string, 'ready' | 'waits'] {
+  assert.ok([A, B, C].every((secret) => !key.warnings.join().includes(secret)));
+  return [key.text, keyring.isConfirmed ? 'ready' : 'waits'];
 }
 
 test('a node that joined with SKEIN_KEY restarts without it', (t) => {
@@ -62,19 +60,63 @@ test("a node that ran alone switches to the cluster's key, and stays with it", (
   assert.equal(start({ key: own }).key.text, own, 'a mistyped key can be corrected');
 });
 
-test('a member refuses another key from any source, until the user accepts it', (t) => {
-  const { start, dataDir, keyFile } = host(t);
+for (const source of ['SKEIN_KEY', '--key-file', 'the default file'])
+  test(`a member waits with a new key from ${source}, until it is corrected or accepted`, (t) => {
+    const { start, dataDir, keyFile } = host(t);
+    start({ key: A }).keyring.notePeer();
+    start();
+    const startWith = (key: string): ChosenKey => {
+      if (source === 'SKEIN_KEY') return start({ key });
+      const path = source === '--key-file' ? `${keyFile}.own` : keyFile;
+      writeFileSync(path, key, { mode: 0o600 });
+      return start(path === keyFile ? {} : { keyFile: path });
+    };
+    assert.match(startWith(B).key.warnings.join(), /key accept --data-dir/);
+    assert.deepEqual(outcome(startWith(B)), [B, 'waits']);
+    assert.deepEqual(outcome(startWith(C)), [C, 'waits']);
+    assert.deepEqual(outcome(startWith(B)), [B, 'waits']);
+    assert.deepEqual(outcome(startWith(A)), [A, 'ready']);
+    acceptKey(dataDir, B);
+    assert.deepEqual(outcome(startWith(C)), [C, 'waits']);
+    assert.deepEqual(outcome(startWith(B)), [B, 'ready']);
+    assert.ok(startWith(B).keyring.earlierKeys.includes(A));
+    assert.deepEqual(outcome(startWith(A)), [A, 'waits']);
+    acceptKey(dataDir, A);
+    assert.deepEqual(outcome(startWith(A)), [A, 'ready']);
+  });
+
+test('a restart without the new key neither keeps that key nor ends the wait', (t) => {
+  const { start, keyFile } = host(t);
   start({ key: A }).keyring.notePeer();
-  start();
-  assert.throws(() => start({ key: B }), isMismatch);
-  writeFileSync(keyFile, B);
-  assert.throws(() => start(), isMismatch);
-  assert.throws(() => start({ keyFile }), isMismatch);
-  assert.equal(start({ key: A }).key.text, A);
+  start({ key: B });
+  assert.deepEqual(outcome(start()), [A, 'waits']);
+  assert.deepEqual(outcome(start()), [A, 'waits']);
+  assert.equal(readFileSync(keyFile, 'utf8'), `${A}\n`);
+  assert.deepEqual(outcome(start({ key: A })), [A, 'ready']);
+});
+
+test('a new key need not be given again once it is confirmed or accepted', (t) => {
+  const { start, dataDir } = host(t);
+  start({ key: A }).keyring.notePeer();
+  start({ key: B });
   acceptKey(dataDir, B);
-  assert.throws(() => start({ key: formatKey(new Uint8Array(32)) }), isMismatch);
-  assert.equal(start({ key: B }).key.text, B);
-  assert.throws(() => start({ key: A }), isMismatch);
+  assert.deepEqual(outcome(start()), [B, 'ready']);
+  start({ key: C }).keyring.confirm();
+  assert.deepEqual(outcome(start()), [C, 'ready']);
+});
+
+test('a mistyped key undoes neither an unfinished nor a finished rotation', (t) => {
+  const { start } = host(t);
+  const { keyring } = start({ key: A });
+  keyring.notePeer();
+  keyring.prepare(toB);
+  assert.equal(start({ key: C }).keyring.pending, undefined);
+  assert.equal(start({ key: A }).keyring.pending?.key, B);
+  start({ key: C });
+  assert.deepEqual(outcome(start({ key: B })), [B, 'ready']);
+  assert.deepEqual(outcome(start({ key: A })), [B, 'ready']);
+  start({ key: C });
+  assert.equal(start({ key: A }).key.text, B);
 });
 
 test('a former member whose log was deleted takes any key', (t) => {

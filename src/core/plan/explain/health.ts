@@ -40,6 +40,8 @@ export interface HealthFacts {
   readonly isStarting: boolean;
   /** The description of the damage to this node's log, or '' if it is intact. */
   readonly damage: string;
+  /** What this node is waiting for after its cluster key was replaced; '' or absent if nothing. */
+  readonly keyWait?: string;
   readonly quorum: boolean;
   /** The names of the reachable nodes, including this one. */
   readonly online: readonly string[];
@@ -55,10 +57,16 @@ export interface HealthFacts {
 const NAMES_SHOWN_MAX = 3;
 
 export function healthOf(facts: HealthFacts): Health {
-  const { damage, apart, online, offline, problems } = facts;
+  const { damage, apart, online, offline, problems, keyWait = '' } = facts;
   if (damage !== '')
     return error('log-damaged', 'The log of this node is damaged', [
       'See what can be recovered: skein log check',
+    ]);
+  if (keyWait !== '')
+    return error('no-quorum', `This node is ${keyWait}`, [
+      'Until then, it does not lead, take over or accept runs.',
+      'If the key is right, start the other nodes with it. If not, restart this node with their key.',
+      'To continue with this key without them: skein key accept',
     ]);
   if (facts.isStarting) return warning('starting', 'This node is looking for its cluster', []);
   if (!facts.quorum) return withoutQuorum(facts);

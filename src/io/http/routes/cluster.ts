@@ -282,12 +282,16 @@ interface Check {
 }
 
 function readiness(cluster: ClusterStatus): Check[] {
-  const { phase } = cluster.node;
+  const { phase, nodeId } = cluster.node;
+  const waitsForKey = (cluster.troubles ?? []).some(
+    (one) => one.nodeId === nodeId && one.code === 'key-unconfirmed',
+  );
+  const state = waitsForKey ? 'waiting for a member with the same cluster key' : phase;
   return [
     {
       name: 'joined',
       ok: phase === 'member' || phase === 'worker',
-      message: phase === 'damaged' ? cluster.advice : `the node is ${phase}`,
+      message: phase === 'damaged' ? cluster.advice : `the node is ${state}`,
     },
     {
       name: 'quorum',

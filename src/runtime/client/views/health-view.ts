@@ -20,6 +20,7 @@ export function healthView(
   const health = healthOf({
     isStarting: node.phase === 'seeking' || (node.phase === 'joining' && offline.length === 0),
     damage: node.phase === 'damaged' ? status.advice : '',
+    keyWait: runtime.context.keyWait.reason,
     quorum,
     online,
     offline,

@@ -1,0 +1,122 @@
+/**
+ * Holds back a node whose cluster key was replaced, until it meets a member of its cell. Only nodes
+ * with the same key can connect, so that shows that the key is not a mistake. Until then the node
+ * sends beacons, but does not vote, lead, take over, or found or join a cell. Otherwise it would
+ * continue the cluster's runs on its own, or carry them into another cluster.
+ */
+import { nodeOfMember, type CellId, type NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import { SkeinError } from '../../errors.ts';
+import { commandType, decodeCommand } from '../../protocol/command-codec.ts';
+import type { Beacon } from '../../protocol/messages.ts';
+import type { CellHost } from '../cell-host.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
+import { readKnownCell } from './known-cell.ts';
+
+const NAMES_SHOWN_MAX = 3;
+
+const KEY_WAIT_ADVICE =
+  'give the other nodes the same key, restart this one with their key, or run `skein key accept` on it';
+
+interface Awaited {
+  /** The other members that this node knows of. A node without a log knows of none. */
+  readonly nodes: ReadonlySet<NodeId>;
+  readonly cell: CellId;
+  readonly reason: string;
+}
+
+export class KeyWait {
+  readonly #context: NodeContext;
+  #awaited: Awaited | undefined;
+  readonly #deferred: Array<() => void> = [];
+  #endedAt: number | undefined;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+  }
+
+  get isWaiting(): boolean {
+    return this.#awaited !== undefined;
+  }
+
+  /** What the node is waiting for, as a clause; '' if it is not waiting. */
+  get reason(): string {
+    return this.#awaited?.reason ?? '';
+  }
+
+  /** When the wait ended, in monotonic ms; undefined if there was none, or it continues. */
+  get endedAt(): number | undefined {
+    return this.#endedAt;
+  }
+
+  /** Returns the error for a request that cannot be served during the wait. */
+  refusal(): SkeinError {
+    return new SkeinError('NO_QUORUM', `this node is ${this.reason}; ${KEY_WAIT_ADVICE}`);
+  }
+
+  /** Decides whether to wait. Call this after the log is recovered, and before it is started. */
+  start({ replica, previous, isMember, cell: logCell }: CellHost): void {
+    const { ports, self, init, troubles } = this.#context;
+    if (ports.newKey === undefined || mutant(init, 'new-key-trusted')) return;
+    const { voters = [], outgoing = [], standbys = [] } = replica?.config ?? {};
+    const members = [...voters, ...outgoing, ...standbys].map(nodeOfMember);
+    const nodes = new Set([...members, ...(previous?.targetNodes ?? [])]);
+    nodes.delete(self);
+    const cell = previous?.target ?? (logCell || readKnownCell(ports.disk));
+    if (cell === '' || (isMember && nodes.size === 0)) return ports.newKey.confirm();
+    const reason = `waiting for a member with the same cluster key${listNames(nodes, replica)}, because its key was changed`;
+    this.#awaited = { nodes, cell, reason };
+    troubles.report('key-unconfirmed', `the node is ${reason}; ${KEY_WAIT_ADVICE}`);
+  }
+
+  /** Calls back when the wait ends, or at once if the node is not waiting. */
+  whenOver(callback: () => void): void {
+    if (this.isWaiting) this.#deferred.push(callback);
+    else callback();
+  }
+
+  beaconReceived(beacon: Beacon): void {
+    if (this.#awaited === undefined) return;
+    if (isOfMember(beacon, this.#awaited) || mutant(this.#context.init, 'stranger-confirms-key'))
+      this.#end(`${beacon.name} has the same cluster key`);
+  }
+
+  tick(): void {
+    if (this.isWaiting && this.#context.ports.newKey?.isAccepted() === true)
+      this.#end('the cluster key was accepted');
+  }
+
+  #end(why: string): void {
+    this.#awaited = undefined;
+    this.#endedAt = this.#context.now();
+    this.#context.ports.newKey?.confirm();
+    this.#context.troubles.clear('key-unconfirmed');
+    this.#context.note('info', 'key-confirmed', `${why}, so this node is no longer waiting`);
+    for (const callback of this.#deferred.splice(0)) callback();
+  }
+}
+
+/**
+ * The members may have changed while this node was off, so any node that stores the log of the cell
+ * or of a successor counts too. Only such a node reports a term.
+ */
+function isOfMember({ node, cell }: Beacon, awaited: Awaited): boolean {
+  if (awaited.nodes.has(node)) return true;
+  if (cell === null || cell.term === 0) return false;
+  return [cell, ...(cell.former ?? [])].some(({ id }) => id === awaited.cell);
+}
+
+/** Lists some names in parentheses. It searches the log, which is not applied without a leader. */
+function listNames(nodes: ReadonlySet<NodeId>, replica: Replica | undefined): string {
+  if (replica === undefined || nodes.size === 0) return '';
+  const names = new Map(replica.state.nodeNames);
+  for (let index = replica.appliedIndex + 1; index <= replica.raft.lastIndex; index += 1) {
+    const { kind, data } = replica.raft.entry(index)!;
+    if (kind !== 'command' || commandType(data) !== 'sessionOpen') continue;
+    const command = decodeCommand(data);
+    if (command.type === 'sessionOpen') names.set(command.node, command.name);
+  }
+  const all = Array.from(nodes, (node) => names.get(node) ?? node.slice(-8)).sort();
+  return ` (${all.slice(0, NAMES_SHOWN_MAX).join(', ')}${all.length > NAMES_SHOWN_MAX ? ', …' : ''})`;
+}
