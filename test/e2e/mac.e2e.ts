@@ -35,10 +35,11 @@ test('the stand-in differs from Linux as a Mac does', { skip }, async (t) => {
     cd "$TMPDIR" && pwd -P | cut -d / -f 2
     command -v nproc setsid sha256sum timeout
     split --lines 1 /dev/null 2> /dev/null || echo no long options
+    touch locked; chmod 0 locked; cat locked 2> /dev/null || echo denied
     test -e /proc/$$ || echo no /proc`;
   assert.equal(
     await onMac(t, 'sh', '-c', script),
-    'darwin\n501\n       1\n1e+06\nprivate\nno long options\nno /proc\n',
+    'darwin\n501\n       1\n1e+06\nprivate\nno long options\ndenied\nno /proc\n',
   );
 });
 

@@ -51,7 +51,7 @@ export function createStandIn(root: string, system: System = 'mac'): string[] {
   };
   return [
     ['unshare', ...UNSHARE, 'sh', '-ec', `${network.join('; ')}; exec "$@"`, 'sh'],
-    ['bwrap', '--die-with-parent', '--unshare-pid', '--unshare-user'],
+    ['bwrap', '--die-with-parent', '--unshare-pid', '--unshare-user', '--cap-drop', 'ALL'],
     ['--uid', USER_ID, '--gid', USER_ID, '--chdir', repository],
     ...mounts(root, system),
     ...Object.entries(env).map((variable) => ['--setenv', ...variable]),

@@ -20,10 +20,13 @@ const TABLE_LENGTH = 6 * 1024 * 1024;
 const source = (
   tag: string,
 ): string => `const table = ${JSON.stringify(tag.repeat(TABLE_LENGTH / tag.length))};
-import { writeFileSync } from 'node:fs';
+import { chmodSync, writeFileSync } from 'node:fs';
 export const length = () => ({ length: table.length, first: table.slice(0, ${tag.length}) });
 export const pid = () => ({ pid: process.pid });
-export const spoil = () => writeFileSync(new URL(import.meta.url), 'nonsense');
+export const spoil = () => {
+  chmodSync(new URL(import.meta.url), 0o600);
+  writeFileSync(new URL(import.meta.url), 'nonsense');
+};
 `;
 
 interface Lab extends TestBlobs, Bench {
