@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
 import { git, skip, write as writeAll } from '../pipeline/git/checkout.ts';
+import { PRINT_MODE } from '../support/portable.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
 import { scenario } from './support/scenario.ts';
@@ -13,9 +14,9 @@ import type { TestNode } from './support/test-node.ts';
 const MANY = 300;
 
 const look = `set -e
-  test -x build.sh -a "$(stat -c %a private)" = 600 -a "$(stat -c %Y many/7)" = 1000000000
+  test -x build.sh -a "$(${PRINT_MODE} private)" = 600 -a "$(date -r many/7 +%s)" = 1000000000
   test "$(readlink link)" = many/7 -a -d empty -a ! -e .env -a ! -e made
-  test "$(ls many | wc -l)" = ${MANY}
+  test $(ls many | wc -l) = ${MANY}
   echo mine >> many/7
   ./build.sh >> "$SKEIN_OUTPUT"`;
 

@@ -134,6 +134,7 @@ test('files that are cut short, foreign or half there are not listed', async (t)
   const first = testBlobs(path);
   const big = await first.node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
   const lost = await first.node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 2), 1_000_000));
+  chmodSync(first.store.fileOf(wholeFile(big.cid)), 0o600);
   truncateSync(first.store.fileOf(wholeFile(big.cid)), 100);
   rmSync(first.store.fileOf(manifestFile(lost.cid)));
   writeFileSync(join(path, 'whole', 'README'), 'not a blob');
