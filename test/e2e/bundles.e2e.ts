@@ -1,6 +1,6 @@
 /** Functions whose bundle is a blob: on a node that never saw who submitted, with the lines of the source in errors, and again. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BlobListJson } from '../../src/io/http/views/blobs.ts';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
@@ -12,7 +12,7 @@ const MODULES = 6;
 
 scenario('bundles', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
   const [first, second] = cluster.alive;
-  const file = join(cluster.root, 'pipeline.yaml');
+  const file = join(realpathSync(cluster.root), 'pipeline.yaml');
   writeFileSync(
     join(cluster.root, 'table.json'),
     JSON.stringify(Array.from({ length: ROWS }, (_, id) => ({ id, name: `row ${id}` }))),

@@ -2,7 +2,9 @@
  * What was really executed: modules append a line when they begin, while they work, and when they end. A line is one
  * small write in append mode, so lines of several processes never mix.
  */
+import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
+import { shellQuote } from '../../../src/core/lib/shell-quote.ts';
 
 export interface Execution {
   readonly runId: string;
@@ -15,8 +17,13 @@ export interface Execution {
   ended: boolean;
 }
 
+/** Prints the time in nanoseconds. The `date` of BSD and BusyBox may not know `%N`. */
+const PRINT_NS = /^\d{9}\n$/.test(spawnSync('/bin/date', ['+%N'], { encoding: 'utf8' }).stdout)
+  ? 'date +%s%N'
+  : `${shellQuote(process.execPath)} -p 'Date.now() + "000000"'`;
+
 /** Bash function of modules: `note begin`. */
-export const NOTE = `note() { printf '%s %s %s %s %s %s\\n' "$SKEIN_RUN_ID" "$SKEIN_MODULE" "$SKEIN_FENCE" "$SKEIN_NODE" "$1" "$(date +%s%N)" >> "$LEDGER"; }`;
+export const NOTE = `note() { printf '%s %s %s %s %s %s\\n' "$SKEIN_RUN_ID" "$SKEIN_MODULE" "$SKEIN_FENCE" "$SKEIN_NODE" "$1" "$(${PRINT_NS})" >> "$LEDGER"; }`;
 
 export function readLedger(file: string): Execution[] {
   const executions = new Map<string, Execution>();
