@@ -84,7 +84,7 @@ export function broken(): never {
   );
 
   await step('what a function throws names the line of its source', async () => {
-    const bad = join(cluster.root, 'bad.yaml');
+    const bad = join(realpathSync(cluster.root), 'bad.yaml');
     writeFileSync(bad, JSON.stringify({ modules: { a: { uses: './steps.ts#broken' } } }));
     const cli = await runCli(cluster, ['run', bad, '--data-dir', second!.dataDir]);
     assert.notEqual(cli.code, 0);
