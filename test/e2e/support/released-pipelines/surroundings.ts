@@ -1,0 +1,62 @@
+/** The files, programs and parameters that the released pipelines assume but do not include. */
+
+/** Replaces every URL in the manual. The sandbox has a network of its own, so the port is free. */
+export const RECEIVER_URL = 'http://127.0.0.1:8099';
+
+export const SECRETS: Readonly<Record<string, string>> = {
+  CHAT_HOOK: `${RECEIVER_URL}/chat`,
+  DEPLOY_TOKEN: 'deploy-token',
+  NPM_TOKEN: 'npm-token',
+};
+
+/** The files beside each pipeline of the manual. */
+export const INPUT_FILES: Readonly<Record<string, string>> = {
+  'data/sizes.txt': '1\n20\n300\n',
+  'greet.sh': 'echo "Hello, $WHO"\n',
+  'lint.sh': '#!/bin/sh\nfind . -type f | sort\n',
+  Makefile: 'all:\n\tmkdir -p build && cp text.txt build/app\n',
+  'sizes.env': 'UNIT=kB\n',
+  'text.txt': 'the quick fox and the lazy dog\n',
+  'web/package.json': '{}\n',
+};
+
+/** Required parameters, and those that keep an example small. run-samples.ts makes the files in /tmp. */
+export const PARAMS: Readonly<Record<string, readonly string[]>> = {
+  'examples/audit': ['folder=/tmp/packages'],
+  'examples/primes': ['limit=10000'],
+  'examples/train': ['samples=200', 'shards=2', 'rounds=2'],
+  'examples/transcode': ['src=/tmp/videos/day/clip.mov', 'part=1'],
+  'examples/video-tree': ['videos=/tmp/videos'],
+  'archive.yaml': ['files=data'],
+  'count.yaml': ['text=text.txt'],
+  'functions.yaml': ['text=text.txt'],
+  'greet.yaml': ['who=Ada', 'event=text.txt'],
+  'release-branch.yaml': ['main=main'],
+  'report.yaml': ['text=text.txt'],
+  'transcode.yaml': ['src=/tmp/videos/day/clip.mov'],
+  'tree.yaml': ['videos=/tmp/videos'],
+  'word-count.yaml': ['text=text.txt'],
+  'words.yaml': ['text=text.txt'],
+};
+
+const ECHO = 'echo "${0##*/}" "$@"';
+const REAL = 'exec "/usr/bin/${0##*/}" "$@"';
+const FICTIONAL =
+  'clean copy cut-film download encode fetch join load merge print publish render report scan unlock upload work';
+
+/**
+ * Shell scripts that come first on the node's PATH. They print their arguments instead of programs
+ * that are fictional, use the network, take long or report on the host.
+ */
+export const STAND_INS: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(`${FICTIONAL} df java npx torchrun`.split(' ').map((name) => [name, ECHO])),
+  npm: `${ECHO}; if [ "$*" = 'run build' ]; then mkdir dist; cp package.json dist; fi`,
+  git: `[ "$1" = clone ] || ${REAL}; ${ECHO}`,
+  sleep: `[ "$1" = 3600 ] || ${REAL}`,
+  make: `if [ -e Makefile ] || [ "$1" = --version ]; then ${REAL}; fi; ${ECHO}`,
+  python3: `case "$*" in --version) echo Python 3.13.0;; train.py | '-m trainer') ${ECHO};; *) ${REAL};; esac`,
+  // The first manual splits a file that no module has made, and has a fictional `split` too.
+  split: `[ $# = 0 ] && exit; [ -e words.txt ] || seq 1000 > words.txt; ${REAL}`,
+  // The real log has timings and addresses, and the real probe times out on a busy host.
+  ffmpeg: `case "$1" in *-version) echo ffmpeg version 5.1;; *) ${REAL} 2> /dev/null;; esac`,
+};
