@@ -379,7 +379,7 @@ test('an empty file, one with holes, and names of any signs go out and in as the
     },
   ];
   const back = await one.execute(
-    'ls -1 "$D/d" | wc -l; wc -c < "$S"; tail -c 3 "$S"',
+    'find "$D/d" -type f | wc -l; wc -c < "$S"; tail -c 3 "$S"',
     { inputs: inputs.map(({ variable }) => ({ variable, module: 0, output: 'a' })) },
     inputs,
   );

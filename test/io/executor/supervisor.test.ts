@@ -1,11 +1,11 @@
 /** The supervisor's own deadline handling, signals and death. conformance/ covers the death of the node. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import type { TestContext } from 'node:test';
-import { lacks, SETSID } from '../../support/portable.ts';
+import { SETSID } from '../../support/portable.ts';
 import { bench, bundled, command, lives, temporaryFolder, until } from './harness.ts';
 
 const skip = process.platform === 'win32' && 'needs POSIX signals';
@@ -190,7 +190,11 @@ test(
 
 test(
   'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start',
-  { skip: lacks('prlimit') },
+  {
+    skip:
+      spawnSync('prlimit', ['--pid', String(process.pid)]).status !== 0 &&
+      "needs util-linux's prlimit",
+  },
   async (t) => {
     // Disable launchers, because a ready one needs no new descriptors.
     const { run, executor } = bench(t, { maxLaunchers: 0 });
