@@ -12,7 +12,7 @@ import type { AddressInfo } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import test, { mock } from 'node:test';
+import test, { type TestContext } from 'node:test';
 import { Client } from '../../../src/cli/client/client.ts';
 import { knockWebSocket } from '../../../src/io/diagnosis/knock-websocket.ts';
 import { issueSelfSigned } from '../../../src/io/http/tls/self-signed.ts';
@@ -57,27 +57,37 @@ proxy.on('connect', ({ url = '', headers, socket }: http.IncomingMessage) => {
 for (const server of [plain, proxy]) await once(server.listen(0, '127.0.0.1').unref(), 'listening');
 const portOf = (server: http.Server): number => (server.address() as AddressInfo).port;
 
-mock.method(dns.promises, 'lookup', resolve);
-mock.method(
-  dns,
-  'lookup',
-  (name: string, _options: unknown, done: (...results: unknown[]) => void) => {
-    resolve(name).then((all) => done(null, all), done);
-  },
-);
-syncBuiltinESMExports();
-
 function setProxy(password: string): void {
   const url = `http://me:${password}@127.0.0.1:${portOf(proxy)}`;
   Object.assign(process.env, { HTTP_PROXY: url, https_proxy: url });
 }
 
-test.beforeEach(() => {
-  for (const name of Object.keys(process.env))
-    if (/_proxy$|^OTEL_/i.test(name)) delete process.env[name];
+/** Sets the proxy and the resolver for one test only, because test files share a process. */
+function useProxy(t: TestContext): void {
+  const saved = { ...process.env };
+  const clearVariables = (): void => {
+    for (const name of Object.keys(process.env))
+      if (/_proxy$|^OTEL_/i.test(name)) delete process.env[name];
+  };
+  t.after(() => {
+    clearVariables();
+    Object.assign(process.env, saved);
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  t.mock.method(dns.promises, 'lookup', resolve);
+  t.mock.method(
+    dns,
+    'lookup',
+    (name: string, _options: unknown, done: (...results: unknown[]) => void) => {
+      resolve(name).then((all) => done(null, all), done);
+    },
+  );
+  syncBuiltinESMExports();
+  clearVariables();
   setProxy('hush%40');
   proxied = [];
-});
+}
 
 const clientOf = (urls: string[], fingerprints: string[] = []): Client =>
   new Client({
@@ -87,7 +97,8 @@ const clientOf = (urls: string[], fingerprints: string[] = []): Client =>
 const trace = (url: string): ReturnType<Collector['send']> =>
   new Collector({ url, resource: {}, ratio: 1 }).send([]);
 
-test('notifications, traces, WebSockets and the CLI use the proxy', async () => {
+test('notifications, traces, WebSockets and the CLI use the proxy', async (t) => {
+  useProxy(t);
   assert.equal(await errorOf('http://far.test/hook?a=1'), 'delivered');
   assert.equal(await trace('http://far.test:4318/v1/traces'), undefined);
   assert.equal(await knockWebSocket('ws://far.test:9000'), undefined);
@@ -101,6 +112,7 @@ test('notifications, traces, WebSockets and the CLI use the proxy', async () => 
 });
 
 test('certificates and pins are verified inside a tunnel', async (t) => {
+  useProxy(t);
   assert.match(await errorOf('https://far.test/'), /not trusted.*through the proxy/);
   await assert.rejects(clientOf(['https://far.test']).get('/'), /not trusted/);
   await clientOf(['https://far.test'], [new X509Certificate(cert).fingerprint256]).get('/');
@@ -111,7 +123,8 @@ test('certificates and pins are verified inside a tunnel', async (t) => {
   assert.match((await trace('https://other.test/'))!.reason, /ALTNAME/);
 });
 
-test('servers on loopback and the LAN are reached directly', async () => {
+test('servers on loopback and the LAN are reached directly', async (t) => {
+  useProxy(t);
   for (const host of ['127.0.0.1', 'lan.test']) {
     const url = `http://${host}:${portOf(plain)}`;
     assert.equal(await errorOf(url), 'delivered');
@@ -121,7 +134,8 @@ test('servers on loopback and the LAN are reached directly', async () => {
   assert.deepEqual(proxied, []);
 });
 
-test('errors name the proxy but not its password, and are not final', async () => {
+test('errors name the proxy but not its password, and are not final', async (t) => {
+  useProxy(t);
   setProxy('hush-wrong');
   const traced = await trace('http://far.test/');
   assert.equal(traced?.isFinal, false);
@@ -141,7 +155,8 @@ test('errors name the proxy but not its password, and are not final', async () =
   assert.match(await errorOf('https://far.test/'), /the proxy in https_proxy is not of the form/);
 });
 
-test('NO_PROXY accepts domains, ports and ranges, and this host is always exempt', () => {
+test('NO_PROXY accepts domains, ports and ranges, and this host is always exempt', (t) => {
+  useProxy(t);
   process.env['NO_PROXY'] =
     'A.test, .b.test *.c.test,d.test:81,192.0.2.0/25,[2001:db8::1]:80,::/999,';
   const isExempt = (host: string): boolean => proxyFor(new URL(`http://${host}`)) === undefined;
@@ -159,7 +174,8 @@ const noGit = spawnSync('git', ['--version']).status !== 0 && 'needs git';
 test(
   'git takes the same routes, and a redirect suggests the .git suffix',
   { skip: noGit },
-  async () => {
+  async (t) => {
+    useProxy(t);
     const fetched = (url: string): Promise<void> =>
       withCheckout({ url, ref: 'HEAD', depth: 1, credentials: 'token' }, () => Promise.resolve());
     await assert.rejects(
