@@ -15,6 +15,7 @@ import type { DirectoryBlobStore } from '../blobs/directory-store.ts';
 import { importFile } from '../blobs/import-file.ts';
 import { wholeFile } from '../blobs/layout.ts';
 import { callEngine, type Engine } from '../containers/engine.ts';
+import { diskSpaceFromStatfs } from '../disk/disk-space.ts';
 import { hexOf, openArchive, writeArchive } from './archive.ts';
 import { query, transfer } from './client.ts';
 import { listedImages } from './manifest-list.ts';
@@ -241,11 +242,11 @@ export class EngineImages {
 
   /** Saves an image to a file that has no name, so that it cannot outlive this process. */
   async #withArchive<T>(image: Inspected, use: (file: FileHandle) => Promise<T>): Promise<T> {
-    const { bavail, bsize } = await statfs(this.#store.path);
-    if (bavail * bsize < image.Size)
+    const { free } = diskSpaceFromStatfs(await statfs(this.#store.path));
+    if (free < image.Size)
       throw new ImageError(
         'exhausted',
-        `saving the image needs ${sizeText(image.Size)} in the data directory, which has ${sizeText(bavail * bsize)} free`,
+        `saving the image needs ${sizeText(image.Size)} in the data directory, which has ${sizeText(free)} free`,
       );
     const path = this.#store.temporary();
     const output = await open(path, 'wx+', 0o600);
