@@ -90,6 +90,8 @@ test('a command that earlier releases ran differently gets a warning', async () 
   for (const [module, expected] of [
     [{ services, run: 'client & kill %1' }, /counted its services first/],
     [{ services, run: 'client 2>&1 && kill %1' }, /^$/],
+    [{ services, run: 'wait $(jobs -p)' }, /does not list services/],
+    [{ services, run: 'client & wait $(jobs -p)' }, /^$/],
     [{ run: 'client & kill %1' }, /^$/],
     [{ shell: 'pwsh -File {0}', run: 'a' }, /stops at the first error/],
     [{ shell: 'pwsh -File {0}', run: "$ErrorActionPreference = 'Continue'; a" }, /^$/],

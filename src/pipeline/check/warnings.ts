@@ -70,6 +70,11 @@ function* changedMeanings({ action, env }: ModuleSpec): Generator<string> {
   const job = services.length > 0 && /\b(?:kill|wait) [^\n;|&]{0,40}?(%\d+)/.exec(command)?.[1];
   if (job && scanShell(command).jobStarts.length > 0)
     yield `${quote(job)} counts the command's own background jobs, but some earlier versions counted its services first; use a process ID saved from \`$!\``;
+  if (services.length > 0 && !/\bkill\b/.test(command)) {
+    const { programs, jobStarts } = scanShell(command);
+    if (programs.has('jobs') && jobStarts.length === 0)
+      yield '`jobs` does not list services here, although some earlier versions did; refer to them as `%1`, `%2` and so on in `kill` and `wait`';
+  }
   const isCustomPowerShell =
     /\nexec (?!pwsh -NoProfile -NonInteractive -File "\$1"$)(?:\S*\/)?pwsh\b.*$/.test(command);
   // Skein sets the preference once itself.

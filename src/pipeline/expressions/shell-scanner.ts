@@ -29,8 +29,8 @@ export interface ShellOutline {
   readonly programs: Set<string>;
   /** The offset of each `&` that starts a background job. */
   readonly jobStarts: number[];
-  /** Each `$!` that the shell expands. */
-  readonly lastJobReads: TextRange[];
+  /** Each `$!` that the shell expands. A block is a loop, braces, or code such as that of a trap. */
+  readonly lastJobReads: (TextRange & { readonly isInBlock: boolean })[];
 }
 
 /** @param ends The end offset of each expression in the text, by its start offset. */
@@ -119,6 +119,7 @@ class Scanner {
   readonly #end: number;
   #at: number;
   #depth: number;
+  #openBlocks = 0;
   /** The here-documents whose bodies start on the next line. */
   #documents: OpenDocument[] = [];
 
@@ -168,6 +169,10 @@ class Scanner {
   }
 
   #addWord(command: SimpleCommand, word: string): void {
+    if (command.program === '' || command.program === 'function') {
+      if (/^(?:\{|for|select|until|while)$/.test(word)) this.#openBlocks++;
+      if (word === '}' || word === 'done') this.#openBlocks--;
+    }
     if (command.program === '' && !BEFORE_PROGRAM.test(word)) this.#scan.programs.add(word);
     command.add(word);
   }
@@ -175,7 +180,8 @@ class Scanner {
   #takeLastJob(): boolean {
     const start = this.#at;
     const isNext = this.#take('$!') || this.#take('${!}');
-    if (isNext) this.#scan.lastJobReads.push({ start, end: this.#at });
+    if (isNext)
+      this.#scan.lastJobReads.push({ start, end: this.#at, isInBlock: this.#openBlocks > 0 });
     return isNext;
   }
 
@@ -291,6 +297,7 @@ class Scanner {
 
   #inner(range: TextRange, as: 'commands' | 'text'): void {
     const scanner = new Scanner(this.#scan, range, this.#depth);
+    scanner.#openBlocks = this.#openBlocks + Number(as === 'commands');
     scanner.#nested(() => (as === 'text' ? scanner.#expanded() : scanner.commands()));
   }
 

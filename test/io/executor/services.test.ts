@@ -134,6 +134,11 @@ test("a command's own jobs come before its services [full]", async (t) => {
   const shared = bench(t);
   for (const command of [
     'sleep 600 & kill -9 %1; wait',
+    'jobs -p; wait $(jobs -p)',
+    'for n in 1 2; do wait $!; echo $n & done; wait $(jobs -p)',
+    'next() { wait $!; echo $1 & }; next 1; next 2; wait',
+    'eval "$NO_JOBS"; wait $! $(jobs -p)',
+    'if false; then true & fi; echo "[$!]"; kill $(jobs -p) || echo none; wait',
     '(sleep 0.5; exit 3) & wait %1 || echo $?',
     'sleep 0.1 & while kill -0 %1; do sleep 0.1; done',
     'true & wait; kill %1 || echo none; kill $(jobs -p) || echo none; wait',

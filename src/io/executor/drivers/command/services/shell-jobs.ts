@@ -4,43 +4,63 @@
  * jobs. This file lets them fall back to the services where the command has no such job. It has to
  * be shell code, because only the running shell knows its jobs.
  */
-import { scanShell, type ShellOutline } from '../../../../../pipeline/expressions/shell-scanner.ts';
+import {
+  scanShell,
+  type ShellOutline,
+  type TextRange,
+} from '../../../../../pipeline/expressions/shell-scanner.ts';
 
 /** The file in a service's directory that receives its exit status. */
 export const STATUS_FILE = 'status';
 
 const JOB_SPEC = /(?:^|[\s"'=])%(?:\d+|[%+-]?)(?![^\s"';&|)])/;
+const KILLS = /\bkill\b/;
 const KILLS_ALL_JOBS = /\bkill(?: +-\w+)* +(?:\$\(|`)jobs\b/;
 
 /** Whether a command may refer to a job that it has not started. */
 export function mayUseServicesAsJobs(command: string): boolean {
   const outline = scanShell(command);
-  const {
-    lastJobReads,
-    jobStarts: [firstStart = Infinity],
-  } = outline;
   return (
     (/\b(?:kill|wait)\b/.test(command) && JOB_SPEC.test(command)) ||
-    lastJobReads.some(({ start }) => start < firstStart) ||
-    listsOnlyServices(outline) ||
+    readsOfLastService(command, outline).length > 0 ||
+    listsServices(command, outline) ||
     KILLS_ALL_JOBS.test(command)
   );
 }
 
-/** A command that starts jobs may count them or wait for each, so it must not see the services. */
-function listsOnlyServices({ programs, jobStarts }: ShellOutline): boolean {
-  return programs.has('jobs') && jobStarts.length === 0;
+/** Whether the command may start a job without an `&` in its text. */
+function mayHideJobs({ programs }: ShellOutline): boolean {
+  return ['.', 'source', 'eval', 'coproc'].some((program) => programs.has(program));
+}
+
+/**
+ * Returns each `$!` that precedes the command's own jobs. One in a loop, function or trap may also
+ * run after them, as in `do wait $!; work & done`, and must be empty until then.
+ */
+function readsOfLastService(command: string, outline: ShellOutline): readonly TextRange[] {
+  if (mayHideJobs(outline) && !KILLS.test(command)) return [];
+  const [firstStart] = outline.jobStarts;
+  if (firstStart === undefined) return outline.lastJobReads;
+  return outline.lastJobReads.filter(({ start, isInBlock }) => start < firstStart && !isInBlock);
+}
+
+/** `jobs` lists the services only for a command that kills jobs and cannot have any of its own. */
+function listsServices(command: string, outline: ShellOutline): boolean {
+  const { programs, jobStarts } = outline;
+  return (
+    programs.has('jobs') && KILLS.test(command) && jobStarts.length === 0 && !mayHideJobs(outline)
+  );
 }
 
 const FUNCTIONS = [
   // Sets skein_args to the arguments, numbered as at level 4. It leaves it empty if the shell knows
-  // every job, or if the command has started jobs and tolerates a failure here, as in `kill %1 ||
-  // true`: it may then mean one of its own that has ended.
+  // every job, or if the command has jobs and tolerates a failure here, as in `kill %1 || true`:
+  // it may then mean one of its own that has ended or was never started.
   `skein_resolve() {
     local arg pid n unknown= strict=0; skein_args=;
     for arg; do case $arg in %*) command jobs -p "$arg" > /dev/null 2>&1 || unknown=1;; esac; done;
     [ -n "$unknown" ] || return 0;
-    if [ -n "\${!:-}" ]; then
+    if [ -n "$skein_has_jobs\${!:-}" ]; then
       case $- in *e*) set +e; (set -e; false; true); strict=$?; set -e;; esac;
       [ $strict != 0 ] || return 0;
     fi;
@@ -77,12 +97,14 @@ const FUNCTIONS = [
     esac;
   }`,
   `wait() {
-    local IFS=' ' arg code=0;
+    local IFS=' ' arg code=0 service=;
     case \${1:--} in -*)
       [ $# != 0 ] || for arg in $skein_ending; do skein_wait "$arg" || :; done;
       command wait "$@"; return;;
     esac;
     skein_resolve "$@"; [ -z "$skein_args" ] || set -- $skein_args;
+    for arg; do case " $skein_pids " in *" $arg "*) service=1;; esac; done;
+    [ -n "$service" ] || { command wait "$@"; return; };
     for arg; do code=0; skein_wait "$arg" || code=$?; done;
     return $code;
   }`,
@@ -110,11 +132,12 @@ export function withServicesAsJobs(command: string, pids: readonly number[]): st
     `skein_pids='${pids.join(' ')}' skein_count=${pids.length} skein_last=${pids.at(-1)} skein_ending=`,
     `skein_specs='${pids.map((_, at) => `%${at + 1}`).join(' ')}'`,
     `skein_kills_all=${KILLS_ALL_JOBS.test(command) ? '1' : ''}`,
+    `skein_has_jobs=${outline.jobStarts.length > 0 ? '1' : ''}`,
     'skein_folder=${SKEIN_OUTPUT%/*}',
     ...FUNCTIONS,
-    ...(listsOnlyServices(outline) ? [JOBS_FUNCTION] : []),
+    ...(listsServices(command, outline) ? [JOBS_FUNCTION] : []),
   ];
-  const rewritten = outline.lastJobReads.reduceRight(
+  const rewritten = readsOfLastService(command, outline).reduceRight(
     (text, { start, end }) => `${text.slice(0, start)}\${!:-$skein_last}${text.slice(end)}`,
     command,
   );
