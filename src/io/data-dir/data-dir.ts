@@ -134,15 +134,15 @@ async function acquireDefault(env: Environment, options: DataDirOptions): Promis
   throw noFreeDirError(env);
 }
 
-/** A host that was renamed or reinstalled cannot be told from a clone, so it becomes a new node. */
+/** A renamed or replaced host cannot be told from an additional one, so it becomes a new node. */
 function renameWarnings(taken: string, env: Environment, host: LockHost): string[] {
-  const similar = defaultDirs(env, host).find(
-    ({ owner }) =>
-      owner !== undefined && (owner.name === host.name) !== (owner.machine === host.machine),
-  );
-  if (similar?.owner === undefined) return [];
+  const others = defaultDirs(env, host).filter(({ path }) => otherHostOf(path, host) !== undefined);
+  const former =
+    others.find(({ owner }) => owner?.name === host.name || owner?.machine === host.machine) ??
+    others.find(({ path }) => !existsSync(join(path, SOCKET_NAME)));
+  if (former?.owner === undefined) return [];
   return [
-    `this host starts as a new node, because ${similar.path} belongs to the host ${similar.owner.name}. If that is this host before it was renamed or reinstalled, stop the node, and delete ${taken} and ${join(similar.path, HOST_FILE)}`,
+    `this host starts as a new node, because ${former.path} belongs to the host ${former.owner.name}. If that is this host before it was renamed, reinstalled or replaced, stop the node, and delete ${taken} and ${join(former.path, HOST_FILE)}`,
   ];
 }
 

@@ -34,7 +34,10 @@ export function hostAt(path: string): LockHost {
 /** Returns the host that last used a directory, or undefined if it is unknown or does not matter. */
 function ownerOf(dir: string, self: LockHost): LockHost | undefined {
   const owner = readHost(join(dir, HOST_FILE)) ?? lockHolderOf(dir);
-  return owner?.hasLocalDisk === true && self.hasLocalDisk === true ? undefined : owner;
+  if (owner?.hasLocalDisk === true && self.hasLocalDisk === true) return undefined;
+  // A container has no machine ID, and may get a new name at each start, so only its lock counts.
+  const mayBeRenamed = owner?.machine === '' && self.machine === '' && !isSameHost(owner, self);
+  return mayBeRenamed ? lockHolderOf(dir) : owner;
 }
 
 /** Earlier versions name their host only while they hold the lock. */
@@ -86,7 +89,7 @@ export function usableDirs(env: Environment, self = hostAt(dataRoot(env))): Defa
   if (all.every(({ owner }) => owner === undefined)) return all;
   const usable = all.filter(({ owner }) => owner === undefined || isSameHost(owner, self));
   const rankOf = ({ path, owner }: DefaultDir): number =>
-    owner !== undefined || existsSync(join(path, HOST_FILE)) ? 0 : 1;
+    owner !== undefined ? 0 : existsSync(join(path, HOST_FILE)) ? 1 : 2;
   return usable.sort((a, b) => rankOf(a) - rankOf(b));
 }
 

@@ -16,7 +16,7 @@ import type { LockHost } from '../../../src/io/data-dir/lock-host.ts';
 const home = mkdtempSync(join(tmpdir(), 'skein-'));
 const env = { HOME: home, XDG_DATA_HOME: home };
 const dirOf = (name: string): string => join(home, 'skein', name);
-test.afterEach(() => rmSync(home, { recursive: true, force: true }));
+const removeHome = (): void => rmSync(home, { recursive: true, force: true });
 
 const anser = { name: 'anser', machine: 'a', boot: 'a1' };
 const branta = { name: 'branta', machine: 'b', boot: 'b1' };
@@ -28,7 +28,8 @@ async function visit(host: LockHost, dataDir?: string): Promise<DataDir> {
   return dir;
 }
 
-test('each host returns to its own directory, even if an earlier one is free', async () => {
+test('each host returns to its own directory, even if an earlier one is free', async (t) => {
+  t.after(removeHome);
   const server = { name: 'files', machine: 'f', boot: 'f1', hasLocalDisk: true };
   const slots = [];
   for (const host of [anser, server, branta, { ...branta, boot: 'b2' }, server, anser])
@@ -39,13 +40,15 @@ test('each host returns to its own directory, even if an earlier one is free', a
   assert.equal((await visit(server)).slot, 1);
 });
 
-test('a directory on a local disk survives a new host name and machine ID', async () => {
+test('a directory on a local disk survives a new host name and machine ID', async (t) => {
+  t.after(removeHome);
   await visit({ ...anser, hasLocalDisk: true });
   const { slot, warnings } = await visit({ ...branta, hasLocalDisk: true });
   assert.deepEqual([slot, warnings], [0, []]);
 });
 
-test('a clone gets its own directory, and is told what to do if it was only renamed', async () => {
+test('a clone gets its own directory, and is told what to do if it was only renamed', async (t) => {
+  t.after(removeHome);
   await visit(anser);
   const clone = { ...branta, machine: anser.machine };
   assert.match((await visit(clone)).warnings.join(), /belongs to the host anser.*renamed/);
@@ -53,7 +56,27 @@ test('a clone gets its own directory, and is told what to do if it was only rena
   assert.equal((await visit(clone)).slot, 0);
 });
 
-test("another host's default directory is refused, and any other moves with a warning", async () => {
+test('a container without a machine ID keeps its directory under a new host name', async (t) => {
+  t.after(removeHome);
+  const pod = (name: string): LockHost => ({ name, machine: '', boot: name });
+  await visit(pod('a'));
+  assert.equal((await visit(pod('b'))).slot, 0);
+  const running = await acquireDataDir({ env, host: pod('c'), dataDir: dirOf('0') });
+  assert.equal((await visit(pod('d')).finally(() => running.release())).slot, 1);
+  assert.equal((await visit(pod('d'))).slot, 1, 'a name that stays keeps its own directory');
+  assert.equal((await visit(anser)).slot, 2);
+});
+
+test("a new host warns if it passes over a stopped node's directory", async (t) => {
+  t.after(removeHome);
+  const running = await acquireDataDir({ env, host: anser });
+  assert.deepEqual((await visit(branta).finally(() => running.release())).warnings, []);
+  const replacement = { name: 'cygnus', machine: 'c', boot: 'c1' };
+  assert.match((await visit(replacement)).warnings.join(), /new node.*the host anser/);
+});
+
+test("another host's default directory is refused, and any other moves with a warning", async (t) => {
+  t.after(removeHome);
   await visit(anser, dirOf('0'));
   await assert.rejects(visit(branta, dirOf('0')), /belongs to the host anser/);
   await visit(anser, dirOf('volume'));
@@ -67,6 +90,7 @@ test('the CLI and the service use the first directory of their own host', async 
   await visit(anser);
   const own = await acquireDataDir({ env, isFirstNode: true });
   t.after(() => own.release());
+  t.after(removeHome);
   await assert.rejects(acquireDataDir({ env, isFirstNode: true }), /Another process is using/);
   assert.deepEqual(knownDataDirs(env), [dirOf('1')]);
   const { command, dataDir } = await planService({ env, cwd: home }, {}, false);
@@ -76,7 +100,8 @@ test('the CLI and the service use the first directory of their own host', async 
   assert.deepEqual(dataDirsOfAllHosts(env), [dirOf('0'), dirOf('1'), elsewhere]);
 });
 
-test("an earlier version's node keeps its directory once another host has seen its lock", async () => {
+test("an earlier version's node keeps its directory once another host has seen its lock", async (t) => {
+  t.after(removeHome);
   const earlier = await acquireDataDir({ env, host: anser });
   rmSync(dirOf('0/node.host'));
   await assert.rejects(
