@@ -143,9 +143,7 @@ async function run(root: string, nodes: NodeProcess[]): Promise<boolean> {
     await loadPipeline(path.join(import.meta.dirname, '../audit/pipeline.ts')),
     { ledger, report },
   );
-  const leader = nodes.find((node) => node.name === status.leader)!;
-  const others = nodes.filter((node) => node !== leader);
-  const contact = others[0]!;
+  let contact = nodes.find((node) => node.name !== status.leader)!;
   say(`web UI: ${colour('bold', await loginLink(contact))}`);
   // Give the user time to open the web UI.
   if (process.stdout.isTTY) await sleep(TO_OPEN_MS);
@@ -154,6 +152,13 @@ async function run(root: string, nodes: NodeProcess[]): Promise<boolean> {
     `submitted the audit through ${colour('cyan', contact.name)}: ${spec.modules.length} modules`,
   );
   await follow(contact, runId, (view) => done(view) * 3 >= view.modules.total);
+  // On a busy host, another node may have become the leader in the meantime.
+  const leader = await until('a leader', async () => {
+    const { leader: name } = await contact.get<StatusJson>('/api/v1/status');
+    return nodes.find((node) => node.name === name);
+  });
+  const others = nodes.filter((node) => node !== leader);
+  if (contact === leader) contact = others[0]!;
   const killedAt = Date.now();
   leader.kill('SIGKILL');
   say(
