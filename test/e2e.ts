@@ -17,6 +17,7 @@ const LONG = [
   'e2e/page',
   'e2e/crash',
   'e2e/upgrade',
+  'e2e/released-pipelines',
   'e2e/install',
   'e2e/simulator',
   'e2e/lost-files',
