@@ -66,6 +66,7 @@ import { ConflictWatch } from './secrets/conflict-watch.ts';
 import { Resealer } from './secrets/resealer.ts';
 import { HttpWorkers } from './http-workers/http-workers.ts';
 import { Elastic } from './elastic/elastic.ts';
+import { otherMembers } from './member/other-members.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -382,7 +383,7 @@ export class NodeRuntime {
   start(): void {
     const { transport } = this.context.ports;
     this.host.recover();
-    this.context.keyWait.start(this.host);
+    this.context.keyWait.start(() => otherMembers(this.context, this.host));
     this.blobs.start();
     this.caches.start();
     this.images.start();

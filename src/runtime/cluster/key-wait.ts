@@ -4,25 +4,24 @@
  * sends beacons, but does not vote, lead, take over, or found or join a cell. Otherwise it would
  * continue the cluster's runs on its own, or carry them into another cluster.
  */
-import { nodeOfMember, type CellId, type NodeId } from '../../core/lib/ids.ts';
+import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
-import { commandType, decodeCommand } from '../../protocol/command-codec.ts';
 import type { Beacon } from '../../protocol/messages.ts';
-import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
-import type { Replica } from '../member/replica.ts';
-import { readKnownCell } from './known-cell.ts';
-
-const NAMES_SHOWN_MAX = 3;
 
 const KEY_WAIT_ADVICE =
   'give the other nodes the same key, restart this one with their key, or run `skein key accept` on it';
 
-interface Awaited {
+export interface OtherMembers {
   /** The other members that this node knows of. A node without a log knows of none. */
   readonly nodes: ReadonlySet<NodeId>;
   readonly cell: CellId;
+  /** Some of their names in parentheses after a space, or ''. */
+  readonly names: string;
+}
+
+interface Awaited extends OtherMembers {
   readonly reason: string;
 }
 
@@ -55,18 +54,17 @@ export class KeyWait {
     return new SkeinError('NO_QUORUM', `this node is ${this.reason}; ${KEY_WAIT_ADVICE}`);
   }
 
-  /** Decides whether to wait. Call this after the log is recovered, and before it is started. */
-  start({ replica, previous, isMember, cell: logCell }: CellHost): void {
-    const { ports, self, init, troubles } = this.#context;
+  /**
+   * Decides whether to wait. Call this after the log is recovered, and before it is started.
+   * @param others Returns undefined if the node has nobody to wait for.
+   */
+  start(others: () => OtherMembers | undefined): void {
+    const { ports, init, troubles } = this.#context;
     if (ports.newKey === undefined || mutant(init, 'new-key-trusted')) return;
-    const { voters = [], outgoing = [], standbys = [] } = replica?.config ?? {};
-    const members = [...voters, ...outgoing, ...standbys].map(nodeOfMember);
-    const nodes = new Set([...members, ...(previous?.targetNodes ?? [])]);
-    nodes.delete(self);
-    const cell = previous?.target ?? (logCell || readKnownCell(ports.disk));
-    if (cell === '' || (isMember && nodes.size === 0)) return ports.newKey.confirm();
-    const reason = `waiting for a member with the same cluster key${listNames(nodes, replica)}, because its key was changed`;
-    this.#awaited = { nodes, cell, reason };
+    const members = others();
+    if (members === undefined) return ports.newKey.confirm();
+    const reason = `waiting for a member with the same cluster key${members.names}, because its key was changed`;
+    this.#awaited = { ...members, reason };
     troubles.report('key-unconfirmed', `the node is ${reason}; ${KEY_WAIT_ADVICE}`);
   }
 
@@ -105,18 +103,4 @@ function isOfMember({ node, cell }: Beacon, awaited: Awaited): boolean {
   if (awaited.nodes.has(node)) return true;
   if (cell === null || cell.term === 0) return false;
   return [cell, ...(cell.former ?? [])].some(({ id }) => id === awaited.cell);
-}
-
-/** Lists some names in parentheses. It searches the log, which is not applied without a leader. */
-function listNames(nodes: ReadonlySet<NodeId>, replica: Replica | undefined): string {
-  if (replica === undefined || nodes.size === 0) return '';
-  const names = new Map(replica.state.nodeNames);
-  for (let index = replica.appliedIndex + 1; index <= replica.raft.lastIndex; index += 1) {
-    const { kind, data } = replica.raft.entry(index)!;
-    if (kind !== 'command' || commandType(data) !== 'sessionOpen') continue;
-    const command = decodeCommand(data);
-    if (command.type === 'sessionOpen') names.set(command.node, command.name);
-  }
-  const all = Array.from(nodes, (node) => names.get(node) ?? node.slice(-8)).sort();
-  return ` (${all.slice(0, NAMES_SHOWN_MAX).join(', ')}${all.length > NAMES_SHOWN_MAX ? ', …' : ''})`;
 }
