@@ -234,3 +234,11 @@ test('files of the source that are there already are not spoken of as missing', 
     'source: scanned 0 of 3,011 files (2 KiB), uploading the new ones\n',
   );
 });
+
+test('skipped source files are named once, although completion is reported twice', () => {
+  const said: string[] = [];
+  const stderr = { write: (text: string) => said.push(text) };
+  const meter = new UploadMeter({ stderr, env: {}, now: () => 0 } as unknown as CliIo);
+  for (const done of [0, 2, 2]) meter.source({ files: 2, bytes: 9, done, leftOut: ['pipe'] });
+  assert.equal(said.join('').match(/skipped files/g)?.length, 1);
+});

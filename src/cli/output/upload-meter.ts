@@ -11,6 +11,7 @@ export class UploadMeter {
   readonly #began: number;
   #total = 0;
   #sent = 0;
+  #hasNamedSkipped = false;
   #source: SourceProgress | undefined;
 
   constructor(io: CliIo) {
@@ -45,7 +46,8 @@ export class UploadMeter {
   source(progress: SourceProgress): void {
     const { files, done, leftOut } = progress;
     this.#source = done < files ? progress : undefined;
-    if (done === files && leftOut.length > 0) {
+    if (done === files && leftOut.length > 0 && !this.#hasNamedSkipped) {
+      this.#hasNamedSkipped = true;
       this.#line.end();
       line(this.#io.stderr, leftOutText(leftOut));
     } else if (done < files) this.#line.update(() => this.#text());
