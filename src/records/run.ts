@@ -119,6 +119,8 @@ const resumes = struct({
   run: name,
   modules: list(resumedModule, limits.MODULES_PER_RUN_MAX),
   stale: added(5, staleResults),
+  /** Whether modules of the earlier run can be found only by their `legacyName`. */
+  renamed: added(6, flag),
 });
 
 export const runRest = struct({

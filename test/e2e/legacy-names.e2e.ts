@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
+import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
 import type { ModuleJson } from '../../src/io/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
@@ -73,7 +75,11 @@ scenario('legacy names', { size: 1 }, async (cluster, step) => {
     const push = { run: `echo pushed >> ${effects}`, effectful: true };
     const modules = (prefix: string): object => ({
       [`${prefix}make`]: { run: 'true' },
-      [`${prefix}push`]: { ...push, needs: [`${prefix}make`] },
+      [`${prefix}push`]: {
+        ...push,
+        needs: [`${prefix}make`],
+        env: { MADE: `\${{ needs['${prefix}make'].result }}` },
+      },
     });
     const earlier = await skein(
       'run',
@@ -82,9 +88,11 @@ scenario('legacy names', { size: 1 }, async (cluster, step) => {
       'name',
     );
     write('part.yaml', { modules: modules('') });
-    await skein(
+    const resumed = await skein(
       'run',
       file,
+      '-o',
+      'name',
       '--resume',
       earlier,
       '--rerun',
@@ -92,5 +100,12 @@ scenario('legacy names', { size: 1 }, async (cluster, step) => {
     );
     // One line is from the earlier run, and one from the copy that it lacked.
     assert.equal(readFileSync(effects, 'utf8'), 'pushed\npushed\n');
+
+    // Level 5 drops the old names, so it must refuse a run that depends on them, and no other.
+    const refusalOf = async (id: string): Promise<string | undefined> =>
+      unknownAt(5, await cluster.alive[0]!.get<RunSpec>(`/api/v1/runs/${id}/spec`));
+    assert.match((await refusalOf(resumed)) ?? '', /named differently/);
+    const again = await skein('run', file, '--resume', resumed, '-o', 'name');
+    assert.equal(await refusalOf(again), undefined);
   });
 });

@@ -1,12 +1,13 @@
 /** `skein run FILE --resume RUN`: reads the earlier run, and links the new run to its results. */
 import { resolve } from 'node:path';
 import { filesOfParam, specialMode } from '../../../core/cell/spec/files.ts';
-import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../io/http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
+import { literal } from '../../../pipeline/expressions/renaming.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
 import { withoutDefaults } from '../../../pipeline/params/computed-default.ts';
@@ -36,6 +37,8 @@ export class Resumption {
   #view: RunJson;
   #spec: RunSpec;
   #overrides: Overrides;
+  /** The current names of the earlier run's modules that had other names there. */
+  readonly #renamed = new Set<string>();
   /** The lines that have been printed, because a submission may be prepared more than once. */
   readonly #printed = new Set<string>();
 
@@ -134,7 +137,13 @@ export class Resumption {
     const stale = staleRecord(spec, earlier, verdicts);
     for (const text of reportLines(verdicts, shortId, stale?.params ?? [])) this.#print(text);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
-    return { ...spec, resumes: { run: runId, modules, ...(stale && { stale }) } };
+    const renamed = modules.some(({ module }) =>
+      [module, ...spec.modules[module]!.needs].some((at) =>
+        this.#renamed.has(spec.modules[at]!.name),
+      ),
+    );
+    const resumes = { run: runId, modules, ...(stale && { stale }), ...(renamed && { renamed }) };
+    return { ...spec, resumes };
   }
 
   /**
@@ -151,9 +160,11 @@ export class Resumption {
       rerun: new Set([...rerun].map(current)),
       reuse: new Set([...reuse].map(current)),
     };
+    for (const { name } of this.#spec.modules)
+      if (names.has(name)) this.#renamed.add(current(name));
     this.#spec = {
       ...this.#spec,
-      modules: this.#spec.modules.map((module) => ({ ...module, name: current(module.name) })),
+      modules: this.#spec.modules.map((module) => withNames(module, current)),
     };
     const moduleList = this.#view.moduleList.map(({ name, item, ...rest }) => ({
       ...rest,
@@ -227,6 +238,16 @@ export class Resumption {
     if (!this.#printed.has(text)) line(this.#io.stderr, text.replace(/\S.*/s, oneLine));
     this.#printed.add(text);
   }
+}
+
+/** Renames a module, and the dependencies that its expressions read. */
+function withNames(module: ModuleSpec, current: (name: string) => string): ModuleSpec {
+  const reference = (_match: string, quoted: string): string =>
+    `needs[${literal(current(quoted.replaceAll("''", "'")))}]`;
+  const text = JSON.stringify(module, (_key, value: unknown) =>
+    typeof value === 'string' ? value.replaceAll(/\bneeds\['((?:[^']|'')*)'\]/g, reference) : value,
+  );
+  return { ...(JSON.parse(text) as ModuleSpec), name: current(module.name) };
 }
 
 function successesOf({ moduleList }: RunJson): Pick<EarlierRun, 'successes' | 'finished'> {

@@ -157,6 +157,11 @@ const features: readonly VersionedFeature[] = [
     usage: ofModules(({ action }) => (action.type === 'worker' ? true : undefined)),
   },
   { since: 6, name: '`failed-values`', usage: ofModules(({ failedValues }) => failedValues) },
+  {
+    since: 6,
+    name: '`--resume` of a run whose modules an earlier version named differently',
+    usage: ({ resumes }) => (resumes?.renamed === true ? true : undefined),
+  },
 ];
 
 /** Whether a module can run correctly only on a node of level 3 or higher. */
