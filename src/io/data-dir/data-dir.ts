@@ -27,6 +27,7 @@ import {
   defaultDirs,
   HOST_FILE,
   hostAt,
+  mayBeOwnDir,
   noFreeDirError,
   otherHostOf,
   recordHost,
@@ -95,7 +96,7 @@ async function acquireNamed(path: string, env: Environment, host = hostAt(path))
   if (isDefault) recordLockHolder(path);
   const other = otherHostOf(path, host);
   // Services of earlier versions name directory 0 on every host.
-  if (isDefault && other !== undefined)
+  if (isDefault && other !== undefined && !mayBeOwnDir(path, host))
     throw new SkeinError(
       'DATA_DIR_LOCKED',
       `The data directory ${path} belongs to the host ${other}`,
@@ -138,7 +139,7 @@ async function acquireDefault(env: Environment, options: DataDirOptions): Promis
 function renameWarnings(taken: string, env: Environment, host: LockHost): string[] {
   const others = defaultDirs(env, host).filter(({ path }) => otherHostOf(path, host) !== undefined);
   const former =
-    others.find(({ owner }) => owner?.name === host.name || owner?.machine === host.machine) ??
+    others.find(({ path }) => mayBeOwnDir(path, host)) ??
     others.find(({ path }) => !existsSync(join(path, SOCKET_NAME)));
   if (former?.owner === undefined) return [];
   return [

@@ -55,6 +55,12 @@ export function otherHostOf(dir: string, self = hostAt(dir)): string | undefined
   return owner === undefined || isSameHost(owner, self) ? undefined : owner.name;
 }
 
+/** Whether a directory's host may be this one before it was renamed or reinstalled. */
+export function mayBeOwnDir(dir: string, self: LockHost): boolean {
+  const owner = ownerOf(dir, self);
+  return owner?.name === self.name || owner?.machine === self.machine;
+}
+
 /** Records that a directory belongs to a host. */
 export function recordHost(dir: string, host: LockHost): void {
   const file = join(dir, HOST_FILE);

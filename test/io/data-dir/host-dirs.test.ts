@@ -86,6 +86,15 @@ test("another host's default directory is refused, and any other moves with a wa
   );
 });
 
+test('a renamed or reinstalled host keeps the directory that its service names', async (t) => {
+  t.after(removeHome);
+  for (const same of [{ name: anser.name }, { machine: anser.machine }]) {
+    await visit(anser, dirOf('0'));
+    const { warnings } = await visit({ ...branta, ...same }, dirOf('0'));
+    assert.match(warnings.join(), /last used on the host anser/);
+  }
+});
+
 test('the CLI and the service use the first directory of their own host', async (t) => {
   await visit(anser);
   const own = await acquireDataDir({ env, isFirstNode: true });
