@@ -64,7 +64,7 @@ export function hintOf(code: ErrorCode): string {
 }
 
 /** Returns the hint for a write that failed with `code` and may have been recorded. */
-export function unknownOutcomeHint(code: ErrorCode, advice: string): string {
-  const remedy = code === 'NO_QUORUM' || code === 'API_UNREACHABLE' ? `${hintOf(code)} ` : '';
+export function unknownOutcomeHint(code: ErrorCode, advice: string, hint = hintOf(code)): string {
+  const remedy = code === 'NO_QUORUM' || code === 'API_UNREACHABLE' ? `${hint} ` : '';
   return `${remedy}The request may have been recorded. ${advice}`;
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { withAdvice } from '../../src/cli/client/write.ts';
+import { unknownOutcomeHint } from '../../src/error-hints.ts';
 import { SkeinError } from '../../src/errors.ts';
 import type { WriteOptions } from '../../src/runtime/api.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';
@@ -60,4 +61,14 @@ test('only an error with an unknown outcome gets the advice to repeat the write'
   );
   assert.equal(hint(new SkeinError('API_UNREACHABLE', '')), undefined);
   assert.equal(hint(new SkeinError('RUN_FINAL', '')), undefined);
+});
+
+test("a node's own remedy for a missing quorum replaces the usual one", () => {
+  const shown = (hint: string): unknown =>
+    (withAdvice(new SkeinError('NO_QUORUM', '', { hint }), 'Repeat.') as SkeinError).data['hint'];
+  assert.equal(shown('Use the key.'), 'Use the key. The request may have been recorded. Repeat.');
+  assert.equal(
+    shown(unknownOutcomeHint('NO_QUORUM', 'Send the header.')),
+    unknownOutcomeHint('NO_QUORUM', 'Repeat.'),
+  );
 });

@@ -44,8 +44,10 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
       ['run', pipeline],
       ['backup', backup],
     ];
-    for (const said of await Promise.all(commands.map((args) => cli('n0', args, false))))
+    for (const said of await Promise.all(commands.map((args) => cli('n0', args, false)))) {
       assert.match(said, why);
+      assert.doesNotMatch(said, /missing voters/);
+    }
     assert.match(await cli('n0', ['doctor'], false), /has not met a member/);
     await watched;
     for (const node of nodes) {

@@ -1,6 +1,6 @@
 /** Sends a write under one request key, so that retries and failover apply it only once. */
 import { Option, type Command } from 'commander';
-import { unknownOutcomeHint } from '../../error-hints.ts';
+import { hintOf, unknownOutcomeHint } from '../../error-hints.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WarningJson } from '../../io/http/views/common.ts';
 import { isOutcomeUnknown, type Client } from './client.ts';
@@ -68,6 +68,10 @@ export function repeatAdvice(requestKey: string, command = 'the command'): strin
  */
 export function withAdvice(error: unknown, advice: string): unknown {
   if (!isSkeinError(error) || !isOutcomeUnknown(error)) return error;
-  const hint = unknownOutcomeHint(error.code, advice);
+  // A node may know a better remedy than the usual one, for example if it waits for its key.
+  const given = error.code === 'NO_QUORUM' ? error.data['hint'] : undefined;
+  const usual = hintOf(error.code);
+  const remedy = typeof given === 'string' && !given.startsWith(usual) ? given : usual;
+  const hint = unknownOutcomeHint(error.code, advice, remedy);
   return new SkeinError(error.code, error.message, { ...error.data, hint }, { cause: error });
 }

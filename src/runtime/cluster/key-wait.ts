@@ -51,7 +51,9 @@ export class KeyWait {
 
   /** Returns the error for a request that cannot be served during the wait. */
   refusal(): SkeinError {
-    return new SkeinError('NO_QUORUM', `this node is ${this.reason}; ${KEY_WAIT_ADVICE}`);
+    return new SkeinError('NO_QUORUM', `this node is ${this.reason}`, {
+      hint: `To end the wait, ${KEY_WAIT_ADVICE}.`,
+    });
   }
 
   /**
