@@ -61,8 +61,30 @@ test('a cluster at level 5 refuses a trigger that its older members could not de
   scene.run(20_000);
   for (const node of scene.cluster.nodes) {
     const chosen = schedule(scene, node, checkAndPublish({ failedValues: 'omit' }));
-    await assert.rejects(chosen, { code: 'VERSION_MISMATCH' });
+    await assert.rejects(chosen, { code: 'VERSION_MISMATCH', message: /^`failed-values` needs/ });
     await schedule(scene, node, checkAndPublish());
+  }
+});
+
+test('a cluster at level 5 stores and fires a trigger without the fields that it can spare', async () => {
+  const scene = stage({ nodes: 3, level: 5 });
+  for (const node of scene.others(scene.leader)) upgrade(scene, node);
+  scene.run(20_000);
+  const modules = modulesOf(1, { kind: 'ok', durationMs: 10 }, { legacyName: 'old' });
+  for (const node of scene.cluster.nodes) {
+    const trigger = await schedule(scene, node, modules);
+    assert.equal(trigger.spec.modules[0]!.legacyName, undefined);
+    const api = new RuntimeNodeApi(node.runtime!);
+    const fired = api.triggers.fire({
+      trigger,
+      version: trigger.version,
+      occasion: { kind: 'manual', id: node.name },
+      spec: { ...trigger.spec, modules },
+    });
+    const answer = await within(scene.cluster, fired);
+    assert.ok(answer.outcome === 'fired');
+    const spec = await within(scene.cluster, api.spec(answer.runId));
+    assert.equal(spec.modules[0]!.legacyName, undefined);
   }
 });
 

@@ -233,20 +233,26 @@ async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
   return placeable;
 }
 
-/**
- * Submits a run. An older node rejects unknown fields, so the request is retried without them if
- * the run does not depend on them.
- */
-export async function postRun(
+export function postRun(
   client: Client,
   spec: RunSpec,
   headers: Readonly<Record<string, string>>,
 ): Promise<AcceptedJson> {
+  return sendSpec(spec, (known) =>
+    client.post<AcceptedJson>('/api/v1/runs', { body: { spec: known }, headers }),
+  );
+}
+
+/**
+ * Sends a request that contains a spec. An older node rejects unknown fields, so the request is
+ * retried without them if the run does not depend on them.
+ */
+export async function sendSpec<T>(spec: RunSpec, send: (spec: RunSpec) => Promise<T>): Promise<T> {
   let level = LEVEL;
   let known = spec;
   for (;;) {
     try {
-      return await client.post<AcceptedJson>('/api/v1/runs', { body: { spec: known }, headers });
+      return await send(known);
     } catch (error) {
       if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
       // A node refuses a kind of action that it does not know as an invalid `type`.

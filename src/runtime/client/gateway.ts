@@ -25,8 +25,8 @@ import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
 import { requestAtLevel } from './request-commands.ts';
 import {
-  isSupportedAt,
   RequestHandler,
+  supportedAt,
   tooOld,
   type RequestHandlerHooks,
 } from './request-handler.ts';
@@ -188,16 +188,17 @@ export class Gateway {
           return true;
         }
         const level = this.#context.ports.transport.levelOf(node);
-        const message = { id, cell, request: requestAtLevel(request, level) };
+        const supported = supportedAt(level, request);
+        if (supported === undefined) {
+          this.#context.defer(() => void (this.#attempts.delete(id) && finish(tooOld)));
+          return true;
+        }
+        const message = { id, cell, request: requestAtLevel(supported, level) };
         const send = (known: Uint8Array): boolean => {
           const transfer = forward(this.#context, node, message, known);
           timer.sending(transfer);
           return transfer.state !== 'lost';
         };
-        if (!isSupportedAt(level, request)) {
-          this.#context.defer(() => void (this.#attempts.delete(id) && finish(tooOld)));
-          return true;
-        }
         if (request.type !== 'submit' || level >= LEVEL) return send(bytes);
         inTurns(
           this.#context,

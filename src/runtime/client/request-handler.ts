@@ -20,8 +20,8 @@ import { PartQueue } from './part-queue.ts';
 import { commandsOf } from './request-commands.ts';
 import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
-import { isStoredRunKnownAt } from '../../core/cell/triggers/stored-run.ts';
-import { decodeValue } from '../../core/cell/tables/values.ts';
+import { storedRunAt } from '../../core/cell/triggers/stored-run.ts';
+import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 
 const encoder = new TextEncoder();
 
@@ -128,7 +128,8 @@ export class RequestHandler {
       this.#context.defer(() => done(undefined));
       return;
     }
-    if (request.type !== 'removeRun' && !isSupportedAt(leader.level, request)) {
+    const supported = request.type === 'removeRun' ? request : supportedAt(leader.level, request);
+    if (supported === undefined) {
       this.#context.defer(() => done(tooOld));
       return;
     }
@@ -136,7 +137,7 @@ export class RequestHandler {
     if (request.type === 'trigger') leader.scheduler.tick();
     let commands: Command[];
     try {
-      commands = commandsOf(request, bytes, leader);
+      commands = commandsOf(supported, bytes, leader);
     } catch (error) {
       if (!isSkeinError(error)) throw error;
       done(unreadable(error));
@@ -215,16 +216,23 @@ function* jsonInSlices(value: Json, slice: Slice): Generator<undefined, Uint8Arr
   return parts;
 }
 
-/** Whether a protocol level supports a request, including the run that it brings for a trigger. */
-export function isSupportedAt(level: number, request: ClientRequest): boolean {
-  if (level >= LEVEL) return true;
-  return level >= levelOf(request) && isStoredRunKnownAt(level, storedRunOf(request));
-}
-
-function storedRunOf(request: ClientRequest): string {
-  if (request.type === 'fire') return request.spec;
-  if (request.type !== 'trigger' || request.action !== 'put') return '';
-  return decodeValue('triggers', request.value)?.spec ?? '';
+/**
+ * Adapts the run that a request brings for a trigger to a protocol level.
+ * @returns undefined if the level does not support the request or that run.
+ */
+export function supportedAt(level: number, request: ClientRequest): ClientRequest | undefined {
+  if (level >= LEVEL) return request;
+  if (level < levelOf(request)) return undefined;
+  if (request.type === 'fire') {
+    const spec = storedRunAt(level, request.spec);
+    return spec === undefined ? undefined : { ...request, spec };
+  }
+  if (request.type !== 'trigger' || request.action !== 'put') return request;
+  const value = decodeValue('triggers', request.value);
+  if (value === undefined) return request;
+  const spec = storedRunAt(level, value.spec);
+  if (spec === undefined) return undefined;
+  return { ...request, value: encodeValue('triggers', { ...value, spec }) };
 }
 
 /** Returns the lowest protocol level that supports this kind of request. */

@@ -1,6 +1,8 @@
 /** Implements `TriggerApi` on any node. */
+import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { specProblem } from '../../core/cell/spec/run-spec.ts';
 import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
+import { needsNewer, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { encodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
@@ -50,7 +52,10 @@ export class RuntimeTriggerApi implements TriggerApi {
     const sent = encodeDefinition(name, definition);
     const write = this.#writeId(options, ['put', name, row, sent, expectedVersion ?? 'any']);
     const condition = expectedVersion !== undefined && { expectedVersion };
-    await this.#request({ type: 'trigger', action: 'put', name, row, value, write, ...condition });
+    await this.#request(
+      { type: 'trigger', action: 'put', name, row, value, write, ...condition },
+      definition.spec,
+    );
     return this.get(row || name);
   }
 
@@ -100,7 +105,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     const { trigger, version, occasion, spec, file, withheld, by } = request;
     const encoded = spec === undefined ? '' : encodeRun(spec);
     if (spec !== undefined) await this.#gather(spec);
-    const reply = await this.#request({
+    const fire: Extract<ClientRequest, { type: 'fire' }> = {
       type: 'fire',
       name: trigger.name,
       row: trigger.id,
@@ -113,7 +118,8 @@ export class RuntimeTriggerApi implements TriggerApi {
         withheld: { ...withheld, detail: shortened(withheld.detail, OCCASION_LENGTH_MAX) },
       }),
       ...(by && { by }),
-    });
+    };
+    const reply = await this.#request(fire, spec);
     if (reply.type === 'run')
       return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
     if (reply.type !== 'skipped')
@@ -134,11 +140,14 @@ export class RuntimeTriggerApi implements TriggerApi {
     );
   }
 
-  #request(request: Extract<ClientRequest, { type: 'trigger' | 'fire' }>): Promise<Reply> {
+  #request(
+    request: Extract<ClientRequest, { type: 'trigger' | 'fire' }>,
+    spec?: RunSpec,
+  ): Promise<Reply> {
     return new Promise((resolve, reject) =>
       this.#runtime.request(request, (error, reply) => {
         if (error === undefined) resolve(reply!);
-        else reject(error.code === 'VERSION_MISMATCH' ? triggersUnavailable() : error);
+        else reject(error.code === 'VERSION_MISMATCH' ? unsupported(spec) : error);
       }),
     );
   }
@@ -186,6 +195,12 @@ export function occasionId(text: string): string {
   if (text !== '' && text.length <= OCCASION_LENGTH_MAX && text.isWellFormed()) return text;
   const digest = new Hasher().text(text).hex();
   return `${shortened(text, OCCASION_LENGTH_MAX - digest.length - 1)}#${digest}`;
+}
+
+/** Explains why the cluster's protocol level is too low for a request that brings `spec`. */
+function unsupported(spec: RunSpec | undefined): SkeinError {
+  const feature = spec && unknownAt(TABLES_LEVEL, spec);
+  return feature === undefined ? triggersUnavailable() : needsNewer(feature);
 }
 
 function tooLarge(length: number): SkeinError {

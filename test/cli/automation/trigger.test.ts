@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { Client } from '../../../src/cli/client/client.ts';
+import { SkeinError } from '../../../src/errors.ts';
 import type { TriggerJson } from '../../../src/io/http/automation/trigger-views.ts';
 import type { AuditJson } from '../../../src/io/http/routes/access.ts';
 import type { AcceptedJson, RunJson } from '../../../src/io/http/views/runs.ts';
@@ -200,4 +202,22 @@ test('skein trigger [full]', async (t) => {
       ['triggers.remove', 'triggers.resume', 'triggers.pause', 'triggers.add'],
     );
   });
+});
+
+test('an older node gets a trigger without the fields that it does not know [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const post = t.mock.method(Client.prototype, 'post');
+  post.mock.mockImplementationOnce(() =>
+    Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "legacyName"')),
+  );
+  writeFileSync(join(bed.home, 'part.yaml'), 'modules: { one: { run: echo } }');
+  writeFileSync(
+    join(bed.home, 'all.yaml'),
+    'modules: { a: { uses: ./part.yaml, foreach: [{ to: { os: bsd } }, { to: { os: mac } }] } }',
+  );
+  const { code, stderr } = await bed.run(['trigger', 'add', 'all.yaml'], { now: Date.now });
+  assert.equal(code, 0, stderr);
+  const sent = post.mock.calls.map((call) => JSON.stringify(call.arguments).includes('legacyName'));
+  assert.deepEqual(sent, [true, false]);
 });

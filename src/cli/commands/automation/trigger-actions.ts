@@ -24,7 +24,7 @@ import { isHumanReadable, printList, printOne, type Format } from '../../output/
 import { UploadMeter } from '../../output/upload-meter.ts';
 import { givenParams, type ParamFlags } from '../../params.ts';
 import { remoteBlobStore } from '../blob.ts';
-import { loadSource, pipelineSource, printDetached } from '../run.ts';
+import { loadSource, pipelineSource, printDetached, sendSpec } from '../run.ts';
 import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
 
 export interface Flags extends WriteFlags {
@@ -87,8 +87,10 @@ export async function add(io: CliIo, file: string, flags: AddFlags): Promise<Exi
     }),
   );
   for (const doubt of runWarnings(registration.spec, doubts)) line(io.stderr, `warning: ${doubt}`);
-  const body = { name, id, ...registration };
-  const added = await sendWrite<TriggerJson>(io, client, TRIGGERS, { body, requestKey });
+  const added = await sendSpec(registration.spec, (spec) => {
+    const body = { name, id, ...registration, spec };
+    return sendWrite<TriggerJson>(io, client, TRIGGERS, { body, requestKey });
+  });
   const before = triggers.find((trigger) => trigger.id === added.id);
   const outcome =
     before === undefined

@@ -4,7 +4,7 @@ import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { encodeSpecInSlices, readSpec } from '../spec/spec-encoding.ts';
 import type { RunSpec } from '../spec/types.ts';
-import { specAtLevel } from '../../../records/run.ts';
+import { reducedTo, unknownAt } from '../spec/versioned-fields.ts';
 
 export function encodeStoredRun(run: RunSpec): string {
   // The reducer sets these fields for each run that it starts.
@@ -22,8 +22,14 @@ export function decodeStoredRun(text: string): RunSpec | undefined {
   }
 }
 
-/** Whether nodes of `level` can decode a stored run. They reject fields that they do not know. */
-export function isStoredRunKnownAt(level: number, text: string): boolean {
+/**
+ * Removes the fields that nodes of `level` would reject from a stored run.
+ * @returns undefined if the run depends on one of them.
+ */
+export function storedRunAt(level: number, text: string): string | undefined {
   const spec = text === '' ? undefined : decodeStoredRun(text);
-  return spec === undefined || specAtLevel(spec, level) === spec;
+  if (spec === undefined) return text;
+  if (unknownAt(level, spec) !== undefined) return undefined;
+  const known = reducedTo(level, spec);
+  return known === spec ? text : encodeStoredRun(known);
 }
