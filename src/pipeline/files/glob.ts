@@ -1,5 +1,6 @@
 /** Node.js's glob functions, with workarounds for their faults in Node.js 22. */
-import { globSync, type Dirent } from 'node:fs';
+// A named import of `globSync` would fail on Node.js 20 before the version check could explain it.
+import syncFs, { type Dirent } from 'node:fs';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import { SkeinError } from '../../errors.ts';
@@ -20,7 +21,7 @@ export async function* globPaths(pattern: string, cwd: string): AsyncGenerator<s
   } catch (error) {
     // In Node.js 22, only the synchronous form survives a symlink to a file below `**`.
     if (!(error instanceof TypeError)) throw error;
-    yield* globSync(pattern, { cwd }).filter((name) => !seen.has(name));
+    yield* syncFs.globSync(pattern, { cwd }).filter((name) => !seen.has(name));
   }
 }
 
