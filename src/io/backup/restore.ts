@@ -34,6 +34,7 @@ import { loadNodeKey, NODE_KEY_FILE } from '../key/node-key.ts';
 import { logDirectory } from '../log-directory/directories.ts';
 import { writeLog } from '../log-directory/recover-log.ts';
 import { decodeBackup, type BackupSummary } from './format.ts';
+import { HOST_FILE } from '../data-dir/host-dirs.ts';
 
 /** Everything is written here first. A directory left by an interrupted restore is deleted. */
 const STAGING = 'restoring';
@@ -76,7 +77,10 @@ export async function restoreBackup(
   } finally {
     rmSync(staging, { recursive: true, force: true });
     lock.release();
-    if (!existed && readdirSync(dataDir).length === 0) rmdirSync(dataDir);
+    if (!existed && readdirSync(dataDir).every((name) => name === HOST_FILE)) {
+      rmSync(join(dataDir, HOST_FILE), { force: true });
+      rmdirSync(dataDir);
+    }
   }
 }
 

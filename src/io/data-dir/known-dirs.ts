@@ -40,7 +40,9 @@ export function dataDirsOfAllHosts(env: Environment): string[] {
  * each time.
  */
 export function rememberDataDir(dir: string, env: Environment = process.env): void {
-  const folder = join(dataRoot(env), NOTES_FOLDER);
+  const root = dataRoot(env);
+  if (defaultDataDirNames(root).some((name) => join(root, name) === dir)) return;
+  const folder = join(root, NOTES_FOLDER);
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const name = createHash('sha256').update(dir).digest('hex').slice(0, 24);
