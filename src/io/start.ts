@@ -70,7 +70,7 @@ import { parseStallTarget } from '../options/stall-target.ts';
 import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
 import type { ElasticInit } from '../ports/elastic.ts';
-import { GPU_PROBE } from '../core/cell/spec/probe-failures.ts';
+import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of

@@ -325,7 +325,7 @@ const condition = struct({
  */
 const itemNames = added(2, values(text(limits.ITEM_NAME_LENGTH_MAX), limits.FOREACH_ITEMS_MAX));
 
-/** The name that the module had below level 5, if it differs (`core/cell/state/legacy-names.ts`). */
+/** The name that the module had below level 5, if it differs (`core/cell/state/names/legacy-names.ts`). */
 const legacyName = added(6, name);
 /** The same for `itemNames`. Only a finished run needs them, because it has dropped its lists. */
 const legacyItemNames = added(

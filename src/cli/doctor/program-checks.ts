@@ -1,6 +1,6 @@
 /** The checks of `skein doctor` that run the programs that modules depend on. */
 import { ENGINE_TOOL, SANDBOX_TOOL } from '../../core/cell/spec/builtin-tools.ts';
-import { GPU_PROBE } from '../../core/cell/spec/probe-failures.ts';
+import { GPU_PROBE } from '../../core/plan/explain/probe-failures.ts';
 import { canSandbox } from '../../io/capabilities/bubblewrap.ts';
 import { probeGpus } from '../../io/capabilities/gpus/probe.ts';
 import { findTool, probeToolVersion, standardTools } from '../../io/capabilities/tools.ts';

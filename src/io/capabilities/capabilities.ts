@@ -8,7 +8,7 @@ import { probeHardware } from './hardware.ts';
 import { usesMusl } from './libc.ts';
 import { usableMemory } from './resources.ts';
 import { probeTools, standardTools } from './tools.ts';
-import { GPU_PROBE, withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
+import { GPU_PROBE, withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
 
 export interface CapabilityOptions {
   /** Whether to skip the standard tools. The node still finds a tool when a run requires it. */

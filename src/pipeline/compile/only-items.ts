@@ -7,7 +7,7 @@ import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
-import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
+import { legacyValueName, valueNames } from '../../core/cell/state/names/value-names.ts';
 import { SkeinError } from '../../errors.ts';
 import { mapStrings } from '../../records/http-workers.ts';
 import { withStepTemplates } from '../../records/steps.ts';

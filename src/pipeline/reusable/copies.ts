@@ -3,7 +3,7 @@
  * (eu)/push`. The list must be known when the run is submitted.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
-import { legacyValueName, valueNames } from '../../core/cell/state/value-names.ts';
+import { legacyValueName, valueNames } from '../../core/cell/state/names/value-names.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { rawNumber, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { isSkeinError } from '../../errors.ts';

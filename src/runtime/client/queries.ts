@@ -10,7 +10,7 @@ import {
   type RunRecord,
 } from '../../core/cell/state/state.ts';
 import { itemByLongerPath, moduleTitle } from '../../core/cell/state/item-names.ts';
-import { legacyNamesIn } from '../../core/cell/state/legacy-names.ts';
+import { legacyNamesIn } from '../../core/cell/state/names/legacy-names.ts';
 import { findRun, isLatest, moduleName, runsNewestFirst } from '../../core/cell/state/accessors.ts';
 import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import { Explainer, type ExplainInit } from '../../core/plan/explain/explain.ts';

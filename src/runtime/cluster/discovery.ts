@@ -16,7 +16,7 @@ import type {
 } from '../../protocol/messages.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
-import { withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
+import { withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
 
 /** The maximum number of known nodes. The least recently seen is dropped first. */
 const NODES_MAX = 10_000;

@@ -8,7 +8,9 @@ import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Beacon } from '../../protocol/messages.ts';
-import type { NodeContext } from '../context.ts';
+import type { NoteLevel } from '../../ports/observer.ts';
+import type { NodePorts, NodeRuntimeInit } from '../init.ts';
+import type { NodeConditions } from '../node-conditions.ts';
 
 const KEY_WAIT_ADVICE =
   'give the other nodes the same key, restart this one with their key, or run `skein key accept` on it';
@@ -25,13 +27,21 @@ interface Awaited extends OtherMembers {
   readonly reason: string;
 }
 
+interface Context {
+  readonly init: NodeRuntimeInit;
+  readonly ports: NodePorts;
+  readonly troubles: NodeConditions;
+  now(): number;
+  note(level: NoteLevel, event: string, message: string): void;
+}
+
 export class KeyWait {
-  readonly #context: NodeContext;
+  readonly #context: Context;
   #awaited: Awaited | undefined;
   readonly #deferred: Array<() => void> = [];
   #endedAt: number | undefined;
 
-  constructor(context: NodeContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

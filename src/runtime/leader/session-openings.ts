@@ -14,7 +14,7 @@ import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderSessions, SoftSession } from './leader-sessions.ts';
 import type { Replica } from '../member/replica.ts';
-import { withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
+import { withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
 
 type SessionOpen = Extract<WorkMessage, { type: 'sessionOpen' }>;
 

@@ -4,7 +4,7 @@
  */
 import { clip } from '../../core/cell/state/mutate.ts';
 import { fieldsOfItems, type ForeachSpec } from '../../core/cell/spec/foreach-spec.ts';
-import { valueNames } from '../../core/cell/state/value-names.ts';
+import { valueNames } from '../../core/cell/state/names/value-names.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Execution, ExecutionItem } from '../../ports/executor.ts';
 

@@ -6,7 +6,7 @@ import { jsonText } from '../../core/lib/json-text.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
 import { TOOLS_KEPT_MAX } from '../limits.ts';
-import { withProbeFailures } from '../../core/cell/spec/probe-failures.ts';
+import { withProbeFailures } from '../../core/plan/explain/probe-failures.ts';
 
 /** The interval between searches for the same tools. */
 const LOOK_AGAIN_MS = 5000;

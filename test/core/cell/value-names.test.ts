@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Json } from '../../../src/core/cell/spec/types.ts';
 import { titleInLog } from '../../../src/core/cell/state/item-names.ts';
-import { legacyNamesIn } from '../../../src/core/cell/state/legacy-names.ts';
-import { valueNames } from '../../../src/core/cell/state/value-names.ts';
+import { legacyNamesIn } from '../../../src/core/cell/state/names/legacy-names.ts';
+import { valueNames } from '../../../src/core/cell/state/names/value-names.ts';
 import { module, TestCell } from './cells.ts';
 import { over } from './foreach-cells.ts';
 

@@ -4,7 +4,7 @@
  * because a dependency that runs again may or may not produce the same outputs.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
-import { namesOfModule } from '../state/legacy-names.ts';
+import { namesOfModule } from '../state/names/legacy-names.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';

@@ -5,7 +5,7 @@ import { forgetResult } from './cache.ts';
 import { SUMMARY_TAILS_LENGTH_MAX, SUMMARY_VALUES_BYTES_MAX } from '../spec/limits.ts';
 import { editModule, editRun } from '../state/mutate.ts';
 import { listedBytes } from './outcome.ts';
-import { keptNames } from '../state/legacy-names.ts';
+import { keptNames } from '../state/names/legacy-names.ts';
 import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
 import { keepSource } from '../state/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';

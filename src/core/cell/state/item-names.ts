@@ -14,7 +14,7 @@ import { clip } from './mutate.ts';
 import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems } from '../spec/foreach-spec.ts';
 import type { ModuleSpec } from '../spec/types.ts';
-import { legacyValueName, valueNames } from './value-names.ts';
+import { legacyValueName, valueNames } from './names/value-names.ts';
 
 /** From this level on, the state stores the names of `valueNames`. */
 const SHORT_NAMES_LEVEL = 5;

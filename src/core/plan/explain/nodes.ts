@@ -21,7 +21,7 @@ import type { Competition } from './competition.ts';
 import { formatCount, formatList, formatSpan } from './format.ts';
 import { isResting } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
-import { probesOf } from '../../cell/spec/probe-failures.ts';
+import { probesOf } from './probe-failures.ts';
 
 /** Session state that only the leader has, because it is not in the log. */
 export interface SessionStatus {

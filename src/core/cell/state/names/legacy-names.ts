@@ -2,10 +2,10 @@
  * Up to level 4, an item or a copy of a reusable pipeline whose value holds maps or lists was named
  * with JSON, as in `build ({"to":{"os":"bsd"}})`. Scripts contain such names, so they still resolve.
  */
-import type { ModuleSpec, ModuleSummary } from '../../../records/module.ts';
-import { isFiles } from './foreach.ts';
-import { distinct, itemName, keptItemNames, namesOf } from './item-names.ts';
-import type { ModuleRecord, RunRecord } from './state.ts';
+import type { ModuleSpec, ModuleSummary } from '../../../../records/module.ts';
+import { isFiles } from '../foreach.ts';
+import { distinct, itemName, keptItemNames, namesOf } from '../item-names.ts';
+import type { ModuleRecord, RunRecord } from '../state.ts';
 
 const LEGACY_LEVEL = 4;
 /** From this level on, a finished run keeps the legacy names of its items. */

@@ -2,10 +2,10 @@
  * Names the values of a list. Finished runs store these names, so they must not depend on a node's
  * locale or on the order of a map's keys.
  */
-import { jsonText } from '../../lib/json-text.ts';
-import { ITEM_NAME_LENGTH_MAX } from '../spec/limits.ts';
-import type { Json } from '../spec/types.ts';
-import { clip } from './mutate.ts';
+import { jsonText } from '../../../lib/json-text.ts';
+import { ITEM_NAME_LENGTH_MAX } from '../../spec/limits.ts';
+import type { Json } from '../../spec/types.ts';
+import { clip } from '../mutate.ts';
 
 type JsonMap = Readonly<Record<string, Json>>;
 

@@ -1,7 +1,7 @@
 /** The errors of a node's probes. They explain its capabilities, and never affect planning. */
 import { PROBE_FAILURE_LENGTH_MAX, PROBE_FAILURES_MAX } from '../../../records/capabilities.ts';
-import type { Requirement } from './matching.ts';
-import type { Capabilities } from './types.ts';
+import type { Requirement } from '../../cell/spec/matching.ts';
+import type { Capabilities } from '../../cell/spec/types.ts';
 
 export const GPU_PROBE = 'gpu';
 
