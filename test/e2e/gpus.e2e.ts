@@ -153,7 +153,7 @@ def train(ctx):
     await explained(slow, 'slow', /using GPUs 2, 3 \(NVIDIA L4\)/);
     const { nodes } = await node.get<{ nodes: NodeJson[] }>('/api/v1/nodes');
     assert.deepEqual(nodes[0]?.gpusUsed, [0, 1]);
-    assert.match(await skein(cluster, 'node', 'list'), /GPUS\n.* 2\/2$/m);
+    assert.match(await skein(cluster, 'node', 'list'), /GPUS +VERSION.*\n.* 2\/2 +\d+\.\d+\.\d+ /);
     assert.match(await skein(cluster, 'node', 'view', 'n0'), /3: NVIDIA L4, 22\.5 GiB, in use/);
     const metrics = await node.ask('GET', '/metrics');
     assert.match(String(metrics.body), /^skein_gpu_in_use\{gpu="3",name="NVIDIA L4"\} 1$/m);

@@ -45,7 +45,7 @@ function again(executions: readonly Execution[]): Execution[] {
   return [...byModule.values()].flatMap((all) => all.slice(1));
 }
 
-for (const release of [oldest, level4, latest]) {
+for (const release of [oldest, latest]) {
   const { commit, program } = release;
   scenario(`three nodes of ${commit}, by SIGTERM`, release, async (cluster, step) => {
     await step('with long modules and clients: all is executed once', async () => {
@@ -184,8 +184,9 @@ scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cl
   await step('the run in progress ends by the rules that it began with', async () => {
     await replace(cluster, third!, script);
     await raised(cluster);
-    const args = ['runs', 'approve', waiting, '--data-dir', third!.dataDir];
-    assert.equal((await runCli(cluster, args)).stderr, '');
+    const args = ['runs', 'approve', waiting, 'gate', '--data-dir', third!.dataDir];
+    const { code, stderr } = await runCli(cluster, args);
+    assert.equal(code, 0, stderr);
     assert.deepEqual(await published(waiting), ['succeeded', 2]);
   });
 

@@ -55,7 +55,7 @@ export function addUp(program: DocumentedCommand, context: UpContext): void {
   command.addOption(
     new Option(
       '--first-node',
-      "Fail if this host's first default data directory is in use, instead of taking the next",
+      "Exit if this host's first default data directory is in use, instead of taking the next",
     ).helpGroup('Storage options'),
   );
   command.action(

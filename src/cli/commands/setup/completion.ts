@@ -18,8 +18,8 @@ export const addCompletion: AddCommand = (program, context) => {
         ['Enable completion in bash', 'skein completion bash >> ~/.bashrc'],
         ['Enable completion in zsh', 'skein completion zsh >> ~/.zshrc'],
         [
-          'Enable completion in fish',
-          'mkdir -p ~/.config/fish/completions && skein completion fish > ~/.config/fish/completions/skein.fish',
+          'Enable completion in fish, after `mkdir -p ~/.config/fish/completions`',
+          'skein completion fish > ~/.config/fish/completions/skein.fish',
         ],
       ],
     })
