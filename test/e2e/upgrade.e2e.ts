@@ -194,7 +194,7 @@ scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cl
     await nextTick();
     const leader = await cluster.leader();
     await leader.ask('POST', '/api/v1/triggers/tick:pause');
-    const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=tick');
+    const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
     assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
     assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
     assert.deepEqual(
