@@ -4,7 +4,7 @@ import { isWithin } from '../git/run-git.ts';
 import { printable } from '../text/problems.ts';
 import { compareWithEarlier, type Selection } from './earlier-selection.ts';
 import { literal } from './ignore-patterns.ts';
-import { BY_SOURCE, toSlashes } from './source-filter.ts';
+import { BY_OUT, BY_SOURCE, toSlashes } from './source-filter.ts';
 import { listOfChanges } from './source-warnings.ts';
 
 /** Each notice continues a sentence that starts with "`source`". */
@@ -19,10 +19,10 @@ export async function selectionNotices(selection: Selection): Promise<string[]> 
       `sends ${listOfChanges(sent)}, which some earlier versions of Skein ignored. ${advice(selection, sent)}`,
     );
   for (const [by, entries] of Map.groupBy(dropped.keys(), (at) => selection.skipped.get(at)!)) {
-    const files = listOfChanges(entries.flatMap((entry) => dropped.get(entry)!));
+    const files = entries.flatMap((entry) => dropped.get(entry)!);
     const cause = by === BY_SOURCE ? 'a `!` pattern' : printable(by || 'a built-in rule');
     notices.push(
-      `leaves out ${files}, which some earlier versions of Skein sent, because of ${cause}. ${advice(selection, entries, by)}`,
+      `leaves out ${listOfChanges(files)}, which some earlier versions of Skein sent, because of ${cause}. ${advice(selection, entries, by, files)}`,
     );
   }
   return notices;
@@ -33,6 +33,7 @@ function advice(
   { root, directory, wanted, mustBeNamed }: Selection,
   entries: readonly string[],
   by?: string,
+  files: readonly string[] = entries,
 ): string {
   const entry = path.join(root, entries[0]!);
   // Outer ignore files do not always apply inside a directory that `source` names.
@@ -43,11 +44,16 @@ function advice(
   const shown = (place: string): string => printable(toSlashes(path.relative(directory, place)));
   const file = shown(path.join(folder, '.skeinignore'));
   const rule = printable(`/${literal(toSlashes(path.relative(folder, entry)))}`);
+  // Sending all of `--out` would make each run's results the next run's source files.
+  const isOut = by === BY_OUT;
+  const named = shown(isOut ? path.join(root, files[0]!) : entry);
+  const what =
+    isOut && files[0]!.endsWith('/') ? `a pattern for the inputs in \`${named}\`` : `\`${named}\``;
   const include =
     mustBeNamed.has(entries[0]!) && by !== undefined
-      ? `add \`${shown(entry)}\` to \`source\``
+      ? `add ${what} to \`source\``
       : `add \`!${rule}\` to ${file}`;
   const send = by === BY_SOURCE ? 'remove the pattern' : include;
-  const others = entries.length > 1 ? '; likewise for the others' : '';
+  const others = (isOut ? files : entries).length > 1 ? '; likewise for the others' : '';
   return `To choose, ${send} (send) or add \`${rule}\` to ${file} (leave out)${others}`;
 }

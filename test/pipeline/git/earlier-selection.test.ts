@@ -125,6 +125,18 @@ test('downloaded artifacts and their backups are not reported until they change'
   assert.match(await notices(), /^leaves out `results\/a`, which/);
 });
 
+test('the advice for inputs in the --out directory does not send the results too', async (t) => {
+  const top = path.join(await home(t), 'top');
+  const out = path.join(top, 'data');
+  const notices = async (...source: string[]): Promise<string> =>
+    (await findSource(source, top, { out })).notices.join();
+  write(top, { p: '', 'data/a.txt': '' });
+  assert.match(await notices('.'), /add `data\/a.txt` to `source`/);
+  write(out, { 'b.txt': '', 'c.txt': '', 'd.txt': '' });
+  assert.match(await notices('.'), /add a pattern for the inputs in `data` to `source`/);
+  assert.equal(await notices('.', 'data/*.txt'), '');
+});
+
 test('system files in a parameter are reported until SKEIN_SYSTEM_FILES chooses', async (t) => {
   const directory = await home(t);
   write(directory, { 'in/a': '', 'in/b/Thumbs.db': '' });

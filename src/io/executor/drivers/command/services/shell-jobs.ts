@@ -86,7 +86,7 @@ const FUNCTIONS = [
     done;
     command wait "$1";
   }`,
-  // It notes the services that were told to end, because a bare `wait` waits only for those.
+  // Records the services that were sent a fatal signal, because a bare `wait` waits only for those.
   `kill() {
     local IFS=' ' pid;
     [ -z "$skein_kills_all" ] || case $#\${1:-} in 0|1-[0-9A-Z]*) set -- "$@" $skein_specs;; esac;
