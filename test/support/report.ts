@@ -19,9 +19,17 @@ export function report(tests: TestsStream): void {
     if (skip === undefined || skip === false) return;
     skipped.push(`Skipped: ${name} # ${skip === true ? 'no reason given' : skip}\n`);
   });
+  const addFile = (file = ''): void => {
+    if (file !== '' && !/[\\/]support[\\/]/.test(path.relative('.', file)))
+      failedFiles.add(`Failed file: ${path.relative('.', file)}\n`);
+  };
   tests.on('test:fail', ({ file }) => {
     process.exitCode = 1;
-    if (file !== undefined) failedFiles.add(`Failed file: ${path.relative('.', file)}\n`);
+    addFile(file);
+  });
+  // A failure names the file that called `test`, which for a scenario is a support file.
+  tests.on('test:summary', ({ file, success }) => {
+    if (!success) addFile(file);
   });
   tests
     .compose(spec)

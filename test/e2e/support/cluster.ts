@@ -235,13 +235,14 @@ export class Cluster {
   /** Kills nodes with SIGKILL and asserts that their modules and supervisors exit soon after. */
   async kill(...nodes: readonly TestNode[]): Promise<void> {
     for (const node of nodes) node.kill('SIGKILL');
-    const killedAt = performance.now();
     await Promise.all(nodes.map((node) => node.exited));
+    // A killed node first finishes its disk syncs. Only then can its supervisor notice.
+    const exitedAt = performance.now();
     for (const node of nodes) {
       await until(
         `no process of ${node.name} is left`,
         () => markedProcesses(node.mark).length === 0,
-        Math.max(0, killedAt + ORPHANS_MS - performance.now()),
+        Math.max(0, exitedAt + ORPHANS_MS - performance.now()),
       ).catch((error: unknown) => {
         throw new Error(`${String(error)}: ${JSON.stringify(markedProcesses(node.mark))}`);
       });

@@ -45,7 +45,8 @@ function stepsOf(t: TestContext): Step {
         throw error;
       }
     });
-    if (failure !== undefined) throw new Error(`Step "${name}" failed; later steps did not run`);
+    if (failure !== undefined)
+      throw new Error(`Step "${name}" failed; later steps did not run`, { cause: failure });
   };
 }
 
@@ -65,9 +66,10 @@ export function scenario(
       if (shared === true) idle = { key, cluster };
     } catch (error) {
       process.stderr.write(`${name}:\n${cluster.story()}\n`);
+      // A failed scenario may leave its clients running, which must not hide why it failed.
+      await cluster.end().catch((later: unknown) => process.stderr.write(`${String(later)}\n`));
       throw error;
-    } finally {
-      if (idle?.cluster !== cluster) await cluster.end();
     }
+    if (idle?.cluster !== cluster) await cluster.end();
   });
 }
