@@ -1,5 +1,9 @@
 /** Tests what the actions of a GitHub workflow add to a module, and which of them need attention. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
@@ -182,4 +186,17 @@ test('a setup action keeps what it does besides installing its tool', () => {
     first(use('ruby/setup-ruby', 'bundler-cache: true, working-directory: gem')),
     { 'working-directory': 'gem' },
   );
+});
+
+test('`**` in an upload follows linked directories to any depth, as on GitHub [full]', (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'skein-upload-'));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  const script = [
+    'RUNNER_TEMP=$PWD; mkdir -p work built/deep; touch built/a.txt built/deep/b.txt',
+    'cd work; ln -s ../built out; ln -s missing broken',
+    imported(use('actions/upload-artifact', "path: '**/*.txt'")).module.steps![0]!.run,
+    'cd "$artifact"; find . -type f | sort',
+  ].join('\n');
+  const files = execFileSync('bash', ['-eo', 'pipefail', '-c', script], { cwd, encoding: 'utf8' });
+  assert.equal(files, './out/a.txt\n./out/deep/b.txt\n');
 });

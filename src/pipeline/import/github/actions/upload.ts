@@ -111,7 +111,7 @@ function copyScript(call: ActionCall): string[] {
 
 /**
  * Opens a loop that sets `path` to each match of the patterns. `find` expands `**`, because the
- * bash 3.2 of macOS has no `globstar`.
+ * bash 3.2 of macOS has no `globstar`. It follows symbolic links, as the action does.
  * @param skipped A pattern for the names of directories that are not searched.
  */
 function loopOver(
@@ -131,7 +131,7 @@ function loopOver(
   return [
     `directories() { ${each}`,
     '  [ -d "$path" ] || continue',
-    `  ${print} "$path"; find -H "$path" -mindepth 1 -name ${skipped} -prune -o ! -type f -print || :`,
+    `  ${print} "$path"; find -L "$path" -mindepth 1 -name ${skipped} -prune -o -type d -print || :`,
     'done; }',
     '{',
     ...patterns.map((segments) => `  ${list(segments)}`),
