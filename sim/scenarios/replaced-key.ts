@@ -43,12 +43,11 @@ export const replacedKey: Scenario = {
     demandWaiting(scene, [voter, worker]);
     scene.crash(stranger);
 
-    // All get the same key, but are partitioned. The standby has taken over by now, so it is the
-    // only member of its cell, and does not wait.
+    // All get the same key, but are partitioned. The standby has taken over by now, so it is
+    // alone in its configuration. It still waits, because nobody has removed the voter.
     for (const node of own) scene.isolate(node);
     restartWith(scene, 'second', own);
-    demandWaiting(scene, [voter, worker]);
-    scene.demandLeader([standby]);
+    demandWaiting(scene, own);
     scene.healAll();
     demandUnited(scene, own);
 

@@ -198,12 +198,13 @@ export class CellHost {
   // ── Start and stop ──
 
   /**
-   * Recovers and opens the log.
+   * Recovers and opens the log, and returns what it contained.
    * @throws SkeinError LOG_NEWER or DISK_FAILED, without having changed anything.
    */
-  recover(): void {
+  recover(): Recovered | undefined {
     const recovered = this.#disk.recover();
     if (recovered !== undefined) this.#open(recovered);
+    return recovered;
   }
 
   start(): void {

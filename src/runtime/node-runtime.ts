@@ -382,8 +382,8 @@ export class NodeRuntime {
    */
   start(): void {
     const { transport } = this.context.ports;
-    this.host.recover();
-    this.context.keyWait.start(() => otherMembers(this.context, this.host));
+    const recovered = this.host.recover();
+    this.context.keyWait.start(() => otherMembers(this.context, this.host, recovered));
     this.blobs.start();
     this.caches.start();
     this.images.start();

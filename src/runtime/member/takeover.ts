@@ -23,7 +23,7 @@ const ENTRY_STEPS = 50;
  * Replays the entire log, including entries not known to be committed. Some of those entries may
  * have been acknowledged to clients, and the nodes that could tell are gone.
  */
-function* wholeState(
+export function* wholeState(
   context: NodeContext,
   { snapshot, entries }: Recovered,
   slice: Slice,
