@@ -8,7 +8,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import test, { type TestContext } from 'node:test';
-import { Client } from '../../src/cli/client/client.ts';
+import { Client, isOutcomeUnknown } from '../../src/cli/client/client.ts';
 import type { Endpoint } from '../../src/cli/client/endpoints.ts';
 import { isSkeinError } from '../../src/errors.ts';
 
@@ -297,4 +297,15 @@ test('a write goes to the fallback only if the command has reached no other node
   await assert.rejects(begun.post('/later'), /may be in another cluster/);
   await newClient().post('/first');
   assert.deepEqual(received, ['/read', '/first']);
+});
+
+test('a write that a node did not record is in doubt only if another node may have it', async (t) => {
+  const body = JSON.stringify({ code: 'NO_QUORUM', detail: 'waiting', unrecorded: true });
+  const waiting = await serve(t, (_request, response) => void response.writeHead(503).end(body));
+  const broken = await serve(t, (request) => void request.socket.destroy());
+  const isInDoubt = (...endpoints: Endpoint[]): Promise<unknown> =>
+    new Client({ endpoints: () => endpoints, retryForMs: 0 }).post('/x').catch(isOutcomeUnknown);
+  assert.equal(await isInDoubt(dead, waiting), false);
+  assert.equal(await isInDoubt(broken, waiting), true);
+  assert.equal(await isInDoubt(await serve(t, problem('NO_QUORUM', 503))), true);
 });

@@ -11,6 +11,7 @@ import { until } from './support/until.ts';
 
 const SECOND = formatKey(new Uint8Array(32).fill(2));
 const THIRD = formatKey(new Uint8Array(32).fill(3));
+const FOURTH = formatKey(new Uint8Array(32).fill(4));
 /** Longer than a node with the test profile waits before it takes over. */
 const WATCH_MS = 5000;
 const USES_SECRET = `modules: { a: { secrets: [TOKEN], run: 'test "$TOKEN" = swordfish' } }`;
@@ -29,6 +30,10 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     await until(`${name} waits`, () => node.event('key-unconfirmed') && node.event('node-started'));
     return node;
   };
+  const shutDown = async (name: string): Promise<void> => {
+    cluster.node(name).kill('SIGTERM');
+    await cluster.node(name).exited;
+  };
   writeFileSync(pipeline, USES_SECRET);
   await cluster.node('n0').ask('PUT', '/api/v1/secrets/TOKEN', { value: 'swordfish' });
   await cli('n1', ['run', pipeline]);
@@ -38,7 +43,8 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     await cluster.kill(await launchWaiting('n0', SECOND));
     const nodes = await Promise.all([launchWaiting('n0', SECOND), launchWaiting('n1', THIRD)]);
     const watched = delay(WATCH_MS);
-    const why = /waiting for a member with the same cluster key \(n1\)[^]*skein key accept/;
+    const why =
+      /waiting for a member with the same cluster key \(such as node "n1"\)[^]*skein key accept/;
     const commands = [
       ['status', '--check'],
       ['run', pipeline],
@@ -46,7 +52,7 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     ];
     for (const said of await Promise.all(commands.map((args) => cli('n0', args, false)))) {
       assert.match(said, why);
-      assert.doesNotMatch(said, /missing voters/);
+      assert.doesNotMatch(said, /missing voters|0 finished|may have been recorded/);
     }
     assert.match(await cli('n0', ['doctor'], false), /has not met a member/);
     await watched;
@@ -69,6 +75,16 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     assert.ok((await cli('n9', ['restore', backup])).includes(fingerprintOf(SECOND)));
   });
 
+  await step('the last node to shut down waits for the one that shut down before it', async () => {
+    await shutDown('n1');
+    await shutDown('n0');
+    const node = await launchWaiting('n0', FOURTH);
+    assert.match(await cli('n0', ['status'], false), /such as node "n1"/);
+    assert.equal(node.event('leader-elected'), undefined);
+    await launchWaiting('n1', FOURTH);
+    await cluster.ready();
+  });
+
   await step('key accept ends the wait of a running node, and of its next start', async () => {
     await cluster.kill(...cluster.alive);
     const node = await launchWaiting('n0', THIRD);
@@ -78,5 +94,18 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     const restarted = await cluster.launch('n0');
     await until('it leads again', () => restarted.event('leader-elected'));
     assert.ok((await cli('n0', ['key', 'show'])).includes(THIRD));
+  });
+
+  await step('a node waits neither for a removed member nor for a node without a log', async () => {
+    await launchWaiting('n1', THIRD);
+    await cluster.ready();
+    await shutDown('n1');
+    await cli('n0', ['node', 'remove', 'n1']);
+    await cluster.launch('n2', { env: { SKEIN_KEY: THIRD }, args: ['--no-vote'] });
+    await until('n2 has joined', async () => /Nodes: +2 with/.test(await cli('n0', ['status'])));
+    await cluster.kill(...cluster.alive);
+    const node = await cluster.launch('n0', { env: { SKEIN_KEY: SECOND } });
+    await until('it leads', () => node.event('leader-elected'));
+    assert.equal(node.event('key-unconfirmed'), undefined);
   });
 });

@@ -358,20 +358,23 @@ export class Client {
   async #patiently<T>(method: string, path: string, call: Call): Promise<T> {
     const end = Date.now() + (this.#init.retryForMs ?? PATIENCE_MS);
     const busyEnd = Date.now() + BUSY_PATIENCE_MS;
-    for (let mayBeDelivered = false; ;) {
+    let mayBeDelivered = false;
+    const unanswered = (): void => void (mayBeDelivered = true);
+    for (;;) {
       try {
-        const response = await this.#anyEndpoint(method, path, call);
+        const response = await this.#anyEndpoint(method, path, call, unanswered);
         if ((response.statusCode ?? 0) >= 300) throw await failure(response);
         return (await readJson(response)) as T;
       } catch (error) {
-        // No node is reachable now, but one may have received an earlier attempt. Record that in
-        // the error.
-        if (mayBeDelivered && isSkeinError(error) && isUnreached(error))
-          throw new SkeinError(error.code, error.message, { ...error.data, mayBeDelivered });
         mayBeDelivered ||= isOutcomeUnknown(error);
         const isBusy =
           isSkeinError(error) && error.data['retryable'] === true && Date.now() <= busyEnd;
-        if (!isBusy && (!isTransient(error) || isUnreached(error) || Date.now() > end)) throw error;
+        if (!isBusy && (!isTransient(error) || isUnreached(error) || Date.now() > end)) {
+          // This attempt was not recorded, but a node may have received an earlier one.
+          if (mayBeDelivered && isSkeinError(error) && isUnrecorded(error))
+            throw new SkeinError(error.code, error.message, { ...error.data, mayBeDelivered });
+          throw error;
+        }
         this.#last = '';
         await pause(RETRY_MS, undefined, call.signal === undefined ? {} : { signal: call.signal });
       }
@@ -380,9 +383,15 @@ export class Client {
 
   /**
    * Sends the request to each endpoint in turn until one responds.
+   * @param unanswered Called if an endpoint may have received the request without responding.
    * @throws SkeinError API_UNREACHABLE if none does
    */
-  async #anyEndpoint(method: string, path: string, call: Call): Promise<IncomingMessage> {
+  async #anyEndpoint(
+    method: string,
+    path: string,
+    call: Call,
+    unanswered?: () => void,
+  ): Promise<IncomingMessage> {
     const endpoints = this.#init
       .endpoints()
       .toSorted((a, b) => Number(b.shown === this.#last) - Number(a.shown === this.#last));
@@ -411,6 +420,7 @@ export class Client {
         starting ||= isClosed(error);
         failures.push(`${endpoint.shown}: ${reasonOf(error)}`);
         mayBeDelivered ||= isClosed(error) || error instanceof Silence;
+        if (mayBeDelivered) unanswered?.();
         if (mayBeDelivered && call.oneNode === true) break;
       }
     }
@@ -551,7 +561,12 @@ export function isTransient(error: unknown): boolean {
 /** Whether a write that failed with this error may still have been recorded. */
 export function isOutcomeUnknown(error: unknown): boolean {
   if (!isSkeinError(error) || error.code === 'VERSION_MISMATCH') return false;
-  return isTransient(error) && (!isUnreached(error) || error.data['mayBeDelivered'] === true);
+  return isTransient(error) && (!isUnrecorded(error) || error.data['mayBeDelivered'] === true);
+}
+
+/** Whether the last attempt reached no node, or one that says that it did not record it. */
+function isUnrecorded(error: SkeinError): boolean {
+  return isUnreached(error) || error.data['unrecorded'] === true;
 }
 
 /** Whether the request failed because no node accepted the connection. */
@@ -614,7 +629,7 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
 /** Converts an error response (an RFC 9457 problem document) into a SkeinError. */
 async function failure(response: IncomingMessage): Promise<SkeinError> {
   const problem = (await readJson(response)) as Readonly<Record<string, unknown>> | null;
-  const { code, detail, hint, problems, retryable } = problem ?? {};
+  const { code, detail, hint, problems, retryable, unrecorded } = problem ?? {};
   const status = response.statusCode ?? 0;
   if (typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
     const data = {
@@ -622,6 +637,7 @@ async function failure(response: IncomingMessage): Promise<SkeinError> {
       ...(typeof hint === 'string' ? { hint } : {}),
       ...(Array.isArray(problems) ? { problems } : {}),
       ...(retryable === true ? { retryable } : {}),
+      ...(unrecorded === true ? { unrecorded } : {}),
     };
     return new SkeinError(code as ErrorCode, String(detail), data);
   }

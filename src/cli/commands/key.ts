@@ -5,7 +5,7 @@ import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { SkeinError } from '../../errors.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import type { RotationJson } from '../../io/http/routes/key.ts';
-import { acceptKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
+import { acceptKey, clearAcceptedKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
 import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
 import type { Keyring } from '../../io/key/keyring.ts';
@@ -173,11 +173,19 @@ async function accept(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
   const dataDir = waiting?.dataDir ?? namedDataDir(io, flags) ?? firstDataDir(io.env);
   checkExists(dataDir);
   const key = keyToAccept(io, flags, waiting);
+  const recorded = await readKeyring(dataDir).catch(() => undefined);
+  const isInUse = recorded?.isConfirmed === true && recorded.key === key;
   try {
-    acceptKey(dataDir, key);
+    // An unused acceptance would let the node return to this key after a rotation.
+    if (isInUse) clearAcceptedKey(dataDir);
+    else acceptKey(dataDir, key);
   } catch (cause) {
     const message = `The data directory ${dataDir} cannot be changed: ${(cause as Error).message}`;
     throw new SkeinError('OPTION_INVALID', message, { option: 'data-dir' }, { cause });
+  }
+  if (isInUse) {
+    line(io.stdout, `The node in ${dataDir} already uses this key, and is not waiting.`);
+    return exitCodes.ok;
   }
   if (waiting?.key === key) {
     line(io.stdout, `The node in ${dataDir} keeps its key, and no longer waits for a member.`);

@@ -112,6 +112,13 @@ function nodesText({ nodes, slots, health }: StatusJson): string {
     : `${health.online} of ${health.online + health.offline.length} online, ${usage}`;
 }
 
+/** A node that waits for its key has not applied its log, so its counts are out of date. */
+function runsText({ runs, node, troubles = [] }: StatusJson): string {
+  return troubles.some(({ nodeId, code }) => nodeId === node.nodeId && code === 'key-unconfirmed')
+    ? 'unknown until the cluster key is confirmed'
+    : `${runs.live} active, ${runs.finished} finished`;
+}
+
 /** A worker, or a member that has not applied its log yet, reports 0 for its term and indexes. */
 function logText({ term, appliedIndex, commitIndex, node }: StatusJson): string {
   if (term > 0) return `${appliedIndex} of ${commitIndex} committed entries applied`;
@@ -144,7 +151,7 @@ function describeStatus(
     ['Standbys', membersText(status.standbys, paint)],
     ['Tolerance', losses(status, paint)],
     ['Nodes', nodesText(status)],
-    ['Runs', `${status.runs.live} active, ${status.runs.finished} finished`],
+    ['Runs', runsText(status)],
     ['Log', logText(status)],
   ];
   if (workers.length > 0) rows.push(['Workers', workersText(workers)]);

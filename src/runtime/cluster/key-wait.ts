@@ -59,10 +59,11 @@ export class KeyWait {
     return this.#endedAt;
   }
 
-  /** Returns the error for a request that cannot be served during the wait. */
+  /** Returns the error for a request that cannot be served during the wait. No leader has seen it. */
   refusal(): SkeinError {
     return new SkeinError('NO_QUORUM', `this node is ${this.reason}`, {
       hint: `To end the wait, ${KEY_WAIT_ADVICE}.`,
+      unrecorded: true,
     });
   }
 

@@ -28,6 +28,8 @@ export interface Problem {
    * True if the request was rejected only because the node is busy, so the client should retry it.
    */
   readonly retryable?: boolean;
+  /** True if this attempt was certainly not recorded, although its code leaves that open. */
+  readonly unrecorded?: boolean;
 }
 
 const statuses: { readonly [code in ErrorCode]?: number } = {
@@ -101,6 +103,7 @@ function skeinProblem(error: SkeinError): Problem {
     code: error.code,
     ...(hint === '' ? {} : { hint }),
     ...(error.data['retryable'] === true ? { retryable: true } : {}),
+    ...(error.data['unrecorded'] === true ? { unrecorded: true } : {}),
     ...(Array.isArray(problems) ? { problems: problems.slice(0, PROBLEMS_MAX) } : {}),
     ...(error.code === 'FILES_NEEDED' ? { needs: error.data['needs'] } : {}),
   };

@@ -36,6 +36,7 @@ export const problemSchema = z
     detail: z.string(),
     code: z.string().optional(),
     retryable: z.boolean().optional(),
+    unrecorded: z.boolean().optional(),
     hint: z.string().optional(),
     problems: z.array(z.unknown()).optional(),
     needs: z
