@@ -220,14 +220,18 @@ function copyPythonClient() {
 
 /**
  * Emits only the declarations that are reachable from `index.d.ts`. Fails if one of them imports a
- * package, because packages are bundled and their types are not installed with Skein.
+ * package, because packages are bundled and their types are not installed with Skein. Checking
+ * the sources is left to `npm run types`.
  */
 function writeTypes() {
   const all = path.join(dist, 'all-types');
   run(process.execPath, [
     path.join(root, 'node_modules/typescript/bin/tsc'),
     '-p',
-    'src/tsconfig.json',
+    '.build/tsconfig.types.json',
+    // Each further checker would resolve the same types again.
+    '--checkers',
+    '1',
     '--outDir',
     all,
   ]);

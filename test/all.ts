@@ -24,6 +24,7 @@ const HELP = `Usage:
 
 Options:
   --check PROGRAM             Also run PROGRAM in the full tier, with the built checkout in $SKEIN. Repeatable.
+  --no-build                  Test dist/ as it is.
 `;
 
 interface Plan {
@@ -80,6 +81,13 @@ function planFiles(files: readonly string[]): Plan {
   };
 }
 
+function withoutBuild({ background, stages }: Plan): Plan {
+  return {
+    background,
+    stages: stages.map((stage) => stage.filter(({ name }) => name !== 'build')),
+  };
+}
+
 async function execute({ background, stages }: Plan): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
   const inBackground = background.map((step) => new RunningStep(step));
@@ -126,6 +134,7 @@ async function main(): Promise<number> {
     options: {
       tier: { type: 'string' },
       check: { type: 'string', multiple: true, default: [] },
+      'no-build': { type: 'boolean' },
       help: { type: 'boolean' },
     },
   });
@@ -142,9 +151,8 @@ async function main(): Promise<number> {
     return 2;
   }
   const steps = positionals.length > 0 ? positionals : STEPS[tier];
-  const outcomes = await execute(
-    areSteps ? planTier(tier, steps, values.check) : planFiles(positionals),
-  );
+  const plan = areSteps ? planTier(tier, steps, values.check) : planFiles(positionals);
+  const outcomes = await execute(values['no-build'] === true ? withoutBuild(plan) : plan);
   const note =
     areSteps && tier === 'quick'
       ? 'This was the quick tier. `npm run test:full` runs the remaining tests.'
