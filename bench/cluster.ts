@@ -36,7 +36,7 @@ function loadProgram(root: string, library?: URL): Program {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     // Share a compile cache between nodes. Compiling the sources takes most of a node's startup
     // time, and the failover benchmark restarts a node in every round.
-    env: { ...process.env, NODE_COMPILE_CACHE: join(root, 'compiled') },
+    env: { NODE_COMPILE_CACHE: join(root, 'compiled'), ...process.env },
   });
   return { child, loaded: Promise.race([once(child, 'message'), once(child, 'exit')]) };
 }

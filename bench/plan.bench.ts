@@ -218,7 +218,8 @@ export function measurePlan(sizes: readonly number[], rounds: number): Promise<P
   const heapUsed = collector();
   const figures = sizes.flatMap((modules) =>
     Object.entries(shapes).map(([name, shape]): PlanFigures => {
-      playRound(modules, shape, heapUsed);
+      // The warm-up round is discarded, so it needs no garbage collections.
+      playRound(modules, shape, () => 0);
       const played = Array.from({ length: rounds }, () => playRound(modules, shape, heapUsed));
       const last = played.at(-1)!;
       return {

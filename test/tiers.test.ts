@@ -8,6 +8,7 @@ import test from 'node:test';
 import { plainEnvironment } from './support/environment.ts';
 import { endToEndFiles, QUICK_END_TO_END } from './support/files.ts';
 import { parseResults } from './support/report.ts';
+import { mayHaveFullTests } from './support/tiers.ts';
 
 const sources = globSync('test/**/*.ts')
   .filter((file) => !path.basename(file).startsWith('tiers.'))
@@ -27,6 +28,14 @@ test('a file that sizes tests by tier tags them to run in both', () => {
   assert.deepEqual(
     filesWhere((text) => text.includes('byTier(') !== text.includes('[both]')),
     [],
+  );
+});
+
+test('the full tier loads a file if it or one of its helpers has a tag', () => {
+  const files = ['seeds', 'transport-conformance', 'event-heap'];
+  assert.deepEqual(
+    files.map((name) => mayHaveFullTests(`test/sim/${name}.test.ts`)),
+    [true, true, false],
   );
 });
 

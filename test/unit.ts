@@ -14,9 +14,10 @@ import { globSync } from 'node:fs';
 import { availableParallelism, constants, setPriority } from 'node:os';
 import { run } from 'node:test';
 import { parseArgs } from 'node:util';
+import { tuneGcForBuffers } from '../src/io/gc-tuning.ts';
 import { isTimed, longFirst } from './support/files.ts';
 import { report } from './support/report.ts';
-import { parseTier, tierFilter } from './support/tiers.ts';
+import { mayHaveFullTests, parseTier, tierFilter } from './support/tiers.ts';
 import { BACKGROUND_TEST_MS_MAX, failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
 import { timesModule, withTimes } from './support/times.ts';
 
@@ -53,7 +54,9 @@ const patterns = positionals.length > 0 ? positionals : ['test/**/*.test.ts'];
 const all = patterns.flatMap((pattern) => globSync(pattern).sort());
 const ofPart =
   part === undefined ? all : all.filter((file) => isTimed(file) === (part === 'timed'));
-const files = longFirst(ofPart, LONG).filter((_file, at) => at % lanes === lane - 1);
+const ofLane = longFirst(ofPart, LONG).filter((_file, at) => at % lanes === lane - 1);
+// Loading a file takes time, and what it keeps in memory slows down every garbage collection.
+const files = tier === 'full' ? ofLane.filter(mayHaveFullTests) : ofLane;
 if (files.length === 0) throw new Error(`No test file matches ${patterns.join(' ')}`);
 process.env['TEST_SEED'] = values.seed;
 process.env['TEST_TIER'] = tier ?? '';
@@ -67,5 +70,8 @@ const tests = run({
     ? { files, concurrency: availableParallelism(), execArgv: ['--import', chance, ...withTimes] }
     : { files: [...timesModule, ...files], isolation: 'none' }),
 });
+// Simulated transfers would cause hundreds of full collections. The files are loaded first, because
+// V8 ignores the compile cache once a flag has changed.
+if (part === 'timeless') tests.once('test:dequeue', tuneGcForBuffers);
 failWhenStalled(tests, timeout);
 report(tests);

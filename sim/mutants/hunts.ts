@@ -46,7 +46,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'no-fast-path', invariants: ['T1'], drill: 'killedLeader', seed: '1' },
   { mutant: 'fast-path-unchecked', invariants: ['L10'], drill: 'refusedDial', seed: '1' },
   { mutant: 'nonvoter-campaigns', invariants: ['S10'], drill: 'silentLeader', seed: '3' },
-  { mutant: 'ack-own-last-index', invariants: ['S8'], drill: 'divergentTail', seed: '1' },
+  { mutant: 'ack-own-last-index', invariants: ['S8'], drill: 'divergentTail', seed: '2' },
   { mutant: 'no-turns', invariants: ['T1'], drill: 'stoppedLeader', seed: '1' },
   { mutant: 'reply-before-sync-term', invariants: ['S8'], drill: 'ordinary', seed: '1' },
   { mutant: 'reply-before-sync-vote', invariants: ['S8'], drill: 'ordinary', seed: '1' },
@@ -61,7 +61,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'final-by-outsider', invariants: ['S9'], drill: 'leaderLeaves', seed: '1' },
   { mutant: 'final-to-demoted', invariants: ['L1'], drill: 'finalOnlyToDemoted', seed: '1' },
   { mutant: 'promote-unsynced', invariants: ['S9'], drill: 'promoteDeaf', seed: '1' },
-  { mutant: 'vote-without-log-check', invariants: ['S3'], drill: 'shortLog', seed: '2' },
+  { mutant: 'vote-without-log-check', invariants: ['S3'], drill: 'shortLog', seed: '4' },
   {
     mutant: 'lease-forever',
     partner: 'no-check-quorum',

@@ -2,7 +2,6 @@
  * The simulated blob store. Finished blobs survive every crash; partial downloads survive a kill
  * but not a power loss.
  */
-import { sha256 } from '@noble/hashes/sha2.js';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import type {
   BlobDone,
@@ -14,6 +13,7 @@ import type {
 } from '../../src/ports/blobs.ts';
 import type { DiskSpace } from '../../src/ports/disk.ts';
 import type { Clock } from '../../src/ports/clock.ts';
+import { createHasher, sha256 } from '../kernel/sha256.ts';
 
 const OPERATION_MS = 0.3;
 /** Time in ms to sync a small blob when a caller is waiting for it to become durable. */
@@ -342,8 +342,7 @@ export class SimBlobStore implements BlobStore {
   }
 
   hasher(): BlobHasher {
-    const hasher = sha256.create();
-    return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest() };
+    return createHasher();
   }
 
   #later(bytes: number, then: () => void): void {

@@ -31,7 +31,7 @@ const notRun: readonly (readonly [RegExp, string])[] = [
   [/^npm ci\b/, 'installs packages; continuous integration runs it'],
   [/^npm (?:pack|install)\b/, 'test/e2e/install.e2e.ts installs it elsewhere'],
   [
-    /^npm (?:test|run (?:test:full|types|lint|knip|build|unit|e2e))\b/,
+    /^npm (?:test|run (?:test:full|types|lint|python|knip|build|unit|e2e))\b/,
     'runs this very test, or is a step of npm test',
   ],
   [/^npm run (?:demo|bench|sim)\b/, 'takes minutes, and is run on purpose'],

@@ -17,6 +17,11 @@ import { scenarioTable, withScenarioTable } from '../../sim/scenarios/table.ts';
 const SEEDS = ['1'];
 /** These seeds are tried in order until one of them exposes the mutants. */
 const MUTANT_SEEDS = Array.from({ length: 30 }, (_, at) => String(at + 1));
+/** The seed to try first, for scenarios whose search would be long. */
+const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
+  'mixed-settings': '5',
+  'recovery-redistribution': '29',
+};
 /** These scenarios are in the full tier. Most take more than two seconds of CPU time. */
 const SLOW: ReadonlySet<string> = new Set([
   'idle-cluster',
@@ -54,7 +59,7 @@ for (const scenario of scenarios) {
   }
   if ('argument' in proof) continue;
   test(`${name} fails without ${proof.mutants.join(' and ')} [full]`, () => {
-    for (const seed of MUTANT_SEEDS) {
+    for (const seed of new Set([FIRST_MUTANT_SEED[name] ?? '1', ...MUTANT_SEEDS])) {
       const { violation } = playScenario(scenario, { seed, mutants: new Set(proof.mutants) });
       if (violation === undefined) continue;
       assert.ok(

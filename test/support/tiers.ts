@@ -10,9 +10,14 @@
  * Subtests run whenever their parent does, so they take no tag. End-to-end files are in the full tier unless
  * `QUICK_END_TO_END` in files.ts lists them. A file that is run by name runs all of its tests at full size.
  */
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import type { RunOptions } from 'node:test';
 
 export type Tier = 'quick' | 'full';
+
+const FULL_TIER_TAG = /\[(?:full|both)\]/;
+const TEST_DIRECTORY = path.dirname(import.meta.dirname) + path.sep;
 
 /** Returns `quick` in the quick tier and `full` otherwise. The test that uses it must be tagged `[both]`. */
 export function byTier<T>(quick: T, full: T): T {
@@ -28,6 +33,20 @@ export function parseTier(value: string | undefined): Tier | undefined {
 /** Returns the options for node:test that select the unit tests of a tier. */
 export function tierFilter(tier: Tier | undefined): RunOptions {
   if (tier === 'quick') return { testSkipPatterns: [/\[full\]/] };
-  if (tier === 'full') return { testNamePatterns: [/\[(?:full|both)\]/] };
+  if (tier === 'full') return { testNamePatterns: [FULL_TIER_TAG] };
   return {};
+}
+
+/** Returns whether a tag of the full tier appears in a file, or in the test helpers that it imports. */
+export function mayHaveFullTests(file: string): boolean {
+  const reached = new Set([path.resolve(file)]);
+  for (const source of reached) {
+    const text = readFileSync(source, 'utf8');
+    if (FULL_TIER_TAG.test(text)) return true;
+    for (const [, relative = ''] of text.matchAll(/'(\.\.?\/[^'\n]+\.ts)'/g)) {
+      const helper = path.resolve(path.dirname(source), relative);
+      if (helper.startsWith(TEST_DIRECTORY) && existsSync(helper)) reached.add(helper);
+    }
+  }
+  return false;
 }

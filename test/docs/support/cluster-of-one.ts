@@ -22,7 +22,13 @@ export interface ClusterOfOne {
 
 /** Returns this process's environment without the user's own Skein settings, plus `env`. */
 export function privately(env: Environment): Record<string, string> {
-  return { ...plainEnvironment(), ...env };
+  // Without the runner's cache, every process that runs a function would compile its sources again.
+  const cache = process.env['NODE_COMPILE_CACHE'];
+  return {
+    ...plainEnvironment(),
+    ...(cache !== undefined && { NODE_COMPILE_CACHE: cache }),
+    ...env,
+  };
 }
 
 /** Starts a node in a child process and waits for its `node-started` event. */

@@ -41,10 +41,11 @@ function tellCrashOfLeader(): {
   return { events, leader: leader.name, next: leaderOf(cluster).name };
 }
 
-const story = tellCrashOfLeader();
+let crash: ReturnType<typeof tellCrashOfLeader> | undefined;
+const story = () => (crash ??= tellCrashOfLeader());
 
 test('a crash of the leader: who took over, how long nobody led, which modules moved', () => {
-  const { events, leader, next } = story;
+  const { events, leader, next } = story();
   const texts = (kind: string): string[] =>
     events.filter((event) => event.kind === kind).map(({ who, text }) => `${who} ${text}`);
   assert.ok(texts('fault').includes(`${leader} loses power`));
@@ -77,7 +78,7 @@ test('a crash of the leader: who took over, how long nobody led, which modules m
 });
 
 test('every line is aligned, begins with its time, and shows how each node stood', () => {
-  const { events, leader } = story;
+  const { events, leader } = story();
   const lines = events.map((event) => formatEvent(event));
   for (const line of lines) assert.match(line, /^ *\d+\.\d{4} s {2}[Lvcsw./z-]{5} {2}\S+ +\S+ +\S/);
   assert.ok(lines.every((line) => line.indexOf(' s  ') === 10));
