@@ -11,6 +11,8 @@ scenario('the simulator', oneNode, async (cluster, step) => {
 
   await step('a click kills the leader, and the page says what comes of it', async () => {
     const { page, wrong } = await openPage(node, '/simulator');
+    // Messages are drawn only if motion is allowed.
+    await page.emulateMedia({ reducedMotion: 'no-preference' });
     await page.getByText(/^anser is the leader\. .* any 2 nodes fail/).waitFor();
     await page.getByRole('button', { name: 'Encode a film' }).click();
     await page.getByText('film starts with 26 modules.').waitFor();

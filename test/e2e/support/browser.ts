@@ -3,24 +3,28 @@
  * Policy violations.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { after, before } from 'node:test';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { findChromium } from '../../sim/html/support/chromium.ts';
 import type { TestNode } from './test-node.ts';
 import { PATIENCE_MS } from './until.ts';
 
-const program = findChromium();
+/** This build of Chromium has no browser UI, so it opens a page with far less CPU time. */
+const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell';
+const program = existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : findChromium();
 /** The reason to skip browser tests, or undefined if Chromium is installed. */
 export const noBrowser = program === undefined ? 'Chromium is not installed' : undefined;
 const axe = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 /** These flags stop Chromium from contacting Google's hosts. */
 const quiet = ['--disable-background-networking', '--disable-component-update', '--disable-sync'];
+/** Without a GPU, one spinning icon keeps the browser busy drawing frames. */
+const still = { reducedMotion: 'reduce' } as const;
 
 let browser: Browser;
 before(async () => {
   if (program !== undefined)
-    browser = await chromium.launch({ executablePath: program, args: quiet });
+    browser = await chromium.launch({ executablePath: program, args: [...quiet, '--disable-gpu'] });
 });
 after(() => browser?.close());
 
@@ -39,7 +43,7 @@ export async function openPage(node: TestNode, path: string, width?: number): Pr
 /** Opens tabs in one browser context, so that they share its few connections to the node. */
 export async function openTabs(node: TestNode, path: string, count: number): Promise<Page[]> {
   const { httpUrl } = await node.status();
-  const context = await browser.newContext();
+  const context = await browser.newContext(still);
   context.setDefaultTimeout(PATIENCE_MS);
   return Promise.all(
     Array.from({ length: count }, async () => {
@@ -53,7 +57,7 @@ export async function openTabs(node: TestNode, path: string, count: number): Pro
 /** Opens a URL. For a `file:` URL, every network request counts as an error. */
 export async function openAddress(address: string, width = 1200): Promise<Tab> {
   const wrong: string[] = [];
-  const page = await browser.newPage({ viewport: { width, height: 740 } });
+  const page = await browser.newPage({ ...still, viewport: { width, height: 740 } });
   page.setDefaultTimeout(PATIENCE_MS);
   page.on('pageerror', (error) => wrong.push(error.message));
   page.on('console', (message) => {
@@ -70,14 +74,23 @@ export async function openAddress(address: string, width = 1200): Promise<Tab> {
   return { page, wrong };
 }
 
+/** The schemes differ only in their colors, so the second one needs only the rules about color. */
+const AXE_RUNS = [
+  ['light', {}],
+  ['dark', { runOnly: ['color-contrast', 'link-in-text-block'] }],
+] as const;
+
 /** Runs axe in both the light and the dark color scheme. */
 export async function assertAccessible(page: Page): Promise<void> {
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
+  if (await page.evaluate('window.axe === undefined')) await page.evaluate(`${axe}; undefined`);
+  for (const [colorScheme, rules] of AXE_RUNS) {
+    await page.emulateMedia({ colorScheme, ...still });
     // Stale data is shown in grey on purpose. On a busy machine, wait for fresh data before checking
     // contrast.
     await page.locator('.stale').waitFor({ state: 'detached' });
-    const found = await page.evaluate(`${axe}; axe.run().then(({ violations }) =>
+    // By default, axe also describes every element that passes, which is slow.
+    const options = JSON.stringify({ ...rules, resultTypes: ['violations'] });
+    const found = await page.evaluate(`axe.run(${options}).then(({ violations }) =>
       violations.map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html).join(' ')))`);
     assert.deepEqual(found, [], colorScheme);
   }
