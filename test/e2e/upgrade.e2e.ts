@@ -18,6 +18,9 @@ const oldest = { commit: '64ead81', size: 3, ...released('64ead81') };
 const level4 = { commit: '97e97275', size: 3, ...released('97e97275') };
 const latest = { commit: 'e8a103da', size: 3, ...released('e8a103da') };
 
+/** Faster clients would use up their submissions before the last node is replaced. */
+const STEADY = { pauseMs: 400 };
+
 /** The leader first, then the others. */
 async function inTurn(cluster: Cluster): Promise<readonly TestNode[]> {
   const leader = await cluster.leader();
@@ -49,20 +52,24 @@ for (const release of [oldest, latest]) {
   const { commit, program } = release;
   scenario(`three nodes of ${commit}, by SIGTERM`, release, async (cluster, step) => {
     await step('with long modules and clients: all is executed once', async () => {
-      await withClients(cluster, async () => {
-        const long = Array.from(
-          { length: 6 },
-          (_, i) => [`long${i}`, { run: working(3) }] as const,
-        );
-        const modules = Object.fromEntries(long);
-        const [first, ...others] = await inTurn(cluster);
-        const runId = await cluster.submit(first!, { ledger: cluster.ledger, modules });
-        const upgraded = await replace(cluster, first!, script);
-        // While one node is old, any of them can go back.
-        const back = await replace(cluster, upgraded, program);
-        for (const node of [...others, back]) await replace(cluster, node, script);
-        await cluster.final(runId);
-      });
+      await withClients(
+        cluster,
+        async () => {
+          const long = Array.from(
+            { length: 6 },
+            (_, i) => [`long${i}`, { run: working(3) }] as const,
+          );
+          const modules = Object.fromEntries(long);
+          const [first, ...others] = await inTurn(cluster);
+          const runId = await cluster.submit(first!, { ledger: cluster.ledger, modules });
+          const upgraded = await replace(cluster, first!, script);
+          // While one node is old, any of them can go back.
+          const back = await replace(cluster, upgraded, program);
+          for (const node of [...others, back]) await replace(cluster, node, script);
+          await cluster.final(runId);
+        },
+        STEADY,
+      );
       await cluster.check();
       assert.deepEqual(again(readLedger(cluster.ledger)), []);
     });
@@ -173,9 +180,13 @@ scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cl
   const [first, second, third] = await inTurn(cluster);
 
   await step('a mixed cluster fires the schedule, and refuses what is new', async () => {
-    await withClients(cluster, async () => {
-      for (const node of [first!, second!]) await replace(cluster, node, script);
-    });
+    await withClients(
+      cluster,
+      async () => {
+        for (const node of [first!, second!]) await replace(cluster, node, script);
+      },
+      STEADY,
+    );
     for (const args of [['run'], ['trigger', 'add']])
       assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
     await nextTick();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { checkHistory, type HistoryVerdict } from '../../../sim/history/check-history.ts';
-import { BusyClients } from '../../../sim/history/busy-clients.ts';
+import { BusyClients, type BusyClientsInit } from '../../../sim/history/busy-clients.ts';
 import type { HttpNode } from '../../../sim/history/http-client.ts';
 import { Recorder } from '../../../sim/history/recorder.ts';
 import type { Cluster } from './cluster.ts';
@@ -17,6 +17,7 @@ function nodeOf(node: TestNode): HttpNode {
 export async function withClients(
   cluster: Cluster,
   during: () => Promise<void>,
+  load: Pick<BusyClientsInit, 'pauseMs'> = {},
 ): Promise<HistoryVerdict> {
   const recorder = new Recorder({ now: () => performance.now() });
   const spec = await specOf({ ...layers(cluster.ledger, 2, 2, 0.02), name: 'asked-for' });
@@ -25,6 +26,7 @@ export async function withClients(
     nodes: () => cluster.alive.map(nodeOf),
     body: { spec },
     key: randomUUID,
+    ...load,
   });
   clients.start();
   try {
