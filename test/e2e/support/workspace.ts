@@ -1,7 +1,17 @@
 /** A directory in which a user types shell commands that call the built `skein`. */
 import type { ChildProcess } from 'node:child_process';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
+import { cacheRoot } from '../../../src/io/paths.ts';
+import { plainEnvironment } from '../../support/environment.ts';
 import type { Cluster } from './cluster.ts';
 import { script, spawnTied } from './test-node.ts';
 
@@ -9,6 +19,14 @@ export interface Finished {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+/** Links a new cache to the code that test nodes and other commands have already compiled. */
+function shareCompiledCode(cache: string): void {
+  const compiled = join(cacheRoot(plainEnvironment()), 'compiled');
+  if (!existsSync(compiled)) return;
+  mkdirSync(cache, { recursive: true, mode: 0o700 });
+  symlinkSync(compiled, join(cache, 'compiled'));
 }
 
 export class Workspace {
@@ -29,6 +47,7 @@ export class Workspace {
       TMPDIR: join(root, 'tmp'),
       XDG_CACHE_HOME: join(root, 'cache'),
     };
+    shareCompiledCode(cacheRoot(this.env));
     for (const [name, content] of Object.entries(files)) {
       mkdirSync(dirname(join(this.cwd, name)), { recursive: true });
       writeFileSync(join(this.cwd, name), content);
