@@ -110,7 +110,7 @@ scenario('five nodes', { size: 5, env: WAIT_FOR_QUORUM }, async (cluster, step) 
   await step(
     'clients ask on while a leader is killed and the next one stopped for seconds: what they were told is linearizable',
     async () => {
-      const { operations, runs } = await withClients(cluster, async () => {
+      const faults = async (): Promise<void> => {
         const killed = await cluster.leader();
         await cluster.kill(killed);
         await cluster.leader();
@@ -125,8 +125,16 @@ scenario('five nodes', { size: 5, env: WAIT_FOR_QUORUM }, async (cluster, step) 
         );
         stopped.kill('SIGCONT');
         await cluster.ready();
-      });
-      assert.ok(operations > 50 && runs > 5, `${operations} operations on ${runs} runs`);
+      };
+      let [operations, runs] = [0, 0];
+      const isEnough = (): boolean => operations > 50 && runs > 5;
+      // On a slow machine, few requests fit into one round of faults.
+      for (let round = 0; round < 4 && !isEnough(); round++) {
+        const history = await withClients(cluster, faults);
+        operations += history.operations;
+        runs += history.runs;
+      }
+      assert.ok(isEnough(), `${operations} operations on ${runs} runs`);
       await cluster.check();
     },
   );
