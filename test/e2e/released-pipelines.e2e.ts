@@ -28,23 +28,14 @@ const FAULTY = / (?:forgotten|quotes|release|typo|unfinished|wrong)\.yaml$/;
 
 const options = { skip: sandboxProblem(), timeout: TEST_MS_MAX };
 
-/**
- * Most pipelines are the same in several releases. Each runs once on this build, and once on the first
- * release that has it. Later releases cannot change, and have passed this comparison themselves.
- */
-const ofReleases = new Map<string, Result>();
-const ofThisBuild = new Map<string, Result>();
+/** Most pipelines are the same in several releases, and run only once on this build. */
+const known = new Map<string, Result>();
 
-/** Returns the results of all samples, and runs only those that are not yet `known`. */
-async function resultsOf(
-  program: string,
-  samples: readonly Sample[],
-  known: Map<string, Result>,
-): Promise<Result[]> {
+async function runOnThisBuild(samples: readonly Sample[]): Promise<Result[]> {
   const keyOf = ({ entry, files, params }: Sample): string =>
     JSON.stringify([entry, files, params]);
   const fresh = samples.filter((sample) => !known.has(keyOf(sample)));
-  const results = fresh.length === 0 ? [] : await runInSandbox(program, fresh);
+  const results = fresh.length === 0 ? [] : await runInSandbox(script, fresh);
   for (const [index, result] of results.entries()) known.set(keyOf(fresh[index]!), result);
   return samples.map((sample) => known.get(keyOf(sample))!);
 }
@@ -66,8 +57,8 @@ for (const [commit, successesMin] of Object.entries(SUCCESSES_MIN))
     if (skip !== undefined) return t.skip(skip);
     const { samples, leftOut } = samplesOf(resolve(program, '../..'));
     const [earlier, current] = await Promise.all([
-      resultsOf(program, samples, ofReleases),
-      resultsOf(script, samples, ofThisBuild),
+      runInSandbox(program, samples),
+      runOnThisBuild(samples),
     ]);
     const successes = earlier.filter(({ phase }) => phase === 'succeeded').length;
     t.diagnostic(`compared ${samples.length} pipelines, of which ${successes} succeed`);
