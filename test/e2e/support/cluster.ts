@@ -19,7 +19,7 @@ import { TestNode } from './test-node.ts';
 import { until } from './until.ts';
 
 /**
- * The time within which all module processes must be gone after `kill -9` of their node. The
+ * The time within which all module processes must be gone once their killed node has exited. The
  * protocol allows one second on an idle machine (see docs/internals/leases.md). Overlapping
  * executions are checked separately.
  */
