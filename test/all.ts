@@ -90,7 +90,7 @@ function withoutBuild({ background, stages }: Plan): Plan {
 
 async function execute({ background, stages }: Plan): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
-  const inBackground = background.map((step) => new RunningStep(step));
+  const inBackground = background.map((step) => new RunningStep({ ...step, idle: true }));
   for (const stage of stages) {
     const isBuildBroken = outcomes.some(({ name, failed }) => name === 'build' && failed);
     const steps = stage.filter(({ name }) => !(isBuildBroken && name === 'e2e'));

@@ -1,5 +1,6 @@
 /** Runs one step of `npm test` as a child process. */
 import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { parseResults, type Results } from './report.ts';
@@ -11,6 +12,14 @@ const env = { NODE_COMPILE_CACHE: path.resolve('node_modules/.cache/compile'), .
 const EXCERPT_LINES = 30;
 const TAIL_LENGTH = 1_000_000;
 
+/** The leaders of the running steps that have their own session, which the terminal's signals do not reach. */
+const sessions = new Set<number>();
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  process.once(signal, () => {
+    for (const pid of sessions) process.kill(-pid, signal);
+    process.kill(process.pid, signal);
+  });
+
 export interface Step {
   readonly name: string;
   readonly command: readonly string[];
@@ -20,6 +29,8 @@ export interface Step {
    * time create hundreds of them.
    */
   readonly detached?: boolean;
+  /** Whether the step should use only the CPU time that other steps leave. On Linux it then gets its own session. */
+  readonly idle?: boolean;
 }
 
 export interface Outcome extends Results {
@@ -36,15 +47,22 @@ export class RunningStep {
   readonly #name: string;
   #buffered: Buffer[] | undefined = [];
 
-  constructor({ name, command: [program = '', ...args], env: extraEnv, detached }: Step) {
+  constructor({ name, command: [program = '', ...args], env: extraEnv, detached, idle }: Step) {
+    const hasIdleSession = idle === true && process.platform === 'linux';
     this.#name = name;
     const startedAt = performance.now();
     const child = spawn(program, args, {
       env: { ...env, ...extraEnv },
       stdio: ['ignore', 'pipe', 'pipe'],
-      detached: detached === true,
+      detached: detached === true || hasIdleSession,
       shell: process.platform === 'win32',
     });
+    const { pid } = child;
+    if (pid !== undefined && (detached === true || hasIdleSession)) {
+      if (hasIdleSession) lowerSessionPriority(pid);
+      sessions.add(pid);
+      child.once('exit', () => sessions.delete(pid));
+    }
     let tail = '';
     const record = (chunk: Buffer): void => {
       this.#write(chunk);
@@ -91,6 +109,17 @@ export class RunningStep {
   #write(chunk: Buffer): void {
     if (this.#buffered === undefined) process.stdout.write(chunk);
     else this.#buffered.push(chunk);
+  }
+}
+
+/** A process's own priority counts only within its session. See "The autogroup feature" in sched(7). */
+function lowerSessionPriority(pid: number): void {
+  try {
+    writeFileSync(`/proc/${pid}/autogroup`, '19');
+  } catch (error) {
+    // Unprivileged users get one change every 100 ms. A kernel that does not group by session has no such file.
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN')
+      setTimeout(() => lowerSessionPriority(pid), 150).unref();
   }
 }
 
