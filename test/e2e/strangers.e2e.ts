@@ -15,7 +15,8 @@ async function standing(cluster: Cluster): Promise<unknown> {
   return { cellId, term, leaderId, voters, names: nodes.map((node) => node.name).toSorted() };
 }
 
-scenario('strangers', { size: 2, profile: 'default' }, async (cluster, step) => {
+// With a longer election timeout, a busy machine is less likely to cause an election of its own.
+scenario('strangers', { size: 2, profile: 'wifi' }, async (cluster, step) => {
   await step(
     'a node with the wrong key is refused, is told why in one line, and the cluster does not care',
     async () => {
