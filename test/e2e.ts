@@ -11,8 +11,9 @@ import { parseTier } from './support/tiers.ts';
 import { failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
 import { withTimes } from './support/times.ts';
 
-/** The slowest files, in descending order. */
+/** The slowest files. Those that mostly wait must run while the background tests can use their CPU time. */
 const LONG = [
+  'e2e/schedules',
   'hosts/',
   'e2e/page',
   'e2e/crash',
@@ -31,6 +32,9 @@ const LONG = [
   'e2e/leave',
   'e2e/cache',
   'e2e/limits',
+  'e2e/two-machines',
+  'e2e/repair',
+  'e2e/notifications',
 ];
 
 const { values, positionals } = parseArgs({

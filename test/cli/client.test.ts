@@ -145,7 +145,9 @@ test('a file whose connection breaks is the fault of the network, and said so [f
     response.writeHead(200, { 'content-length': '1000000' }).write('half');
     setImmediate(() => response.destroy());
   });
-  const content = await new Client({ endpoints: () => [breaking] }).download('/x');
+  const content = await new Client({ endpoints: () => [breaking], reconnectMs: 1000 }).download(
+    '/x',
+  );
   await assert.rejects(
     content.toArray(),
     (error) =>
@@ -223,7 +225,7 @@ test('a file is not given up because its reader is slow, though it is when the n
     (_request, response) => void response.writeHead(200, { 'content-length': '10' }).write('half'),
   );
   await assert.rejects(
-    new Client({ endpoints: () => [silent], requestMs: 1000 })
+    new Client({ endpoints: () => [silent], requestMs: 1000, reconnectMs: 1500 })
       .download('/x')
       .then((file) => file.toArray()),
     /The connection broke during a download \(the request timed out\)/,

@@ -90,10 +90,12 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
     'refs.yml': REFS,
   });
   const run = async (name: string, flags: string): ReturnType<typeof user.run> => {
-    const imported = await user.run(
-      `skein pipeline import ${name}.yml --out ${name}.yaml --force --strict`,
-    );
-    assert.equal(imported.code, 0, imported.stderr);
+    if (user.find(`${name}.yaml`).length === 0) {
+      const imported = await user.run(
+        `skein pipeline import ${name}.yml --out ${name}.yaml --strict`,
+      );
+      assert.equal(imported.code, 0, imported.stderr);
+    }
     return user.run(`skein run ${name}.yaml ${flags}`);
   };
   const ran = (log: string): string[] =>

@@ -155,9 +155,8 @@ scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cl
   const ticks = join(cluster.root, 'ticks');
   const times = (): number[] =>
     readFileSync(ticks, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1).map(Date.parse);
-  const nextTick = async (): Promise<void> => {
-    const now = Date.now();
-    await until('the schedule fires', () => times().some((time) => time > now), 1.5 * MINUTE_MS);
+  const tickAfter = async (since: number): Promise<void> => {
+    await until('the schedule fires', () => times().some((time) => time > since), 1.5 * MINUTE_MS);
   };
   const skein = (pipeline: object, ...args: string[]) => {
     const file = join(cluster.root, 'tick.json');
@@ -180,16 +179,18 @@ scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cl
   const [first, second, third] = await inTurn(cluster);
 
   await step('a mixed cluster fires the schedule, and refuses what is new', async () => {
+    let mixedAt = Infinity;
     await withClients(
       cluster,
       async () => {
         for (const node of [first!, second!]) await replace(cluster, node, script);
+        mixedAt = Date.now();
       },
       STEADY,
     );
     for (const args of [['run'], ['trigger', 'add']])
       assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
-    await nextTick();
+    await tickAfter(mixedAt);
   });
 
   await step('the run in progress ends by the rules that it began with', async () => {
@@ -202,7 +203,7 @@ scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cl
   });
 
   await step('every minute has fired once, and the last one by the new rules', async () => {
-    await nextTick();
+    await tickAfter(Date.now());
     const leader = await cluster.leader();
     await leader.ask('POST', '/api/v1/triggers/tick:pause');
     const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
