@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -109,7 +110,10 @@ test('graphics processors are named, emulated ones are not', () => {
   assert.deepEqual(namesOfMac('rubbish'), []);
 });
 
-test('this machine', async () => {
+test('this machine', async (t) => {
+  const spawned = t.mock.fn();
+  subscribe('child_process', spawned);
+  t.after(() => unsubscribe('child_process', spawned));
   const capabilities = await probeCapabilities({
     labels: { disk: 'ssd' },
     slots: 3,
@@ -130,9 +134,10 @@ test('this machine', async () => {
     !('no-such-tool' in capabilities.tools) &&
       (process.platform === 'win32' || 'sh' in capabilities.tools),
   );
-  const from = performance.now();
+  const probes = spawned.mock.callCount();
   const again = await probeCapabilities({ labels: {} });
-  assert.ok(performance.now() - from < 50 && again.slots >= 1, 'asked once');
+  assert.equal(spawned.mock.callCount(), probes, 'no tool is probed again');
+  assert.ok(again.slots >= 1);
   assert.ok(loadAverage() >= 0);
 });
 

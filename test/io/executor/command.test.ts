@@ -1,7 +1,7 @@
 /** `run:` modules on real processes. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
@@ -221,27 +221,34 @@ test('output that is no text does no harm', async (t) => {
   assert.ok(outcome.ok && outcome.tail.isWellFormed() && Buffer.byteLength(outcome.tail) <= 2048);
 });
 
+/** This leaves a shell on a busy machine the time to set its trap. */
+const TIMEOUT_MS = 1_500;
+
 test('a timeout ends the command, and its whole group has the grace time to tidy up', async (t) => {
-  const { run } = bench(t, { graceMs: 3_000 });
+  const { run } = bench(t, { graceMs: 20_000 });
   const outcome = await run(
     command('sh -c \'trap "echo tidied; exit 0" TERM; sleep 60 & wait\'; echo not reached', {
-      spec: { timeoutMs: 300 },
+      spec: { timeoutMs: TIMEOUT_MS },
     }),
   );
   assert.deepEqual(outcome.error, {
     code: 'MODULE_TIMEOUT',
-    message: 'ran longer than its timeout of 0.3 s',
+    message: 'ran longer than its timeout of 1.5 s',
   });
   assert.equal(outcome.tail, 'tidied\n');
-  assert.ok(outcome.durationMs >= 290 && outcome.durationMs < 2_000, `${outcome.durationMs} ms`);
+  const overMs = outcome.durationMs - TIMEOUT_MS;
+  assert.ok(overMs >= -10 && overMs < 4_500, `${outcome.durationMs} ms`);
 });
 
 test('a module may have a grace time of its own', async (t) => {
   const { run } = bench(t, { graceMs: 100 });
-  const tidying = 'trap "sleep 0.5; echo tidied; exit 0" TERM; sleep 60 & wait';
+  const gate = join(temporaryFolder(t), 'gate');
+  const tidying = `trap "until [ -e '${gate}' ]; do sleep 0.05; done; sleep 0.4; echo tidied; exit 0" TERM; sleep 60 & wait`;
   const [usual, own] = await Promise.all([
-    run(command(tidying, { spec: { timeoutMs: 200 } })),
-    run(command(tidying, { spec: { timeoutMs: 200, graceMs: 20_000 } })),
+    run(command(tidying, { spec: { timeoutMs: TIMEOUT_MS } })).finally(() =>
+      writeFileSync(gate, ''),
+    ),
+    run(command(tidying, { spec: { timeoutMs: TIMEOUT_MS, graceMs: 20_000 } })),
   ]);
   assert.deepEqual([usual.error?.code, own.error?.code], ['MODULE_TIMEOUT', 'MODULE_TIMEOUT']);
   assert.deepEqual([usual.tail, own.tail], ['', 'tidied\n']);

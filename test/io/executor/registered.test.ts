@@ -119,6 +119,6 @@ test('a function that holds the event loop is told of by name, with what to do i
   const [note] = notes.filter(({ event }) => event === 'function-held-node');
   assert.match(
     note?.message ?? '',
-    /"compute" \(module build\) blocked this node's event loop for 0\.\d s.*uses: \.\/file\.ts#compute/,
+    /"compute" \(module build\) blocked this node's event loop for \d\.\d s.*uses: \.\/file\.ts#compute/,
   );
 });

@@ -51,7 +51,8 @@ test(
     executor.setFenceDeadline(performance.now() + 60_000);
     for (const inTime of [true, false]) {
       const pids = pidFile(t);
-      const running = run(command(`echo $$ >> ${pids}; sleep 2`, { spec: { effectful: true } }));
+      const script = `echo $$ >> ${pids}; while [ -e ${pids} ]; do sleep 0.05; done`;
+      const running = run(command(script, { spec: { effectful: true } }));
       assert.ok(await until(() => pidsIn(pids).length === 1));
       process.kill(executor.supervisorPid ?? 0, 'SIGSTOP');
       const deadline = performance.now() + 200;
@@ -60,6 +61,9 @@ test(
       assert.ok(await until(() => performance.now() > deadline));
       executor.setFenceDeadline(deadline + 60_000);
       process.kill(executor.supervisorPid ?? 0, 'SIGCONT');
+      // The supervisor reads the deadlines before it starts this command.
+      await run(command('true'));
+      rmSync(pids);
       assert.equal((await running).error?.code, inTime ? undefined : 'MODULE_FENCED');
     }
   },

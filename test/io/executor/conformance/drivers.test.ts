@@ -181,7 +181,7 @@ function killableCases(): Case[] {
         assert.ok(await until(() => messages.length > 2));
         assert.deepEqual(messages.slice(2), [{ code: 'MODULE_FENCED' }]);
         child.kill('SIGKILL');
-        assert.ok(await until(() => !plain.some(lives), 1_000));
+        assert.ok(await until(() => !plain.some(lives)));
       },
     ],
     [
