@@ -110,7 +110,9 @@ scenario('backup and restore', {}, async (cluster, step) => {
     await cluster.ready();
     for (const run of [finished, plain, effectful, waiting, later])
       assert.equal(await phaseOf('n2', run), 'succeeded');
-    const { runs } = await cluster.node('n0').get<{ runs: unknown[] }>('/api/v1/runs');
+    const { runs } = await cluster
+      .node('n0')
+      .get<{ runs: unknown[] }>('/api/v1/runs?consistency=strong');
     assert.equal(runs.length, 5);
   });
 

@@ -1,6 +1,6 @@
 /** Functions whose bundle is a blob: on a node that never saw who submitted, with the lines of the source in errors, and again. */
 import assert from 'node:assert/strict';
-import { realpathSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BlobListJson } from '../../src/io/http/views/blobs.ts';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
@@ -12,6 +12,9 @@ const MODULES = 6;
 
 scenario('bundles', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
   const [first, second] = cluster.alive;
+  // The first call holds its node's only slot until the other node has started one.
+  const started = join(cluster.root, 'calls');
+  mkdirSync(started);
   const file = join(realpathSync(cluster.root), 'pipeline.yaml');
   writeFileSync(
     join(cluster.root, 'table.json'),
@@ -20,12 +23,14 @@ scenario('bundles', { size: 2, slots: 1, shared: true }, async (cluster, step) =
   writeFileSync(
     join(cluster.root, 'steps.ts'),
     `import table from './table.json' with { type: 'json' };
+import { readdirSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
 interface Row { readonly id: number; readonly name: string }
 
 export async function look({ env }: { readonly env: Record<string, string> }): Promise<{ name: string; rows: number }> {
-  await setTimeout(1000);
+  writeFileSync('${started}/' + env['ROW'], '');
+  while (readdirSync('${started}').length < 2) await setTimeout(20);
   const row: Row | undefined = table[Number(env['ROW'])];
   return { name: row?.name ?? '', rows: table.length };
 }
@@ -91,7 +96,7 @@ export function broken(): never {
     const { moduleList } = await newest();
     assert.match(
       moduleList[0]?.error?.message ?? '',
-      new RegExp(`^Error: of ${ROWS} rows\\n {4}at (Module\\.)?broken \\(steps\\.ts:13:9\\)`),
+      new RegExp(`^Error: of ${ROWS} rows\\n {4}at (Module\\.)?broken \\(steps\\.ts:15:9\\)`),
     );
   });
 });

@@ -8,7 +8,7 @@ import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
 import { Cli, runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
 import { readStream } from './support/event-stream.ts';
-import { layers, specOf, waitingFor, type Work } from './support/pipelines.ts';
+import { endingAt, layers, specOf, waitingFor, type Work } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import type { Answer, TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
@@ -118,6 +118,7 @@ scenario('clients', { size: 3 }, async (cluster, step) => {
   await step(
     'the node that they talk to is killed: `run` goes on at another one and ends with the right exit code',
     async () => {
+      const gate = join(cluster.root, 'contact-killed');
       const clis = [true, false].map(
         (bad) =>
           new Cli(cluster, [
@@ -125,7 +126,7 @@ scenario('clients', { size: 3 }, async (cluster, step) => {
             write(
               cluster,
               bad ? 'ends-badly' : 'ends-well',
-              layers(cluster.ledger, 4, 5, 0.1),
+              endingAt(gate, layers(cluster.ledger, 4, 5, 0.1)),
               bad,
             ),
           ]),
@@ -142,6 +143,7 @@ scenario('clients', { size: 3 }, async (cluster, step) => {
       }
       // Of all local nodes the CLI asks the one of the first slot first.
       await cluster.kill(cluster.node('n0'));
+      writeFileSync(gate, '');
       const endings = await Promise.all(clis.map((cli) => cli.exited));
       assert.deepEqual(
         endings.map(({ code }) => code),
@@ -162,12 +164,14 @@ scenario('clients', { size: 3 }, async (cluster, step) => {
     async () => {
       const leader = await cluster.leader();
       const others = cluster.others(leader);
-      const runId = await cluster.submit(worker, layers(cluster.ledger, 4, 4, 0.1));
+      const gate = join(cluster.root, 'leader-killed');
+      const runId = await cluster.submit(worker, endingAt(gate, layers(cluster.ledger, 4, 4, 0.1)));
       const stream = readStream(worker, runId);
       await cluster.middle(runId, worker);
       const key = randomUUID();
       const first = await submitAtAll(cluster, [leader, ...others], key);
       await cluster.kill(leader);
+      writeFileSync(gate, '');
       const later = await submitAtAll(cluster, others, key);
       const accepted = oneRun(cluster, await Promise.all([...first, ...later]));
       assert.ok(accepted.length >= 2 * others.length);

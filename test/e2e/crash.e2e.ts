@@ -3,12 +3,14 @@
  * accepted run has ended and the full count is right (support/evidence.ts).
  */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { timingProfiles } from '../../src/options/timing.ts';
 import { withClients } from './support/clients.ts';
 import { WAIT_FOR_QUORUM, type Cluster } from './support/cluster.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
 import { overlaps, readLedger } from './support/ledger.ts';
-import { layers, ticking, type Work } from './support/pipelines.ts';
+import { endingAt, layers, ticking, type Work } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
 import { never, until } from './support/until.ts';
@@ -77,12 +79,14 @@ scenario('five nodes', { size: 5, env: WAIT_FOR_QUORUM }, async (cluster, step) 
     'all are killed and started again from their disks: it goes on as soon as two of three are there',
     async () => {
       const [a, b, c] = cluster.alive;
-      const first = await cluster.submit(a!, layers(cluster.ledger, 6, 5, 0.1));
+      const gate = join(cluster.root, 'all-killed');
+      const first = await cluster.submit(a!, endingAt(gate, layers(cluster.ledger, 6, 5, 0.1)));
       const before = await cluster.middle(first, a);
       const { cellId } = await a!.status();
       // Answered in the last moment: an accepted run survives although nothing of it was begun.
       const second = await cluster.submit(a!, layers(cluster.ledger, 3, 2, 0.05));
       await cluster.kill(...cluster.alive);
+      writeFileSync(gate, '');
       for (const node of [c!, a!]) await cluster.launch(node.name);
       const after = await cluster.final(first);
       await cluster.final(second);

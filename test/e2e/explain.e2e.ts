@@ -17,13 +17,16 @@ async function explained(
   runId: string,
   module: string,
   summary: RegExp,
+  checkNodes?: (nodes: ModuleExplanationJson['nodes']) => void,
 ): Promise<ModuleExplanationJson> {
   const path = `/api/v1/runs/${runId}/modules/${module}/explain`;
   const answers = await Promise.all(
     cluster.alive.map((node) =>
       until(`${node.name} says ${String(summary)} of ${module}`, async () => {
         const answer = await node.get<ModuleExplanationJson>(path);
-        return summary.test(answer.summary) ? answer : undefined;
+        assert.match(answer.summary, summary);
+        checkNodes?.(answer.nodes);
+        return answer;
       }),
     ),
   );
@@ -50,15 +53,16 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
       render: { run: working(0.05), ...gpu },
       publish: { run: working(0.05), needs: ['render'] },
     });
-    const { summary, nodes } = await explained(
+    const { summary } = await explained(
       cluster,
       runId,
       'render',
       /^requires label gpu, which no online node has \(closest match: n0 lacks label gpu\)$/,
-    );
-    assert.deepEqual(
-      nodes.map(({ node, verdict, text }) => [node, verdict, text]),
-      ['n0', 'n1', 'n2'].map((name) => [name, 'unfit', 'lacks label gpu']),
+      (nodes) =>
+        assert.deepEqual(
+          nodes.map(({ node, verdict, text }) => [node, verdict, text]),
+          ['n0', 'n1', 'n2'].map((name) => [name, 'unfit', 'lacks label gpu']),
+        ),
     );
     await explained(cluster, runId, 'publish', /^waiting for render \(ready\)$/);
     // A node that hears no leader at this very moment says so first; that passes.
@@ -80,20 +84,16 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
   await step('the only node that fits is drained', async () => {
     await said(cluster, 'node', 'drain', 'n3');
     const runId = await submit('drained', { render: { run: working(0.05), ...gpu } });
-    const { nodes } = await explained(
-      cluster,
-      runId,
-      'render',
-      /^the only matching node, n3, is drained$/,
-    );
-    assert.deepEqual(
-      nodes.map(({ node, verdict }) => [node, verdict]),
-      [
-        ['n0', 'unfit'],
-        ['n1', 'unfit'],
-        ['n2', 'unfit'],
-        ['n3', 'drained'],
-      ],
+    await explained(cluster, runId, 'render', /^the only matching node, n3, is drained$/, (nodes) =>
+      assert.deepEqual(
+        nodes.map(({ node, verdict }) => [node, verdict]),
+        [
+          ['n0', 'unfit'],
+          ['n1', 'unfit'],
+          ['n2', 'unfit'],
+          ['n3', 'drained'],
+        ],
+      ),
     );
     await said(cluster, 'node', 'undrain', 'n3');
     await cluster.final(runId);
@@ -103,13 +103,13 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     const holder = await submit('holder', { hold: { run: waitingFor(at('mutex')), mutex: 'nas' } });
     const { shortId } = await cluster.run(holder, 'holds it', (run) => run.modules.claimed === 1);
     const runId = await submit('waiter', { copy: { run: working(0.05), mutex: ['tape', 'nas'] } });
-    const { nodes } = await explained(
+    await explained(
       cluster,
       runId,
       'copy',
       new RegExp(`^mutex nas is held by run ${shortId}/hold on n\\d for \\d+ s$`),
+      (nodes) => assert.equal(nodes.length, 4),
     );
-    assert.equal(nodes.length, 4);
     const { limits, modules } = JSON.parse(await said(cluster, 'queue', '-o', 'json')) as QueueJson;
     assert.deepEqual(
       [
@@ -139,10 +139,11 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     );
     await cluster.run(holder, 'fills all nodes', (run) => run.modules.claimed === slots);
     const runId = await submit('late', { late: { run: working(0.05) } });
-    const { nodes } = await explained(cluster, runId, 'late', /^all 4 nodes are full$/);
-    assert.deepEqual(
-      new Set(nodes.map(({ verdict, text }) => `${verdict} ${text}`)),
-      new Set(['full full (2 of 2 cpu in use; needs 1)']),
+    await explained(cluster, runId, 'late', /^all 4 nodes are full$/, (nodes) =>
+      assert.deepEqual(
+        new Set(nodes.map(({ verdict, text }) => `${verdict} ${text}`)),
+        new Set(['full full (2 of 2 cpu in use; needs 1)']),
+      ),
     );
     writeFileSync(at('full'), '');
     await cluster.final(runId);
@@ -214,15 +215,16 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     const { copy } = (
       await cluster.run(runId, 'has two copies', (one) => one.moduleList[0]!.copy !== null)
     ).moduleList[0]!;
-    const { nodes } = await explained(
+    await explained(
       cluster,
       runId,
       'slow',
       new RegExp(`^running on n\\d for \\d+ s and, as a second copy, on ${copy!.node} for \\d+ s$`),
-    );
-    assert.deepEqual(
-      nodes.map(({ verdict }) => verdict),
-      ['executes', 'executes'],
+      (nodes) =>
+        assert.deepEqual(
+          nodes.map(({ verdict }) => verdict),
+          ['executes', 'executes'],
+        ),
     );
     writeFileSync(at('straggler'), '');
     const { moduleList } = await cluster.final(runId);

@@ -16,7 +16,7 @@ const missing = ['bash', 'curl', 'jq', 'python3'].find(
 );
 
 const pipelines = {
-  'slow.yaml': 'modules: { slow: { worker: shout, with: { text: late, seconds: 2 } } }',
+  'slow.yaml': 'modules: { slow: { worker: shout, with: { text: late } } }',
   'bad.yaml': `
 params: { json: { default: '{' } }
 modules: { bad: { worker: shout, with: '\${{ fromJSON(params.json) }}' } }`,
@@ -32,6 +32,10 @@ modules:
       logs: logs/*.log
       none: { path: none, optional: true }`,
   'pages/a b#1.txt': '{ not JSON',
+  // The work of worker.sh is `sleep 0`. With this program, it lasts until the file `gate` exists.
+  'gated/sleep': `#!/bin/sh
+while [ "$1" = 0 ] && [ ! -e gate ]; do /bin/sleep 0.1; done
+exec /bin/sleep "$1"`,
 };
 
 interface Worker {
@@ -150,11 +154,13 @@ async function filesWithCurl(cluster: Cluster, user: User): Promise<void> {
 }
 
 async function silentWorker(cluster: Cluster, user: User): Promise<void> {
-  const env = 'WORKER_ID=silent SILENCE_MS=5000';
+  await user.shell('chmod +x gated/sleep');
+  const env = 'WORKER_ID=silent SILENCE_MS=5000 PATH="$PWD/gated:$PATH"';
   const silent = await user.startWorker('worker.sh', env, cluster.alive);
   const run = await user.submit('slow.yaml');
   await user.worker('silent', 'holds the claim', isBusy);
   silent.child.kill('SIGSTOP');
+  await user.shell(': > gate');
   await user.startWorker('worker.sh', 'WORKER_ID=other', cluster.alive);
   assert.equal((await cluster.final(run)).phase, 'succeeded');
   assert.match(await user.shell(`skein runs view ${run}`), /slow +succeeded .*worker:other/);

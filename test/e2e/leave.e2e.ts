@@ -1,10 +1,12 @@
 /** Nodes that are given no more work, and nodes that go in good order, until nobody is left. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
 import { runCli } from './support/cli.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
 import { readLedger } from './support/ledger.ts';
-import { layers } from './support/pipelines.ts';
+import { endingAt, layers } from './support/pipelines.ts';
 import { markedProcesses } from './support/processes.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
@@ -120,19 +122,27 @@ scenario('going in good order', { size: 3 }, async (cluster, step) => {
   await step(
     'SIGTERM to the leader of two, then to the last one, in the middle of a run',
     async () => {
-      const runId = await cluster.submit(cluster.alive[0]!, layers(cluster.ledger, 4, 8, 0.1));
+      const gate = join(cluster.root, 'leader-stopped');
+      const work = endingAt(gate, layers(cluster.ledger, 4, 8, 0.1));
+      const runId = await cluster.submit(cluster.alive[0]!, work);
       await cluster.middle(runId);
       const leader = await cluster.leader();
       leader.kill('SIGTERM');
+      writeFileSync(gate, '');
       await ended(leader);
       const [last] = cluster.alive;
       await cluster.ready();
       assert.equal((await last!.status()).leader, last!.name, 'the last one leads itself');
       assert.equal(lossesOf(await cluster.final(runId)), 0);
       await cluster.check();
-      const open = await cluster.submit(last!, layers(cluster.ledger, 4, 4, 0.1));
+      const lastGate = join(cluster.root, 'last-stopped');
+      const open = await cluster.submit(
+        last!,
+        endingAt(lastGate, layers(cluster.ledger, 4, 4, 0.1)),
+      );
       await cluster.middle(open);
       last!.kill('SIGTERM');
+      writeFileSync(lastGate, '');
       await ended(last!);
       // It kept the log: started again, it knows the run and ends it.
       await cluster.launch(last!.name);

@@ -140,6 +140,8 @@ scenario('logs', { size: 4, slots: 1 }, async (cluster, step) => {
             return true;
         return false;
       });
+      // If the node that was killed earlier is still a voter, a second loss could cost the quorum.
+      await cluster.ready();
       await cluster.kill(maker);
       for (const contact of cluster.alive) {
         const { code, stdout, stderr } = await runCli(cluster, [

@@ -156,9 +156,9 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
   });
 
   await step('the activity of each node shows the new leader, after the old one', async () => {
-    const { name } = await cluster.leader();
     for (const one of cluster.others(leader)) {
       const { led } = await until('the new leader in the activity', async () => {
+        const { name } = await cluster.leader();
         const activity = await one.get<ActivityJson>('/api/v1/activity');
         return activity.led.at(-1)?.node === name ? activity : undefined;
       });

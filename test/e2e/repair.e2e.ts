@@ -42,6 +42,7 @@ scenario('second copies', { size: 1 }, async (cluster, step) => {
   });
 
   await step('failed downloads name the offline node', async () => {
+    await until('n1 is a standby', async () => (await second.status()).node.phase === 'member');
     await cluster.kill(first);
     await until('the takeover', () => second.event('cell-succeeded'));
     const [download, logs, zip] = await Promise.all([

@@ -37,6 +37,10 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
   writeFileSync(pipeline, USES_SECRET);
   await cluster.node('n0').ask('PUT', '/api/v1/secrets/TOKEN', { value: 'swordfish' });
   await cli('n1', ['run', pipeline]);
+  await until(
+    'n1 is a standby',
+    async () => (await cluster.node('n1').status()).node.phase === 'member',
+  );
   await cluster.kill(...cluster.alive);
 
   await step('a voter and a standby with different new keys wait, and say why', async () => {
@@ -69,7 +73,7 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     await cli('n1', ['stop']);
     await cluster.node('n1').exited;
     await launchWaiting('n1', SECOND);
-    assert.equal((await cluster.ready()).troubles, undefined);
+    await until('no condition remains', async () => (await cluster.ready()).troubles === undefined);
     await cli('n1', ['run', pipeline]);
     assert.match(await cli('n0', ['backup', backup]), /Saved 2 runs/);
     assert.ok((await cli('n9', ['restore', backup])).includes(fingerprintOf(SECOND)));
@@ -100,6 +104,9 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     await launchWaiting('n1', THIRD);
     await cluster.ready();
     await shutDown('n1');
+    await until('n1 is offline', async () =>
+      (await cluster.node('n0').status()).health?.offline.some(({ name }) => name === 'n1'),
+    );
     await cli('n0', ['node', 'remove', 'n1']);
     await cluster.launch('n2', { env: { SKEIN_KEY: THIRD }, args: ['--no-vote'] });
     await until('n2 has joined', async () => /Nodes: +2 with/.test(await cli('n0', ['status'])));

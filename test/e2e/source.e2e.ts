@@ -36,13 +36,16 @@ function project(cluster: Cluster): string {
   write('.gitignore', 'made\n');
   symlinkSync('many/7', join(folder, 'link'));
   write('read.ts', functionText);
+  // Each node has one slot, so modules that wait for each other run on different nodes.
+  const meet = (own: string, other: string): string =>
+    `touch '${cluster.root}/${own}'; until [ -e '${cluster.root}/${other}' ]; do sleep 0.05; done`;
   write(
     'pipeline.json',
     JSON.stringify({
       source: '.',
       modules: {
-        one: { run: `${look}\nsleep 1` },
-        two: { run: `${look}\nsleep 1` },
+        one: { run: `${look}\n${meet('one', 'two')}` },
+        two: { run: `${look}\n${meet('two', 'one')}` },
         part: { run: 'test "$(cat 8)" = 8', source: { folder: 'many' } },
         none: { run: 'test -z "$(ls -A)"', source: false },
         function: { uses: './read.ts#seventh' },

@@ -225,8 +225,10 @@ scenario('traces', { skip }, async (cluster, step, t) => {
   await step('runs continue while the collector is down, and their traces follow', async () => {
     writeFileSync(down, '');
     const waiting = await run('fails.yaml');
-    const leader = await cluster.leader();
-    await until('the warning', () => leader.event('traces-failing'));
+    const leader = await until('the warning', async () => {
+      const current = await cluster.leader();
+      return current.event('traces-failing') !== undefined && current;
+    });
     rmSync(down);
     await traceOf(waiting);
     assert.doesNotMatch(JSON.stringify(leader.lines), /collector-token/);

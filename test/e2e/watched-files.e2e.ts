@@ -44,7 +44,9 @@ scenario('a watched directory', { size: 1 }, async (cluster, step) => {
   };
   const oneRunEach = async (): Promise<void> => {
     await until('every file has run', () => written.every((line) => lines().includes(line)));
-    const { runs } = await cluster.alive[0]!.get<{ runs: unknown[] }>('/api/v1/runs');
+    const { runs } = await cluster.alive[0]!.get<{ runs: unknown[] }>(
+      '/api/v1/runs?consistency=strong',
+    );
     assert.deepEqual([runs.length, (await watch()).seen], [written.length, written.length]);
   };
 
@@ -71,8 +73,8 @@ scenario('a watched directory', { size: 1 }, async (cluster, step) => {
     for (let at = 0; at < 10; at++) write(`paused-${at}.txt`);
     for (const name of ['n1', 'n2']) await cluster.launch(name, { args: ['--label', 'share'] });
     await cluster.ready();
+    await until('both nodes watch', async () => (await watch()).watchers.join() === 'n1,n2');
     await never('a file ran during the pause', () => lines().length > 1, QUIET_MS);
-    assert.deepEqual((await watch()).watchers, ['n1', 'n2']);
     await skein('trigger', 'resume', 'count');
     await oneRunEach();
   });

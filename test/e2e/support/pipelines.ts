@@ -59,3 +59,9 @@ export function layers(ledger: string, width: number, depth: number, seconds: nu
   }
   return { ledger, modules };
 }
+
+/** Makes the last module wait for a file, so that a short run cannot end before a test has seen it. */
+export function endingAt(gate: string, work: Work): Work {
+  const [name, last] = Object.entries(work.modules).at(-1)!;
+  return { ...work, modules: { ...work.modules, [name]: { ...last, run: waitingFor(gate) } } };
+}

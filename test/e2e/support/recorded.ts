@@ -186,7 +186,10 @@ async function work(cluster: Cluster, node: TestNode): Promise<Record<string, st
 
 /** What the node says of all runs that are over, and of what they left. */
 export async function told(node: TestNode): Promise<Pick<Recorded, 'runs' | 'blobs' | 'logs'>> {
-  const { runs: listed } = await node.get<{ runs: RunJson[] }>('/api/v1/runs?limit=1000');
+  // A node that has just been elected may still be applying its log.
+  const { runs: listed } = await node.get<{ runs: RunJson[] }>(
+    '/api/v1/runs?limit=1000&consistency=strong',
+  );
   const over = listed.filter(({ finishedAt }) => finishedAt !== null);
   const runs = await Promise.all(
     over.map(({ runId }) => node.get<RunJson>(`/api/v1/runs/${runId}`)),

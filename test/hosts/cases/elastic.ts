@@ -42,13 +42,15 @@ const wakeOnLan: HostCase = {
       args: [...closed, ...hook, '--backlog-after', '1s', '--label', 'night'],
       env: { TZ: 'UTC' },
     });
+    // Otherwise n1 could found the cluster, and become idle before it has met n0.
+    await until('n0 to lead', () => home.event('leader-elected'));
     const args = ['--wake-on-lan', 'auto', '--label', 'big'];
     const off = ['--on-idle', 'kill $PPID', '--idle-after', '1s'];
     const box = await cluster.launch('n1', { args: [...args, ...off] });
     const packets = await listen(world.home('n1'));
     await until('n1 to power off', () => !box.alive || undefined);
     await until('n1 to be listed as asleep', async () => (await home.status()).health?.asleep);
-    assert.equal((await home.status()).health?.code, 'healthy');
+    await until('a healthy cluster', async () => (await home.status()).health?.code === 'healthy');
 
     const module = (label: string) => ({ run: 'true', requires: { labels: [label] } });
     const night = { ...module('night'), mutex: 'one' };
