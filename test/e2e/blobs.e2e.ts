@@ -67,14 +67,13 @@ scenario('blobs', { size: 3 }, async (cluster, step) => {
     'the receiver is killed in the middle: what it has stays, and the rest comes later',
     async () => {
       cid = await put(cluster, first, bytes);
-      const cli = get(cluster, second, cid, 'interrupted');
+      const cli = get(cluster, second, cid, 'never');
       await until('some of it has come', async () => (await progress(second, cid)).bytesHere > 0);
       await cluster.kill(second);
       cli.kill('SIGKILL');
-      // On a busy machine, the download can finish before the kill.
-      const out = join(cluster.root, 'interrupted');
-      assert.ok(
-        !existsSync(out) || readFileSync(out).equals(bytes),
+      assert.equal(
+        existsSync(join(cluster.root, 'never')),
+        false,
         'no half file under the name that was asked for',
       );
       const again = await cluster.launch(second.name);

@@ -237,7 +237,7 @@ test('a timeout ends the command, and its whole group has the grace time to tidy
   });
   assert.equal(outcome.tail, 'tidied\n');
   const overMs = outcome.durationMs - TIMEOUT_MS;
-  assert.ok(overMs >= -10 && overMs < 4_500, `${outcome.durationMs} ms`);
+  assert.ok(overMs >= -10 && overMs < 1_700, `${outcome.durationMs} ms`);
 });
 
 test('a module may have a grace time of its own', async (t) => {
