@@ -24,6 +24,8 @@ const layers = {
     'triggers',
     'snapshot',
     'merge',
+    // No rule may import these, or a change of cache keys would change how a log replays.
+    'lookups',
   ],
   'src/io/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':

@@ -2,7 +2,7 @@
  * The simulated Executor port. Modules run in their own processes, so they continue while the node
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
-import { ALL_UNREAD } from '../../src/core/cell/cache/scope.ts';
+import { ALL_UNREAD } from '../../src/core/cell/cache/released/scope.ts';
 import { LOG_INDEX_INLINE_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';

@@ -495,11 +495,13 @@ export interface ModuleDefinition extends PassthroughFields {
   readonly effectful?: boolean;
   /**
    * `true` reuses the result of an execution with the same code and inputs from any run in the
-   * cluster, and is not allowed with `effectful`. An object, or a list of objects, declares
+   * cluster, and is not allowed with `effectful`. `'strict'` also withholds the pipeline file, an
+   * item's position and the parameters that the module does not name.
+   * An object, or a list of objects, declares
    * dependency caches: directories that are saved for later runs. Not allowed with `call`.
    * @default false
    */
-  readonly cache?: boolean | CacheDefinition | readonly CacheDefinition[];
+  readonly cache?: boolean | 'strict' | CacheDefinition | readonly CacheDefinition[];
   /**
    * Keeps the module's artifacts even if the module fails.
    * @default false

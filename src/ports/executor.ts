@@ -47,6 +47,10 @@ export interface Execution {
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
+  /** For `cache: strict`: the parameters that `params` omits, and whether to hide `item.index`. */
+  readonly withheld?: { readonly params: readonly string[]; readonly index: boolean };
+  /** If the installed packages have one of these digests, a cached result is reused instead. */
+  readonly reusablePackages?: readonly string[];
   /** Whether services print to the module's log, because the cell cannot keep their own logs. */
   readonly sharesServiceLogs?: boolean;
   /** The trigger that started the run, and the nominal time in Unix milliseconds. */

@@ -3,7 +3,7 @@
  * encodes one claim per module.
  */
 import type { SealedSecret } from '../core/cell/secrets/lookup.ts';
-import { HOLDERS_MAX, NEED_FAILURES_MAX, ROW_VALUE_LENGTH_MAX } from '../core/cell/spec/limits.ts';
+import { HOLDERS_MAX, NEED_FAILURES_MAX, REUSABLE_PACKAGES_MAX, ROW_VALUE_LENGTH_MAX } from '../core/cell/spec/limits.ts';
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef, Json } from '../core/cell/spec/types.ts';
@@ -62,6 +62,8 @@ export interface AssignItem {
   readonly idempotencyKey?: string;
   /** The encrypted secrets that the module names, and their `secretsVersion`. */
   readonly secrets?: { readonly version: string; readonly list: readonly SealedSecret[] };
+  /** The digests of installed packages for which there is a cached result, from level 6 on. */
+  readonly reusablePackages?: readonly string[];
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -91,11 +93,12 @@ export function assignFields(item: AssignItem): unknown[] {
 function lastFields(
   written: unknown,
   needEnds: unknown,
-  { memory, idempotencyKey, secrets }: AssignItem,
+  { memory, idempotencyKey, secrets, reusablePackages }: AssignItem,
 ): unknown[] {
-  if (secrets !== undefined) {
-    const list = secrets.list.map(({ name, count, sealed }) => [name, count, ...sealed]);
-    return [written, needEnds ?? [], memory ?? 0, idempotencyKey ?? '', secrets.version, list];
+  if (secrets !== undefined || reusablePackages !== undefined) {
+    const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
+    const fields = [written, needEnds ?? [], memory ?? 0, idempotencyKey ?? '', secrets?.version ?? '', list];
+    return reusablePackages === undefined ? fields : [...fields, reusablePackages];
   }
   if (idempotencyKey !== undefined) return [written, needEnds ?? [], memory ?? 0, idempotencyKey];
   if (memory !== undefined) return [written, needEnds ?? [], memory];
@@ -140,12 +143,14 @@ export function readAssign(r: Reader): AssignItem {
   const memory = r.remaining === 0 ? 0 : r.int();
   const idempotencyKey = r.remaining === 0 ? '' : r.text();
   const secrets = r.remaining === 0 ? undefined : { version: r.string(), list: r.list(readSecret) };
+  const reusablePackages = r.remaining === 0 ? undefined : r.strings(REUSABLE_PACKAGES_MAX);
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
     ...(memory === 0 ? {} : { memory }),
     ...(idempotencyKey === '' ? {} : { idempotencyKey }),
-    ...(secrets === undefined ? {} : { secrets }),
+    ...(secrets === undefined || secrets.version === '' ? {} : { secrets }),
+    ...(reusablePackages && { reusablePackages }),
   };
   const { item } = claim;
   if (written === null || item?.source.type !== 'value') return ended;

@@ -14,7 +14,8 @@ import type { AssignItem, WorkMessage } from './messages.ts';
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(command: Command, level: number): Command {
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
-  const known = level >= 3 ? recent : beforeLevel3(recent);
+  const plain = level >= 6 ? recent : withoutPackages(recent);
+  const known = level >= 3 ? plain : beforeLevel3(plain);
   if (level < 1) return commandAtLevel0(known);
   if (level >= 2 || known.type !== 'results') return known;
   return { ...known, items: changed(known.items, withoutTimes) };
@@ -83,6 +84,18 @@ function resultWithoutLogDetails(item: ResultItem): ResultItem {
     ...(log && { log: { cid: log.cid, size: log.size, cut: log.cut, cutAt: log.cutAt } }),
   };
   return { ...item, outcome };
+}
+
+/** Removes the digests of installed packages, which level 6 added to assignments and results. */
+export function withoutPackages<M extends Command | WorkMessage>(message: M): M {
+  if (message.type === 'assign')
+    return { ...message, items: message.items.map(({ reusablePackages: _all, ...item }) => item) };
+  if (message.type !== 'results') return message;
+  const items = changed(message.items, (item: ResultItem) => {
+    const { packages, ...outcome } = item.outcome;
+    return packages === undefined ? item : { ...item, outcome };
+  });
+  return items === message.items ? message : { ...message, items };
 }
 
 /** Removes idempotency keys from assignments to older nodes, which compute the key themselves. */

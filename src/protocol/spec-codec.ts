@@ -202,7 +202,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     hasValues ? flat(values) : null,
     error === null ? null : errorFields(error),
   ];
-  const { secretsVersion, images } = outcome;
+  const { secretsVersion, images, packages } = outcome;
   const more = [
     files,
     log,
@@ -215,6 +215,7 @@ export function outcomeFields(outcome: Outcome): unknown[] {
     unread,
     secretsVersion,
     images,
+    packages,
   ];
   const last = more.findLastIndex((field) => field !== undefined) + 1;
   if (last >= 1) fields.push(files === undefined ? null : flat(files, filesRefFields));
@@ -228,7 +229,8 @@ export function outcomeFields(outcome: Outcome): unknown[] {
   if (last >= 8) fields.push(logIndex ?? '');
   if (last >= 9) fields.push(unread ?? 0);
   if (last >= 10) fields.push(secretsVersion ?? '');
-  if (last >= 11) fields.push(images!.map(({ name, arch, id }) => [name, arch, id]));
+  if (last >= 11) fields.push((images ?? []).map(({ name, arch, id }) => [name, arch, id]));
+  if (last >= 12) fields.push(packages);
   return fields;
 }
 
@@ -260,6 +262,7 @@ export function readOutcome(reader: Reader): Outcome {
   const unread = reader.remaining === 0 ? 0 : reader.int();
   const secretsVersion = reader.remaining === 0 ? '' : reader.string();
   const images = reader.remaining === 0 ? undefined : reader.list(readImage, IMAGES_PER_RUN_MAX);
+  const packages = reader.remaining === 0 ? undefined : reader.string();
   reader.end();
   const hasDigests = digests !== undefined && Object.keys(digests).length > 0;
   return {
@@ -274,7 +277,9 @@ export function readOutcome(reader: Reader): Outcome {
     ...(logIndex === '' ? {} : { logIndex }),
     ...(unread === 0 ? {} : { unread }),
     ...(secretsVersion === '' ? {} : { secretsVersion }),
-    ...(images && { images }),
+    // An empty list only fills the place before the packages.
+    ...(images && (images.length > 0 || packages === undefined) && { images }),
+    ...(packages === undefined ? {} : { packages }),
   };
 }
 

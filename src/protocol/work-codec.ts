@@ -4,6 +4,7 @@ import { atLevel } from '../records/level.ts';
 import {
   messageAtLevel0,
   beforeLevel3,
+  withoutPackages,
   withoutIdempotencyKeys,
   withoutLogDetails,
   withoutNeedEnds,
@@ -27,7 +28,8 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  */
 export function encodeWork(message: WorkMessage, level: number): Uint8Array {
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
-  const latest = level >= 3 ? keyed : beforeLevel3(keyed);
+  const plain = level >= 6 ? keyed : withoutPackages(keyed);
+  const latest = level >= 3 ? plain : beforeLevel3(plain);
   const recent = level >= 2 ? latest : withoutNeedEnds(latest);
   const said = level >= 1 ? recent : messageAtLevel0(recent);
   return encodeMessage(codec.fields(known[level]?.(said) ?? said));

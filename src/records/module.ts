@@ -355,7 +355,7 @@ const cacheHints = struct({
   sourceDigest: text(limits.NAME_LENGTH_MAX),
   /** For a `foreach` over a file parameter, 32 hex digits for each file. Otherwise ''. */
   itemDigests: text(32 * limits.FOREACH_ITEMS_MAX),
-  /** The parameters that decide which items the run has. They count only if the module uses them. */
+  /** The parameters that decide which items the run has. They count only if a function reads them. */
   listParams: names,
 });
 
@@ -472,6 +472,11 @@ export const moduleTemplate = struct({
   failedValues: added(6, choice('include', 'omit')),
   legacyName,
   legacyItemNames,
+  /**
+   * Whether a cached module is given only the parameters that it names, and neither the pipeline
+   * file nor its item's position.
+   */
+  strictCache: added(6, flag),
 });
 
 export type ModuleAction = Infer<typeof action>;

@@ -1,7 +1,8 @@
 /** Goal: the exact functions, the contexts of an execution, `home` and `secrets` compile correctly. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { cacheScope, hasNewerFields } from '../../src/core/cell/cache/scope.ts';
+import { hasNewerFields } from '../../src/core/cell/cache/released/scope.ts';
+import { cacheScope } from '../../src/core/cell/cache/scope.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
@@ -57,13 +58,13 @@ modules:
     run: node paths.js`);
   assert.equal(unknownAt(4, old), undefined);
   assert.equal(hasNewerFields(old, 0), false);
-  assert.equal(cacheScope(old, 0).usesName, false);
+  assert.equal(cacheScope(old, 0).namesModule, false);
   const named = await compiled(
     'env: { A: "${{ module.name }}" }\nmodules: { a: { run: a, cache: true } }',
   );
   assert.match(unknownAt(4, named)!, /`module`/);
   assert.equal(hasNewerFields(named, 0), true);
-  assert.equal(cacheScope(named, 0).usesName, true);
+  assert.equal(cacheScope(named, 0).namesModule, true);
   const open =
     'modules: { a: { run: a }, b: { run: b, needs: a, if: "equals(needs.a.result, 1)" } }';
   assert.match(unknownAt(4, await compiled(open))!, /equals/);

@@ -337,10 +337,13 @@ async function compileSource(
     onDoubt,
     ...(options.out !== undefined && { isDownloaded: downloadedInto(io.env, options.out) }),
     trigger: resumption?.trigger,
+    isResumed: resumption !== undefined,
     ...(ref !== undefined && { fetch: { ref } }),
   });
   for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);
   if (options.isOnlySeen === true) return spec;
+  if (spec.modules.some(({ cache }) => cache))
+    (await import('../output/cache-advice.ts')).adviseOnce(io, pipeline, spec);
   const kept = keptPipeline(pipeline, options.only ?? []);
   const whole = withParamPaths(spec, pipeline, given);
   return kept === undefined ? whole : withOrigin(whole, kept, given, options.place);

@@ -181,7 +181,7 @@ function applyFounded(
     case 'cancel':
       return cancel(state, command);
     case 'claimBatch':
-      return claimBatch(state, index, command.claims);
+      return claimBatch(state, index, command);
     case 'release':
       return release(state, command);
     case 'results':
@@ -207,7 +207,7 @@ function applyFounded(
     case 'queuePause':
       return queuePause(state, command);
     case 'reuse':
-      return reuse(state, command.claims);
+      return reuse(state, command);
     case 'holders':
       return holders(state, command);
     case 'invalidate':

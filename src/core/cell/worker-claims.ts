@@ -18,7 +18,7 @@ import { undoLoss } from './rules/attempts.ts';
 import { isLeftOpen, mayTake } from './rules/carried-claims.ts';
 import { grant } from './rules/claims.ts';
 import { moduleEvent } from './rules/finish.ts';
-import { takeCached } from './rules/reuse.ts';
+import { tryReuse } from './rules/reuse.ts';
 import {
   answerDueUntil,
   claimsOfWorker,
@@ -52,7 +52,7 @@ function mayClaim(state: CellState, module: ModuleRecord, id: string, key: strin
 export function workerClaim(
   state: CellState,
   index: LogIndex,
-  { run, module: position, worker, key }: CommandOf<'workerClaim'>,
+  { run, module: position, worker, key, lookups }: CommandOf<'workerClaim'>,
 ): Applied {
   const events: CellEvent[] = [];
   const module = moduleAt(state, run, position);
@@ -61,7 +61,7 @@ export function workerClaim(
     module !== undefined &&
     key.isWellFormed() &&
     mayClaim(state, module, worker, key) &&
-    !takeCached(state, module, state.workerSession, events)
+    tryReuse(state, module, state.workerSession, lookups?.[0], events) === 'miss'
   ) {
     fence = fenceAt(state, index, 0);
     const inputsHash = inputsHashOfModule(state, module);

@@ -12,6 +12,7 @@ import {
   SECRETS_TOOL,
   SOURCE_TOOL,
   STEPS_TOOL,
+  STRICT_CACHE_TOOL,
 } from '../../core/cell/spec/builtin-tools.ts';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
@@ -44,6 +45,7 @@ export function withBuiltinTools(
     ...(module.action.type === 'steps' ? { [STEPS_TOOL]: '*' } : {}),
     ...(module.action.type === 'python' ? { [PYTHON_TOOL]: '*', python3: '>=3.9' } : {}),
     ...(module.action.type === 'python' && uvBundles.includes(module.action.bundle) && { uv: '*' }),
+    ...(module.strictCache === true && { [STRICT_CACHE_TOOL]: '*' }),
     ...(module.secrets === undefined ? {} : { [SECRETS_TOOL]: '*' }),
     ...(module.temporaryHome === true || newerNamesOf(module, env).length > 0
       ? { [CONTEXTS_TOOL]: '*' }

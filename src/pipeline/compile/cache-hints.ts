@@ -3,11 +3,13 @@
  * it iterates over, which of its source files is the pipeline file, and which facts about the run
  * its code mentions. See `core/cell/cache/scope.ts`.
  */
+import { hash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { digestsOfFiles, filesOfParam } from '../../core/cell/spec/files.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
-import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
+import type { BlobFile, FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { own } from '../../core/lib/own.ts';
 import { FOREACH_ITEMS_MAX, PATTERN_LENGTH_MAX } from '../../records/limits.ts';
@@ -15,15 +17,16 @@ import type { CacheHints } from '../../records/module.ts';
 import { fileActionOf, isPythonPath } from '../fields/module/action/action.ts';
 import { fileParam } from '../fields/module/items/foreach.ts';
 import type { Bundle } from '../files/bundle.ts';
-import type { FoundSource } from '../files/find-source.ts';
+import type { FoundSource, LocalFile } from '../files/find-source.ts';
 import type { BlobPlace } from '../files/param-files.ts';
 import { isIn } from '../files/source-tree.ts';
 import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { pythonReads } from '../python/context-reads.ts';
 import { listParamsOf } from './list-params.ts';
+import { cidOf } from '../../protocol/cid.ts';
 
-/** Larger source files are taken for data, and are not searched for the names of variables. */
+/** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
 /** The number of source files that are read at the same time. */
 const SEARCHED_AT_ONCE = 32;
@@ -38,6 +41,9 @@ const variableReads: readonly (readonly [string, Reads])[] = [
   ['SKEIN_MODULE', ['index', 'name']],
 ];
 
+/** A name may begin this far before the chunk in which it ends. */
+const OVERLAP_BYTES = Math.max(...variableReads.map(([variable]) => variable.length));
+
 const noCode: CodeHints = { reads: [], pipelineFile: '', sourceDigest: '' };
 
 export interface HintSources {
@@ -50,6 +56,8 @@ export interface HintSources {
   /** The hints of an earlier run whose bundles and source files are reused, by module name. */
   readonly earlier: Readonly<Record<string, CacheHints>> | undefined;
   readonly place: BlobPlace | undefined;
+  /** See `CompileOptions.isResumed`. */
+  readonly isResumed: boolean;
 }
 
 /** Returns the hints by module name. A module that has nothing to report has no entry. */
@@ -61,10 +69,16 @@ export async function cacheHintsOf(
   const listParams = modules.some(({ cache }) => cache) ? listParamsOf(pipeline) : [];
   const file = path.resolve(origin.directory ?? '', path.basename(origin.file));
   const ofFolder = once((folder) => sourceHints(folder, file, sources));
+  const inLargeFiles = once((folder) =>
+    variablesMentioned(filesIn(folder, sources).flatMap((one) => (one.size > SEARCHED_BYTES_MAX ? one.file : []))),
+  );
+  const pythonIn = once((folder) => pythonTexts(folder, sources));
+  const byContent = once((folder) => pipelineFileByContent(folder, origin.text, sources));
   const ofList = once((param) => itemDigestsOf(param, sources));
   const all = new Map<string, CacheHints>();
   for (const module of modules) {
-    if (!module.cache) continue;
+    const { source: folder, foreach } = module;
+    if (!module.cache && !(sources.isResumed && foreach !== null && folder !== null)) continue;
     const list = listParam(module, sources);
     const action = fileActionOf(module.action);
     if (
@@ -76,15 +90,19 @@ export async function cacheHintsOf(
       continue;
     const files = module.source === null ? noCode : await ofFolder(module.source);
     const bundle = action && sources.bundles?.get(action.file);
-    const reads =
-      action === undefined
-        ? files.reads
-        : isPythonPath(action.file)
-          ? pythonReads(bundle?.source, list, module.source !== null)
-          : functionReads(bundle?.source, list);
+    let reads = files.reads;
+    if (action !== undefined && isPythonPath(action.file)) {
+      const texts = folder === null ? undefined : list === undefined ? [] : await pythonIn(folder);
+      reads = pythonReads(bundle?.source, list, texts);
+    } else if (action !== undefined) reads = functionReads(bundle?.source, list);
+    else if (foreach !== null && folder !== null)
+      reads = [...new Set([...reads, ...(await inLargeFiles(folder))])].sort();
+    const code = own(sources.earlier, module.name) ?? { ...files, reads };
+    const lacksFile = module.strictCache === true && folder !== null && code.pipelineFile === '';
     all.set(module.name, {
-      ...(own(sources.earlier, module.name) ?? { ...files, reads }),
-      itemDigests: list === undefined ? '' : await ofList(list),
+      ...code,
+      ...(lacksFile && (await byContent(folder))),
+      itemDigests: list === undefined || !module.cache ? '' : await ofList(list),
       listParams,
     });
   }
@@ -125,7 +143,7 @@ async function sourceHints(
 ): Promise<CodeHints> {
   const tree = filesOfParam(params, sourceParam(folder));
   if (source === undefined || tree === undefined || place === undefined) return noCode;
-  const files = [...source.files.values()].filter((file) => isIn(file.path, folder));
+  const files = filesIn(folder, { source });
   const searched = files.filter(
     ({ file, size }) =>
       file !== pipelineFile && size <= SEARCHED_BYTES_MAX && !file.endsWith('.md'),
@@ -134,22 +152,61 @@ async function sourceHints(
   const found = files.find(({ file }) => file === pipelineFile);
   const where = found?.path.slice(folder === '' ? 0 : folder.length + 1) ?? '';
   if (where === '' || where.length > PATTERN_LENGTH_MAX) return { ...noCode, reads };
+  return { reads, pipelineFile: where, sourceDigest: digestWithout(where, tree, await place.files(tree.cid)) };
+}
+
+function filesIn(folder: string, { source }: Pick<HintSources, 'source'>): LocalFile[] {
+  return [...(source?.files.values() ?? [])].filter((file) => isIn(file.path, folder));
+}
+
+/** Returns the digest of a tree without the content of one of its files. */
+function digestWithout(where: string, tree: FilesRef, files: readonly BlobFile[]): string {
   const hasher = new Hasher().text(tree.details?.digest ?? '');
-  for (const { path: name, cid, executable } of await place.files(tree.cid))
+  for (const { path: name, cid, executable } of files)
     hasher
       .text(name)
       .text(name === where ? '' : cid)
       .word(executable ? 1 : 0);
-  return { reads, pipelineFile: where, sourceDigest: hasher.hex() };
+  return hasher.hex();
+}
+
+/** Finds the pipeline file among source files that were sent or fetched, so that its path is unknown. */
+async function pipelineFileByContent(folder: string, text: string, { params, place }: HintSources): Promise<Omit<CodeHints, 'reads'> | undefined> {
+  const tree = filesOfParam(params, sourceParam(folder));
+  if (text === '' || tree === undefined) return undefined;
+  // Without the list, the module is given the pipeline file, which is then part of its key.
+  const files = (await place?.files(tree.cid).catch(() => undefined)) ?? [];
+  const cid = cidOf('raw', hash('sha256', text, 'buffer'));
+  const found = files.find((file) => file.cid === cid && file.path.length <= PATTERN_LENGTH_MAX);
+  return found && { pipelineFile: found.path, sourceDigest: digestWithout(found.path, tree, files) };
+}
+
+async function pythonTexts(folder: string, sources: HintSources): Promise<string[]> {
+  const texts: string[] = [];
+  // A file that has been deleted since it was found is not sent either.
+  for (const { file } of filesIn(folder, sources))
+    if (isPythonPath(file)) texts.push(await readFile(file, 'utf8').catch(() => ''));
+  return texts;
 }
 
 async function variablesMentioned(files: readonly string[]): Promise<Reads> {
   const found = new Set<Reads[number]>();
-  const search = async (file: string): Promise<void> => {
-    // A file that can no longer be read might have mentioned anything.
-    const bytes = await readFile(file).catch(() => undefined);
+  const add = (isMentioned: (variable: string) => boolean): void => {
     for (const [variable, reads] of variableReads)
-      if (bytes?.includes(variable) ?? true) for (const what of reads) found.add(what);
+      if (isMentioned(variable)) for (const what of reads) found.add(what);
+  };
+  const search = async (file: string): Promise<void> => {
+    let end: Buffer = Buffer.alloc(0);
+    try {
+      for await (const chunk of createReadStream(file)) {
+        const bytes = Buffer.concat([end, chunk as Buffer]);
+        add((variable) => bytes.includes(variable));
+        end = bytes.subarray(-OVERLAP_BYTES);
+      }
+    } catch {
+      // A file that can no longer be read might have mentioned anything.
+      add(() => true);
+    }
   };
   for (let at = 0; at < files.length; at += SEARCHED_AT_ONCE)
     await Promise.all(files.slice(at, at + SEARCHED_AT_ONCE).map(search));

@@ -17,7 +17,7 @@ export function refuseCachedNodeName({ modules, env }: RunSpec): void {
   if (found !== undefined)
     throw new SkeinError(
       'PIPELINE_INVALID',
-      `module ${quote(found.name)} has \`cache: true\`, so neither it nor the pipeline's \`env\` can read \`node.name\`: its result may come from another node`,
+      `module ${quote(found.name)} has \`cache: ${found.strictCache === true ? 'strict' : 'true'}\`, so neither it nor the pipeline's \`env\` can read \`node.name\`: its result may come from another node`,
       { hint: 'If the result does not depend on the name, read $SKEIN_NODE in the command.' },
     );
 }

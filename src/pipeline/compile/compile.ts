@@ -50,6 +50,7 @@ import { withTodos } from './todo.ts';
 import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
+import { withheldIndexWarnings } from './strict-cache.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -63,6 +64,12 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
    * @default false
    */
   readonly isOnlySeen?: boolean;
+  /**
+   * Whether the run resumes another. The source files of every `foreach` are then searched for
+   * mentions of an item's position, as those of cached modules are.
+   * @default false
+   */
+  readonly isResumed?: boolean;
   /**
    * The bundles and source files of an earlier run, to be reused.
    * @default read them from the pipeline's directory
@@ -253,6 +260,7 @@ async function compileWith(
     source,
     bundles: bundled,
     earlier: (kept ?? sent)?.cacheHints,
+    isResumed: options.isResumed === true,
     place: files.place,
   });
   const uvBundles = bundled ? bundlesNeedingUv(bundled, bundles) : beside?.uvBundles;
@@ -291,6 +299,7 @@ async function compileWith(
   };
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
+  for (const warning of withheldIndexWarnings(spec, bundled)) warn?.(warning);
   return spec;
 }
 

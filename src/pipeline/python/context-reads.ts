@@ -1,4 +1,7 @@
-/** Finds which facts about its run a Python function may read, for its cache key. */
+/**
+ * Finds which facts about its run a Python function mentions. `list` decides whether an item is
+ * given the parameter that it iterates over. The others matter only to cache keys of level 5.
+ */
 import type { CacheHints } from '../../records/module.ts';
 
 type Reads = CacheHints['reads'];
@@ -11,15 +14,19 @@ const INDIRECT =
 /**
  * @param bundle The text of the bundle, if it is at hand.
  * @param list The file parameter that the module iterates over.
- * @param hasSource Whether the module has source files, from which it can import unseen code.
+ * @param sources The text of the Python files in the module's `source`, if it has one.
  */
 export function pythonReads(
   bundle: string | undefined,
   list: string | undefined,
-  hasSource: boolean,
+  sources: readonly string[] | undefined,
 ): Reads {
-  if (bundle === undefined || hasSource) return EVERYTHING;
+  if (bundle === undefined) return EVERYTHING;
   const code = Object.values((JSON.parse(bundle) as { files: object }).files).join('\n');
+  if (sources !== undefined)
+    return list === undefined || [code, ...sources].some((text) => namesParam(text, list))
+      ? EVERYTHING
+      : EVERYTHING.filter((what) => what !== 'list');
   if (INDIRECT.test(code)) return EVERYTHING;
   const mentioned: Readonly<Record<Reads[number], boolean>> = {
     params: /\bparams\b/.test(code),
@@ -28,4 +35,10 @@ export function pythonReads(
     list: list !== undefined && code.includes(list),
   };
   return EVERYTHING.filter((what) => mentioned[what]);
+}
+
+/** Whether code has a parameter's name as a string, or as a word if it unpacks the parameters. */
+function namesParam(code: string, name: string): boolean {
+  const forms = /\*\*[\w.]*params\b/.test(code) ? [name] : [`"${name}"`, `'${name}'`];
+  return forms.some((form) => code.includes(form));
 }

@@ -39,6 +39,7 @@ import type { NodeContext } from '../context.ts';
 import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts';
 import type { SoftSession } from './leader-sessions.ts';
 import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
+import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -217,6 +218,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
   const lost = lostSources(state, module);
   const inputs = inputsOf(module, lost);
   const idempotencyKey = idempotencyKeyOf(state, module);
+  const packages = reusablePackages(state, module, fence);
   const secrets = spec.secrets && {
     version: secretsVersion(state, spec.secrets),
     list: spec.secrets.map((name) => sealedSecret(state, name)),
@@ -242,6 +244,7 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     ...(module.memoryRaised === 0 ? {} : { memory: module.memoryRaised }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
+    ...(packages.length > 0 && { reusablePackages: packages }),
   };
 }
 

@@ -5,6 +5,8 @@
 import type { ResultItem, ResultVerdict } from '../../core/cell/spec/types.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
+import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
 
 /**
  * The limits on the number and size of the results in one entry. A single worker message always
@@ -60,7 +62,7 @@ export class ResultIntake {
     const queue = this.#queue;
     this.#queue = [];
     if (this.#stopped) for (const { done } of queue) done([]);
-    else for (const batch of inBatches(queue)) this.#propose(batch);
+    else for (const batch of inBatches(queue, this.#replica.state)) this.#propose(batch);
   }
 
   #propose(batch: readonly Queued[]): void {
@@ -82,13 +84,21 @@ export class ResultIntake {
   }
 }
 
-function inBatches(queue: readonly Queued[]): Queued[][] {
+/** An upper bound on the encoded size of the cache keys that are added to a result. */
+const LOOKUP_BYTES = 400;
+
+function lookupSize(state: CellState, item: ResultItem): number {
+  const module = moduleAt(state, item.run, item.module);
+  return module !== undefined && specOf(module).cache === true ? LOOKUP_BYTES : 0;
+}
+
+function inBatches(queue: readonly Queued[], state: CellState): Queued[][] {
   const batches: Queued[][] = [];
   let batch: Queued[] = [];
   let items = 0;
   let text = 0;
   for (const queued of queue) {
-    const length = queued.items.reduce((sum, item) => sum + sizeOf(item), 0);
+    const length = queued.items.reduce((sum, item) => sum + sizeOf(item) + lookupSize(state, item), 0);
     if (
       batch.length > 0 &&
       (items + queued.items.length > ITEMS_PER_ENTRY || text + length > TEXT_PER_ENTRY)

@@ -1,8 +1,7 @@
 /**
  * Completes ready modules from cached results. Such modules do not run, so they need no free slot.
  */
-import { reusable } from '../../core/cell/rules/cache.ts';
-import { resumable } from '../../core/cell/rules/resume.ts';
+import { LOOKUPS_PER_ENTRY_MAX, resumable, reusable } from '../../core/cell/lookups/lookups.ts';
 import {
   isRunFinal,
   moduleAt,
@@ -10,12 +9,6 @@ import {
   type ModuleRecord,
 } from '../../core/cell/state/state.ts';
 import type { CellEvent, ClaimItem } from '../../core/cell/spec/types.ts';
-
-/**
- * The maximum number of modules in one log entry. At about 12 bytes each, this is far below the
- * entry size limit.
- */
-const ITEMS_PER_ENTRY = 2048;
 
 export class Reuse {
   readonly #propose: (claims: readonly ClaimItem[]) => void;
@@ -51,7 +44,7 @@ export class Reuse {
 
   #take(state: CellState, modules: readonly ModuleRecord[]): void {
     const claims = [...resumable(state, modules), ...reusable(state, modules)];
-    for (let from = 0; from < claims.length; from += ITEMS_PER_ENTRY)
-      this.#propose(claims.slice(from, from + ITEMS_PER_ENTRY));
+    for (let from = 0; from < claims.length; from += LOOKUPS_PER_ENTRY_MAX)
+      this.#propose(claims.slice(from, from + LOOKUPS_PER_ENTRY_MAX));
   }
 }

@@ -39,6 +39,7 @@ import { establishesCell } from '../storage/inspect.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';
+import { withLookups } from '../../core/cell/lookups/lookups.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -353,7 +354,7 @@ export class Replica {
       if (done !== undefined) this.#context.defer(() => done(undefined));
       return;
     }
-    const command = commandAtLevel(given, this.state.level);
+    const command = commandAtLevel(withLookups(this.state, given), this.state.level);
     const data = encodeCommand(command);
     if (data.length > ENTRY_DATA_BYTES_MAX) {
       // Reject an oversized command here. Otherwise the Raft core would reject its whole batch.

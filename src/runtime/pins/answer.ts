@@ -1,6 +1,6 @@
 /** Answers workers' requests for the images of a claim, and proposes the pins that are missing. */
 import { pinOf } from '../../core/cell/images/pins.ts';
-import { hasReusableResult } from '../../core/cell/rules/reuse.ts';
+import { hasReusableResult } from '../../core/cell/lookups/lookups.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';

@@ -11,6 +11,8 @@ import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Execution, ExecutionInput } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { bundleHashOf } from '../../records/actions.ts';
+import { withheldFile } from '../../core/cell/cache/scope.ts';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 
 export const EMPTY_TREE: FileTree = { files: [], folders: [] };
 
@@ -72,7 +74,8 @@ export function inputsFrom(
   const byVariable = Map.groupBy(
     inputs.map((input, position) => {
       const refs = given.inputs[position]!;
-      const own = lists.slice(at, (at += refs.length)).map(placedPartOf);
+      const withheld = input.variable === SOURCE_VARIABLE ? withheldFile(spec) : '';
+      const own = lists.slice(at, (at += refs.length)).map((tree) => placedPartOf(tree, withheld));
       const isGathered = 'module' in input && given.gathered.has(input.module);
       return { variable: input.variable, isGathered, refs, own };
     }),
@@ -86,12 +89,22 @@ export function inputsFrom(
   });
 }
 
-const placedParts = new WeakMap<FileTree, FileTree>();
+const placedParts = new WeakMap<FileTree, Map<string, FileTree>>();
 
-/** Memoises `withoutLinked`, because the executor recognises a shared list by its identity. */
-function placedPartOf(tree: FileTree): FileTree {
-  const part = placedParts.get(tree) ?? withoutLinked(tree);
-  placedParts.set(tree, part);
+/**
+ * Returns the entries to create. It is memoised, because the executor recognises a shared list by
+ * its identity.
+ * @param withheld The path of a file to leave out, with the symlinks to it, or ''.
+ */
+function placedPartOf(tree: FileTree, withheld: string): FileTree {
+  const known = placedParts.get(tree) ?? new Map<string, FileTree>();
+  let part = known.get(withheld);
+  if (part === undefined) {
+    part = withoutLinked(tree);
+    if (withheld !== '')
+      part = { ...part, files: part.files.filter(({ path, link }) => path !== withheld && link !== withheld) };
+    placedParts.set(tree, known.set(withheld, part));
+  }
   return part;
 }
 

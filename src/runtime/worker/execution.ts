@@ -14,7 +14,7 @@ import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
-import { visibleParams, visibleTrigger } from '../../core/cell/cache/scope.ts';
+import { visibleParams, visibleTrigger, withheldFrom } from '../../core/cell/cache/scope.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 
@@ -39,6 +39,8 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     params: visibleParams(spec, templateOf(item)),
     env: spec.env,
     ...(trigger && { trigger }),
+    ...(template.strictCache === true && { withheld: withheldFrom(spec, templateOf(item)) }),
+    ...(item.reusablePackages && { reusablePackages: item.reusablePackages }),
     ...(spec.keepFailed === true && { keepFailed: true }),
     needs,
     ...(item.needEnds === undefined

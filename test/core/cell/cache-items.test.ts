@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { reusable } from '../../../src/core/cell/rules/cache.ts';
+import { reusable } from '../../../src/core/cell/lookups/lookups.ts';
 import {
   PARAMS_FILE,
   PIPELINE_FILE,

@@ -1,7 +1,7 @@
 /** A result stands for an execution where nothing that the execution depends on differs, and nowhere else. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
-import { reusable } from '../../../src/core/cell/rules/cache.ts';
+import { reusable } from '../../../src/core/cell/lookups/lookups.ts';
 import { MUSL_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { seenParams } from '../../../src/core/cell/spec/visible-params.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';

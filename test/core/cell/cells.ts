@@ -33,6 +33,7 @@ import {
   type RunNumber,
   type SessionId,
 } from '../../../src/core/lib/ids.ts';
+import { withLookups } from '../../../src/core/cell/lookups/lookups.ts';
 
 export const cellName = cellId('00112233445566778899aabbccddeeff');
 export const start = 1_700_000_000_000;
@@ -164,10 +165,8 @@ export class TestCell {
 
   apply(command: Unstamped<Command>): Reply {
     this.index++;
-    const { reply, events } = apply(this.state, this.index, {
-      now: this.now,
-      ...command,
-    } as Command);
+    const proposed = withLookups(this.state, { now: this.now, ...command } as Command);
+    const { reply, events } = apply(this.state, this.index, proposed);
     this.events = events;
     return reply;
   }

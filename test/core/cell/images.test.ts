@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { pinOf, REUSE_REQUESTED } from '../../../src/core/cell/images/pins.ts';
-import { hasReusableResult } from '../../../src/core/cell/rules/reuse.ts';
+import { hasReusableResult } from '../../../src/core/cell/lookups/lookups.ts';
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';

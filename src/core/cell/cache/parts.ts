@@ -1,27 +1,17 @@
 /**
- * Lists everything that the result of a cached module depends on. The cache key is the hash of
- * these parts, and `module explain` compares the parts of two executions.
+ * Lists what a module is given, as far as its run's spec decides it; `run-parts.ts` adds the rest.
+ * The cache key is the hash of these parts. `--resume` and `module explain` compare them.
  */
-import { Hasher } from '../../lib/hash.ts';
+import { CONTEXT_BITS } from './context-bits.ts';
+import { scriptOf } from '../../../records/actions.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { cacheScope, PARAMS_FILE, PIPELINE_FILE, type CacheScope } from './scope.ts';
 import { contentText, filesOf, filesOfParam } from '../spec/files.ts';
 import { itemBase } from '../spec/item-files.ts';
-import { DIGEST_BYTES } from '../spec/limits.ts';
 import { SOURCE_VARIABLE } from '../spec/source.ts';
 import type { FilesRef, ModuleSpec, RunSpec } from '../spec/types.ts';
-import { specOf } from '../state/accessors.ts';
-import { countingNeeds, isFault } from '../state/conditions.ts';
-import {
-  filesOfNeed,
-  hashItem,
-  isOnlyList,
-  itemSource,
-  producersOf,
-  valuesFor,
-} from '../state/foreach.ts';
-import { valuesDigestOf } from '../state/inputs.ts';
-import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
+import { filesText, paramDigest, sorted } from './released/parts.ts';
+import { level5Fields } from './released/scope.ts';
+import { cacheScope, withheldFile } from './scope.ts';
 
 /** The kinds of part. They are hashed, so renaming one invalidates stored keys. */
 export const cachePartKinds = [
@@ -49,158 +39,118 @@ export interface CachePart {
   readonly unless: number;
   /** The files of a part that stands for one file or directory. */
   readonly files?: FilesRef;
+  /** Set if no key of level 5 or earlier covered the part. */
+  readonly isNew?: true;
+  /** Set if the part describes what a dependency did, because it has no outputs. */
+  readonly isWork?: true;
 }
 
-function part(kind: CachePart['kind'], name: string, text: string, unless = 0): CachePart {
+export function part(kind: CachePart['kind'], name: string, text: string, unless = 0): CachePart {
   return { kind, name, text, unless };
 }
 
-/**
- * Returns the parts that all items of a module have in common, in an order that is the same on
- * every node. The module's dependencies must have ended.
- */
-export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
-  const { spec } = run;
+/** Returns a part that no key of level 5 or earlier covered. */
+export function newPart(...fields: Parameters<typeof part>): CachePart {
+  return { ...part(...fields), isNew: true };
+}
+
+/** Returns the parts that follow from a module's definition and the submitted values and files. */
+export function specParts(spec: RunSpec, template: number): CachePart[] {
   const module = spec.modules[template]!;
   const scope = cacheScope(spec, template);
   const { action, env, files, checkpoint, ...settings } = scope.fields;
-  const { inputs: _inputs, ...outputs } = files ?? filesOf(module);
-  const others = {
-    ...settings,
-    ...scope.runFields,
-    checkpoint: checkpoint?.folder,
-    foreach: itemBase(module) || undefined,
-  };
+  const { inputs, ...outputs } = files ?? filesOf(module);
+  const { trigger, ...runFields } = scope.runFields;
+  const derived = { trigger, checkpoint: checkpoint?.folder, foreach: itemBase(module) || undefined };
+  // Users change a parameter to make modules run again, unless it decides a list.
+  const countsIfRead = (name: string): boolean =>
+    scope.isFunction && !scope.namesParam(name) && module.cacheHints?.listParams.includes(name) === true;
+  const nameParts = (name: string, text: string, isNamed: boolean): CachePart[] =>
+    isNamed || scope.isFunction ? [part('name', name, text, isNamed ? 0 : CONTEXT_BITS.names)] : [];
   return [
     part('command', '', jsonText(action)),
     ...sorted({ ...spec.env, ...env }).map(([name, value]) => part('variable', name, value)),
-    ...sorted(scope.visibleParams)
-      .filter(([name]) => scope.hasParamsFile || scope.usesParam(name))
-      .map(([name]) =>
-        part('parameter', name, paramDigest(spec, name), scope.usesParam(name) ? 0 : PARAMS_FILE),
-      ),
-    ...inputParts(run, module, scope),
-    ...countingNeeds(module).map((need) => dependencyPart(state, run, module, scope, need)),
+    ...sorted(scope.visibleParams).map(([name]) =>
+      part('parameter', name, paramDigest(spec, name), countsIfRead(name) ? CONTEXT_BITS.params : 0),
+    ),
+    ...inputs.flatMap((input) =>
+      'param' in input ? inputParts(module, input.variable, filesOfParam(spec.params, input.param)) : [],
+    ),
     part('outputs', '', jsonText(outputs)),
-    ...sorted(others).map(([name, value]) => part('setting', name, jsonText(value))),
-    ...(scope.usesName ? [part('name', 'module', module.name)] : []),
-    ...(scope.usesRunName ? [part('name', 'pipeline', spec.name)] : []),
+    ...sorted<unknown>({ ...settings, ...runFields }).map(([name, value]) =>
+      (level5Fields.includes(name) ? part : newPart)('setting', name, jsonText(value)),
+    ),
+    ...sorted<unknown>(derived).map(([name, value]) => part('setting', name, jsonText(value))),
+    ...nameParts('module', module.name, scope.namesModule),
+    ...nameParts('pipeline', spec.name, scope.namesRun),
   ];
 }
 
-/** Returns the parts that distinguish an item from the others. It takes constant time. */
-export function itemParts(module: ModuleRecord): CachePart[] {
-  if (module.item === -1) return [];
-  const { usesIndex, itemDigests } = cacheScope(module.run.spec, module.template);
-  const own = part('item', '', itemText(module, itemDigests));
-  return usesIndex ? [own, part('index', '', String(module.item))] : [own];
+/** Returns what a module learns about its resources: `SKEIN_MEMORY`, or Python's thread count. */
+export function resourceParts({ action, requires }: ModuleSpec, { memory } = requires): CachePart[] {
+  if (action.type === 'python' && requires.cpu >= 2)
+    return [newPart('setting', 'requires.cpu', String(Math.floor(requires.cpu)))];
+  const hasMemory = memory !== 0 && scriptOf(action) !== undefined;
+  return hasMemory ? [newPart('setting', 'requires.memory', String(memory))] : [];
 }
 
-function itemText(module: ModuleRecord, digests: string): string {
-  const length = 2 * DIGEST_BYTES;
-  if (digests !== '') return digests.slice(module.item * length, (module.item + 1) * length);
-  const source = itemSource(module);
-  if (source.type === 'value') return jsonText([source.value, source.written ?? null]);
-  const hasher = new Hasher().text(source.files.name);
-  hashItem(hasher, module);
-  return hasher.hex();
-}
-
-function sorted<T>(record: Readonly<Record<string, T | undefined>>): [string, T][] {
-  return Object.entries(record)
-    .filter((entry): entry is [string, T] => entry[1] !== undefined)
-    .sort(([a], [b]) => (a < b ? -1 : 1));
-}
-
-/** Memoises the digests of parameters, which may be large and are shared by all modules. */
-const paramDigests = new WeakMap<RunSpec, Map<string, string>>();
-
-function paramDigest(spec: RunSpec, name: string): string {
-  let known = paramDigests.get(spec);
-  if (known === undefined) paramDigests.set(spec, (known = new Map<string, string>()));
-  let digest = known.get(name);
-  if (digest === undefined) {
-    const files = filesOfParam(spec.params, name);
-    const text = files === undefined ? jsonText(spec.params[name]) : filesText(files);
-    known.set(name, (digest = new Hasher().text(text).hex()));
-  }
-  return digest;
-}
-
-function filesText(files: FilesRef): string {
-  return `${files.kind} ${contentText(files)} ${files.name}`;
-}
-
-function inputParts(run: RunRecord, module: ModuleSpec, scope: CacheScope): CachePart[] {
-  const { params, modules } = run.spec;
-  return filesOf(module).inputs.flatMap((input) => {
-    const refs =
-      'param' in input
-        ? [filesOfParam(params, input.param) ?? []].flat()
-        : filesOfNeed(run, input.module, input.output);
-    const files = refs.length === 1 ? refs[0] : undefined;
-    if (input.variable === SOURCE_VARIABLE && files !== undefined)
-      return sourceParts(module, scope, files);
-    // The files of a `foreach` module are laid out differently, even if it has only one item.
-    const isGathered = 'module' in input && modules[input.module]!.foreach !== undefined;
-    const hasher = new Hasher().word(isGathered ? 1 : 0).text('param' in input ? '' : input.output);
-    for (const ref of refs) hasher.text(filesText(ref));
-    return [{ ...part('input', input.variable, hasher.hex()), ...(files && { files }) }];
-  });
-}
-
-/**
- * Splits the source files into the pipeline file and the rest. What the pipeline file says about
- * the module is already in the other parts, so its bytes count only if the module reads them.
- */
-function sourceParts({ cacheHints }: ModuleSpec, scope: CacheScope, files: FilesRef): CachePart[] {
+function inputParts(module: ModuleSpec, variable: string, files: FilesRef | undefined): CachePart[] {
+  if (files === undefined) return [part('input', variable, '')];
+  if (variable !== SOURCE_VARIABLE) return [{ ...part('input', variable, filesText(files)), files }];
+  const { cache, cacheHints: hints } = module;
   const whole = contentText(files);
-  if (cacheHints === undefined || cacheHints.pipelineFile === '' || scope.usesPipelineFile)
+  if (cache !== true || hints === undefined || hints.pipelineFile === '')
     return [{ ...part('source', '', whole), files }];
-  return [
-    { ...part('source', '', cacheHints.sourceDigest), files },
-    part('pipeline-file', cacheHints.pipelineFile, whole, PIPELINE_FILE),
-  ];
+  const others = { ...part('source', '', hints.sourceDigest), files };
+  return withheldFile(module) === '' ? [others, part('pipeline-file', hints.pipelineFile, whole)] : [others];
 }
 
-/**
- * Describes a dependency's result. All of its outputs count, even unused ones, because they may
- * stand for work done elsewhere. The exception is a dependency whose outputs grow with a list: for
- * an item, only the values that it uses count. Files that it takes are `input` parts.
- */
-function dependencyPart(
-  state: CellState,
-  run: RunRecord,
-  module: ModuleSpec,
-  scope: CacheScope,
-  need: number,
-): CachePart {
-  const record = run.modules[need]!;
-  const hasher = new Hasher().text(record.phase);
-  const isWhole = module.foreach === undefined || !listModules(run.spec).has(need);
-  if (isWhole) for (const word of valuesDigestOf(state, record)) hasher.word(word);
-  if (!isWhole || record.phase !== 'succeeded')
-    for (const [name, value] of sorted(valuesFor(run, module, need)))
-      if (isWhole || (scope.usesValue(name) && !isOnlyList(module, need, name)))
-        hasher.text(name).text(jsonText(value));
-  if (record.phase !== 'succeeded') {
-    hasher.word(isFault(record) ? 1 : 0);
-    for (const { phase, outcome } of producersOf(run, need))
-      if (phase === 'failed') hasher.text(outcome?.error?.message ?? '');
-  }
-  return part('dependency', specOf(record).name, hasher.hex());
+export interface Difference extends CachePart {
+  readonly change: 'was added' | 'changed' | 'was removed';
+  readonly earlier?: FilesRef | undefined;
 }
 
-const listModulesBySpec = new WeakMap<RunSpec, ReadonlySet<number>>();
-
-/** Returns the positions of the modules that have a `foreach` or produce the list of one. */
-function listModules(spec: RunSpec): ReadonlySet<number> {
-  let positions = listModulesBySpec.get(spec);
-  if (positions === undefined) {
-    const all = spec.modules.flatMap(({ foreach }, at) =>
-      foreach === undefined ? [] : 'module' in foreach.source ? [at, foreach.source.module] : [at],
-    );
-    listModulesBySpec.set(spec, (positions = new Set(all)));
+/** Returns the parts in which two executions differ. */
+export function differences(earlier: readonly CachePart[], later: readonly CachePart[]): Difference[] {
+  const [before, after] = [byName(earlier), byName(later)];
+  const found: Difference[] = [];
+  for (const [key, one] of after) {
+    const old = before.get(key);
+    if (old === undefined) found.push({ ...one, change: 'was added' });
+    else if (old.text !== one.text) found.push({ ...one, change: 'changed', earlier: old.files });
   }
-  return positions;
+  for (const [key, one] of before) if (!after.has(key)) found.push({ ...one, change: 'was removed' });
+  // The part for the pipeline file also changes with every other source file.
+  const hasSource = found.some(({ kind }) => kind === 'source');
+  return found.filter(({ kind }) => kind !== 'pipeline-file' || !hasSource);
+}
+
+/** Joins the parts of the same kind and name, such as those of an input with several producers. */
+function byName(parts: readonly CachePart[]): Map<string, CachePart> {
+  const joined = new Map<string, CachePart>();
+  for (const one of parts) {
+    const key = `${one.kind} ${one.name}`;
+    joined.set(key, { ...one, text: `${joined.get(key)?.text ?? ''}${one.text}` });
+  }
+  return joined;
+}
+
+const subjects: Readonly<Record<CachePart['kind'], (name: string) => string>> = {
+  command: () => 'the command or function',
+  variable: (name) => `environment variable ${name}`,
+  parameter: (name) => `parameter ${name}`,
+  source: () => 'source files',
+  'pipeline-file': (name) => `source file ${name}`,
+  input: (name) => `input ${name}`,
+  dependency: (name) => `the result of dependency ${name}`,
+  outputs: () => '`outputs`',
+  setting: (name) => (name === 'strictCache' ? '`cache: strict`' : `\`${name}\``),
+  name: (name) => `the name of the ${name}`,
+  item: () => "the item's file",
+  index: () => "the item's index",
+};
+
+/** Names a part to users. */
+export function subjectOf({ kind, name, isWork }: CachePart): string {
+  return isWork === true ? `the work of dependency ${name}` : subjects[kind](name);
 }

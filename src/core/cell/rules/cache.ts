@@ -1,35 +1,38 @@
 /**
  * Result caching. A module with `cache` succeeds without running if any run in this cell has
- * already done the same work. The cache key is a hash of everything that the work can depend on
- * (`cache/parts.ts`). It is stored with the module's result, so an entry lasts as long as its
- * run is retained. On a cache hit, the key moves to the module that reused the result.
+ * already done the same work. The key is stored with the module's result, so an entry lasts as long
+ * as its run is retained. On a cache hit, the key moves to the module that reused the result.
  *
- * An execution that never read the parameters file or the pipeline file cannot depend on them. Its
- * key leaves them out, and begins with the digit of `Outcome.unread`. A lookup tries every digit.
+ * From level 6 on, log entries carry the keys (`lookups/`). The keys that this file computes are
+ * those of earlier levels, and must not change. A key of level 5 begins with a digit for the files
+ * that the execution seemed not to have read, and leaves them out.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { ALL_UNREAD, cacheScope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/scope.ts';
+import { ALL_UNREAD, level5Scope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/released/scope.ts';
 import { usesImages } from '../images/pins.ts';
 import { systemText } from '../spec/builtin-tools.ts';
 import type { Requirement } from '../spec/matching.ts';
-import type { Capabilities, ClaimItem, ModuleSpec, Outcome } from '../spec/types.ts';
-import { sessionOf, specOf } from '../state/accessors.ts';
-import { itemParts, sharedParts, type CachePart } from '../cache/parts.ts';
+import type { Capabilities, ModuleSpec, Outcome } from '../spec/types.ts';
+import { findRun, sessionOf, specOf } from '../state/accessors.ts';
+import { itemParts, sharedParts, type Level5Part } from '../cache/released/parts.ts';
 import { countingNeeds } from '../state/conditions.ts';
 import { valuesOfNeed } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { legacyKeyOn } from '../cache/legacy-key.ts';
 import { editModule } from '../state/mutate.ts';
-import { sessionFits } from '../state/node-capacity.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
+import type { Lookup } from '../spec/commands.ts';
 
 /** Whether a module has result caching enabled. */
 export function isCached({ cache }: ModuleSpec): boolean {
   return cache === true;
 }
+
+/** The level from which the leader computes cache keys, and the reducer only applies them. */
+export const LOOKUPS_LEVEL = 6;
 
 /** The level from which cache keys tell musl from glibc. */
 const LIBC_LEVEL = 6;
@@ -51,14 +54,6 @@ export function platformText(
   // A program may divide its work by the number of devices.
   const gpus = requires.gpu === undefined ? '' : ` gpus:${requires.gpu.count}`;
   return `${system}${versions.join('')}${gpus}`;
-}
-
-/** The number of hex digits in a hash. A legacy key has no other characters. */
-const HASH_LENGTH = 32;
-
-/** Returns the `Outcome.unread` that a key was stored with, or undefined if it has none. */
-export function unreadOfKey(key: string): number | undefined {
-  return key.length > HASH_LENGTH ? Number(key[0]) : undefined;
 }
 
 interface Shared {
@@ -100,7 +95,7 @@ function sharedOf(state: CellState, { run, template }: ModuleRecord): Shared {
   return shared;
 }
 
-function hashParts(state: CellState, hasher: Hasher, parts: readonly CachePart[]): Hasher {
+function hashParts(state: CellState, hasher: Hasher, parts: readonly Level5Part[]): Hasher {
   const ignored = mutant(state.hooks, 'cache-ignores-inputs')
     ? ['input', 'dependency', 'item']
     : [];
@@ -141,7 +136,8 @@ export interface CacheHit {
   readonly key: string;
 }
 
-function hitsOn(
+/** Returns the results that have a module's key of level 5 or earlier, best first. */
+export function releasedHits(
   state: CellState,
   module: ModuleRecord,
   platform: string,
@@ -163,7 +159,7 @@ function hitsOn(
 
 /** Checks what a legacy key leaves out against the module that has the result. */
 function isSameAsLegacy(state: CellState, module: ModuleRecord, source: ModuleRecord): boolean {
-  const { usesIndex, usesName, usesRunName } = cacheScope(module.run.spec, module.template);
+  const { usesIndex, usesName, usesRunName } = level5Scope(module.run.spec, module.template);
   return (
     sharedOf(state, module).fitsLegacy &&
     (!usesIndex || source.item === module.item) &&
@@ -180,7 +176,7 @@ export function cacheHits(
   images?: readonly ImagePin[],
 ): CacheHit[] {
   if (state.cache.size === 0) return [];
-  return hitsOn(state, module, platformText(state, capabilities, module.requirement), images);
+  return releasedHits(state, module, platformText(state, capabilities, module.requirement), images);
 }
 
 /**
@@ -201,6 +197,47 @@ export function rememberResult(state: CellState, module: ModuleRecord, outcome: 
   if (key !== '') giveKey(state, module, key);
 }
 
+/** Adds a succeeded module's result to the cache under the key that the leader computed for it. */
+export function storeResult(state: CellState, module: ModuleRecord, lookup: Lookup | undefined): void {
+  if (lookup === undefined || !isCurrent(state, module, lookup)) return;
+  for (const key of lookup.replaces) {
+    const replaced = state.cache.get(key);
+    if (replaced !== undefined) forgetResult(state, replaced);
+  }
+  if (lookup.key !== '' && lookup.key.isWellFormed()) giveKey(state, module, lookup.key);
+}
+
+/** The number of hex digits in `Lookup.basis`. */
+const BASIS_LENGTH = 16;
+
+/**
+ * Identifies what can change between a lookup and the commit of its entry: the module's inputs, its
+ * secrets, and the run that is resumed. It is '' while a dependency is unfinished.
+ */
+export function basisOf(state: CellState, module: ModuleRecord): string {
+  const inputsHash = inputsHashOfModule(state, module);
+  if (inputsHash === '') return '';
+  const { secrets } = specOf(module);
+  const { resumes } = module.run.spec;
+  return new Hasher()
+    .text(inputsHash)
+    .word(module.generation)
+    .text(secrets === undefined ? '' : secretsVersion(state, secrets))
+    .text(String((resumes && findRun(state, resumes.run))?.revision ?? 0))
+    .hex()
+    .slice(0, BASIS_LENGTH);
+}
+
+/** Whether the leader made a lookup for the module as it is now. */
+export function isCurrent(state: CellState, module: ModuleRecord, { basis }: Lookup): boolean {
+  return basis !== '' && basis === basisOf(state, module);
+}
+
+/** Indexes the lookups of a command by the position of their claim or result. */
+export function byPosition(lookups: readonly Lookup[] = []): ReadonlyMap<number, Lookup> {
+  return new Map(lookups.map((lookup) => [lookup.at, lookup]));
+}
+
 /** Points a cache key at `module`, and removes it from the module that had it before. */
 export function giveKey(state: CellState, module: ModuleRecord, key: string): void {
   const before = state.cache.get(key);
@@ -219,38 +256,4 @@ export function forgetResult(state: CellState, module: ModuleRecord): void {
 /** Removes all results of a run from the cache, when the run is removed. */
 export function forgetResultsOf(state: CellState, { modules }: RunRecord): void {
   for (const { cacheKey } of modules) if (cacheKey !== '') state.cache.delete(cacheKey);
-}
-
-/**
- * Returns the modules that need not run, because they have a cache hit on the platform of some open
- * session.
- */
-export function reusable(state: CellState, modules: Iterable<ModuleRecord>): ClaimItem[] {
-  const found: ClaimItem[] = [];
-  if (state.cache.size === 0) return found;
-  const platforms = new Map<string, Map<string, SessionRecord>>();
-  for (const module of modules) {
-    const own = specOf(module);
-    if (!isCached(own) || module.phase !== 'ready') continue;
-    const { key } = module.requirement;
-    let sessions = platforms.get(key);
-    if (sessions === undefined) platforms.set(key, (sessions = platformsFor(state, module)));
-    for (const [platform, session] of sessions) {
-      if (hitsOn(state, module, platform).length === 0) continue;
-      found.push({ run: module.run.number, module: module.index, session: session.id });
-      break;
-    }
-  }
-  return found;
-}
-
-/** Returns one session that fits the module for each combination of OS, CPU type and tool versions. */
-function platformsFor(state: CellState, { requirement }: ModuleRecord): Map<string, SessionRecord> {
-  const sessions = new Map<string, SessionRecord>();
-  for (const session of state.sessions.values()) {
-    if (!sessionFits(session, requirement)) continue;
-    const platform = platformText(state, session.capabilities, requirement);
-    if (!sessions.has(platform)) sessions.set(platform, session);
-  }
-  return sessions;
 }

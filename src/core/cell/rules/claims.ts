@@ -18,10 +18,11 @@ import { ownFailure } from './outcome.ts';
 import { keepsTimes, readyAt } from '../state/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
-import { takeCached } from './reuse.ts';
+import { byPosition } from './cache.ts';
+import { tryReuse } from './reuse.ts';
 import { endingIsOver } from '../state/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, ClaimItem, Command, ModuleSpec, ReleaseReason } from '../spec/types.ts';
+import type { CellEvent, Command, ModuleSpec, ReleaseReason } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
 import { workerTail } from '../state/execution-log.ts';
@@ -60,7 +61,7 @@ const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
 export function claimBatch(
   state: CellState,
   index: LogIndex,
-  claims: readonly ClaimItem[],
+  { claims, lookups }: Extract<Command, { type: 'claimBatch' }>,
 ): Applied {
   if (claims.length > CLAIMS_PER_BATCH_MAX)
     return {
@@ -69,6 +70,7 @@ export function claimBatch(
     };
   const events: CellEvent[] = [];
   const fences: Fence[] = [];
+  const found = byPosition(lookups);
   for (let position = 0; position < claims.length; position++) {
     const item = claims[position]!;
     const module = moduleAt(state, item.run, item.module);
@@ -77,7 +79,7 @@ export function claimBatch(
       fences.push(0);
       continue;
     }
-    if (takeCached(state, module!, session!, events)) {
+    if (tryReuse(state, module!, session!, found.get(position), events) !== 'miss') {
       fences.push(0);
       continue;
     }

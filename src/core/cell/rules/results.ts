@@ -16,7 +16,7 @@ import {
   requeueClaim,
   undoLoss,
 } from './attempts.ts';
-import { rememberResult } from './cache.ts';
+import { byPosition, LOOKUPS_LEVEL, rememberResult, storeResult } from './cache.ts';
 import { keepHolders, lacksCopies } from '../state/copies.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
@@ -40,11 +40,15 @@ import {
 } from '../state/state.ts';
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import type { Lookup } from '../spec/commands.ts';
 
 /**
  * From this level on, a failure listed in `retry.never` ends both executions of a hedged module.
  */
 const NEVER_ENDS_BOTH_LEVEL = 3;
+
+/** A result with the leader's lookup for it, if it has one. */
+type KeyedResult = ResultItem & { readonly lookup?: Lookup };
 
 export function results(state: CellState, command: Extract<Command, { type: 'results' }>): Applied {
   const { items, jitter } = command;
@@ -55,7 +59,10 @@ export function results(state: CellState, command: Extract<Command, { type: 'res
     };
   const events: CellEvent[] = [];
   const verdicts: ResultVerdict[] = [];
-  for (const item of items) {
+  const lookups = byPosition(command.lookups);
+  for (const reported of items) {
+    const lookup = lookups.get(verdicts.length);
+    const item = lookup === undefined ? reported : { ...reported, lookup };
     // Any result proves that its execution has ended, even if the result is rejected.
     endingIsOver(state, item, events);
     const module = moduleAt(state, item.run, item.module);
@@ -67,7 +74,7 @@ export function results(state: CellState, command: Extract<Command, { type: 'res
 function result(
   state: CellState,
   module: ModuleRecord,
-  item: ResultItem,
+  item: KeyedResult,
   jitter: number,
   events: CellEvent[],
 ): ResultVerdict {
@@ -89,7 +96,7 @@ function result(
 function endedBefore(
   state: CellState,
   module: ModuleRecord,
-  item: ResultItem,
+  item: KeyedResult,
   events: CellEvent[],
 ): ResultVerdict {
   const stopped =
@@ -121,7 +128,7 @@ function recordAgain(state: CellState, module: ModuleRecord, item: ResultItem): 
 function underLastFence(
   state: CellState,
   module: ModuleRecord,
-  item: ResultItem,
+  item: KeyedResult,
   jitter: number,
   events: CellEvent[],
 ): ResultVerdict {
@@ -209,7 +216,7 @@ const requeueCodes: ReadonlySet<string> = new Set([
 function failed(
   state: CellState,
   module: ModuleRecord,
-  item: ResultItem,
+  item: KeyedResult,
   kept: KeptOutcome,
   jitter: number,
   events: CellEvent[],
@@ -245,18 +252,18 @@ function failed(
     keepHolders(state, module, item.holders ?? []);
 }
 
-/** Ends a claim that never started, because the leader found a result for the module's images. */
+/** Ends a claim that never started, because the leader found a result for its images or packages. */
 function reuseOrRequeue(
   state: CellState,
   module: ModuleRecord,
-  { fence, inputsHash, outcome }: ResultItem,
+  { fence, inputsHash, outcome, lookup }: KeyedResult,
   events: CellEvent[],
 ): void {
   undoLoss(state, module);
   editModule(state, module).countedFence = fence;
   const session = module.nodeId === '' ? undefined : sessionOf(state, module.nodeId);
   const isCurrent = session !== undefined && inputsHash === inputsHashOfModule(state, module);
-  if (!isCurrent || !takeForImages(state, module, session, outcome.images ?? [], events))
+  if (!isCurrent || !takeForImages(state, module, session, outcome.images ?? [], lookup, events))
     requeueClaim(state, module, sentence('released'), events);
 }
 
@@ -267,7 +274,7 @@ function reuseOrRequeue(
 function underEarlierFence(
   state: CellState,
   module: ModuleRecord,
-  item: ResultItem,
+  item: KeyedResult,
   events: CellEvent[],
 ): ResultVerdict {
   const claim = module.earlier.find((earlier) => earlier.fence === item.fence);
@@ -301,7 +308,7 @@ function underEarlierFence(
 function succeed(
   state: CellState,
   module: ModuleRecord,
-  item: ResultItem,
+  item: KeyedResult,
   kept: KeptOutcome,
   events: CellEvent[],
 ): void {
@@ -311,7 +318,8 @@ function succeed(
   const { spec } = module.run;
   learnDuration(state, spec.name, specOf(module).name, kept.outcome.durationMs);
   recordUse(state, module, item.outcome.images);
-  rememberResult(state, module, item.outcome);
+  if (state.level < LOOKUPS_LEVEL) rememberResult(state, module, item.outcome);
+  else storeResult(state, module, item.lookup);
   const remark = clip(item.outcome.remark ?? '', ERROR_MESSAGE_LENGTH_MAX);
   endModule(state, module, 'succeeded', remark, events);
   if (item.outcome.images !== undefined)

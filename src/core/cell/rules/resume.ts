@@ -12,7 +12,7 @@ import { imagesUsedBy, isMixed, isSameName, usesImages } from '../images/pins.ts
 import { contentText } from '../spec/files.ts';
 import type { ForeachSource } from '../spec/foreach-spec.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
-import type { ClaimItem, ModuleSpec } from '../spec/types.ts';
+import type { ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
 import { isOnlyList, itemKey, itemKeysOf, producersOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -40,14 +40,21 @@ function entryOf({ run, template }: ModuleRecord): ResumedModule | undefined {
   return entries.get(template);
 }
 
+/** Whether the submitter has listed a module as one that may take its earlier result. */
+export function isResumed(module: ModuleRecord): boolean {
+  return entryOf(module) !== undefined;
+}
+
 /**
  * @param module A ready module or item, or a claimed one that has not started.
  * @param images The module's images, once they are known.
+ * @param usesIndex Whether an item's position counts. The default is the rule of level 5.
  */
 export function earlierResult(
   state: CellState,
   module: ModuleRecord,
   images?: readonly ImagePin[],
+  usesIndex?: boolean,
 ): EarlierResult {
   const entry = entryOf(module);
   // A later generation exists because the files of the previous result were lost.
@@ -71,7 +78,7 @@ export function earlierResult(
   if (source.phase !== 'succeeded') return undefined;
   const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
   const hasMoved = entry.items === undefined && module.item !== -1 && item !== module.item;
-  const readsIndex = (spec: ModuleSpec): boolean => seesItsPlace(spec) || outputsReadIndex(spec);
+  const readsIndex = (spec: ModuleSpec): boolean => usesIndex ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
     comparison.hasSameInputs && !isOutdated(source) && !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
@@ -212,15 +219,4 @@ function outputsText({ phase, outcome }: ModuleRecord, wanted: (name: string) =>
       return jsonText([name, own(values, name) ?? null, file]);
     })
     .join();
-}
-
-/** Returns the ready modules that the earlier run decides, so that they need no free slot. */
-export function resumable(state: CellState, modules: readonly ModuleRecord[]): ClaimItem[] {
-  const session = state.sessions.keys().next().value;
-  if (session === undefined) return [];
-  return modules
-    .filter(
-      (module) => module.phase === 'ready' && typeof earlierResult(state, module) === 'object',
-    )
-    .map(({ run, index }) => ({ run: run.number, module: index, session }));
 }

@@ -2,70 +2,97 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { openNeeds, specOf } from '../state/accessors.ts';
+import { findRun, openNeeds, specOf } from '../state/accessors.ts';
 import { otherThanPinned, recordUse } from '../images/pins.ts';
-import { cacheHits, giveKey, isCached, type CacheHit } from './cache.ts';
+import { byPosition, cacheHits, giveKey, isCached, isCurrent, LOOKUPS_LEVEL, type CacheHit } from './cache.ts';
 import { presentHolders } from '../state/copies.ts';
 import { endModule, maybeEndRun } from './finish.ts';
 import { aheadOf } from '../state/groups.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { editModule, editRun, setOutcome } from '../state/mutate.ts';
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
-import { earlierResult } from './resume.ts';
+import { earlierResult, isResumed, type EarlierResult } from './resume.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, ClaimItem } from '../spec/types.ts';
+import type { CellEvent, Command } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { queuedBehind } from '../state/trigger-runs.ts';
+import type { Lookup } from '../spec/commands.ts';
 
 /**
  * Completes a ready module from the run that its run resumes, or from the cache if there is a result
  * for this session's platform.
- * @returns Whether the module has ended.
+ * @returns `stale` if the leader must look the module up again before it may run.
  */
-export function takeCached(
+export function tryReuse(
   state: CellState,
   module: ModuleRecord,
   session: SessionRecord,
+  lookup: Lookup | undefined,
   events: CellEvent[],
-): boolean {
+): 'ended' | 'miss' | 'stale' {
   const { run } = module;
   const spec = specOf(module);
-  if (!isCached(spec) && run.spec.resumes === undefined) return false;
-  if (module.phase !== 'ready' || openNeeds(module) !== 0) return false;
-  if ((aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined) return false;
-  if (takeEarlier(state, module, events)) return true;
-  const hits = isCached(spec) ? cacheHits(state, module, session) : [];
-  return hits.some(({ source, key }) => takeResult(state, module, source, key, events));
+  if (!isCached(spec) && run.spec.resumes === undefined) return 'miss';
+  if (module.phase !== 'ready' || openNeeds(module) !== 0) return 'miss';
+  if ((aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined) return 'miss';
+  if (state.level < LOOKUPS_LEVEL) {
+    if (takeEarlier(state, module, events)) return 'ended';
+    const hits = isCached(spec) ? cacheHits(state, module, session) : [];
+    const isTaken = hits.some(({ source, key }) => takeResult(state, module, source, key, events));
+    return isTaken ? 'ended' : 'miss';
+  }
+  // The claim was proposed before the level rose. A resumed module must not repeat its effects.
+  if (lookup === undefined) return isResumed(module) ? 'stale' : 'miss';
+  if (!isCurrent(state, module, lookup)) return 'stale';
+  if (endWithEarlier(state, module, earlierOf(state, module, lookup), events)) return 'ended';
+  const source = state.cache.get(lookup.key);
+  return source && takeResult(state, module, source, lookup.key, events) ? 'ended' : 'miss';
+}
+
+/** Returns the success of the resumed run that a lookup refers to. */
+function earlierOf(state: CellState, { run }: ModuleRecord, lookup: Lookup): EarlierResult {
+  const { resumes } = run.spec;
+  if (lookup.earlier === 'none' || resumes === undefined) return undefined;
+  const source = findRun(state, resumes.run)?.modules[lookup.source];
+  return lookup.earlier === 'reusable' && source?.phase === 'succeeded' ? source : 'unusable';
+}
+
+/** Whether `module` could take the result of `source` now. */
+export function canTake(state: CellState, module: ModuleRecord, source: ModuleRecord): boolean {
+  return reusedOutcome(state, module, source) !== undefined;
 }
 
 /**
  * Returns a result that a claimed module can reuse, now that its node has reported its images. Only
  * a node can evaluate their names, so a module with containers is claimed before it is looked up.
  */
-function resultForImages(
+export function resultForImages(
   state: CellState,
   module: ModuleRecord,
   session: SessionRecord,
   images: readonly ImagePin[],
+  lookup: Lookup | undefined,
 ): CacheHit | undefined {
   if (openNeeds(module) !== 0 || otherThanPinned(module.run, images) !== undefined)
     return undefined;
-  const earlier = earlierResult(state, module, images);
-  return [
-    ...(typeof earlier === 'object' ? [{ source: earlier, key: '' }] : []),
-    ...(isCached(specOf(module)) ? cacheHits(state, module, session, images) : []),
-  ].find(({ source }) => reusedOutcome(state, module, source) !== undefined);
-}
-
-/** Whether `takeForImages` would succeed now. */
-export function hasReusableResult(...lookup: Parameters<typeof resultForImages>): boolean {
-  return resultForImages(...lookup) !== undefined;
+  const firstOf = (earlier: EarlierResult, hits: readonly CacheHit[]): CacheHit | undefined =>
+    [...(typeof earlier === 'object' ? [{ source: earlier, key: '' }] : []), ...hits].find(
+      ({ source }) => canTake(state, module, source),
+    );
+  if (state.level < LOOKUPS_LEVEL)
+    return firstOf(
+      earlierResult(state, module, images),
+      isCached(specOf(module)) ? cacheHits(state, module, session, images) : [],
+    );
+  if (lookup === undefined || !isCurrent(state, module, lookup)) return undefined;
+  const source = state.cache.get(lookup.key);
+  return firstOf(earlierOf(state, module, lookup), source ? [{ source, key: lookup.key }] : []);
 }
 
 /**
- * Completes a module with a result that was made with the same images. The caller must have dropped
- * the claim.
+ * Completes a module with a result that was made with the same images or packages. The caller must
+ * have dropped the claim.
  * @returns Whether the module has ended.
  */
 export function takeForImages(
@@ -73,9 +100,10 @@ export function takeForImages(
   module: ModuleRecord,
   session: SessionRecord,
   images: readonly ImagePin[],
+  lookup: Lookup | undefined,
   events: CellEvent[],
 ): boolean {
-  const hit = resultForImages(state, module, session, images);
+  const hit = resultForImages(state, module, session, images, lookup);
   if (hit === undefined) return false;
   recordUse(state, module, images);
   return takeResult(state, module, hit.source, hit.key, events);
@@ -86,7 +114,10 @@ export function takeForImages(
  * effectful module fails instead of running a second time.
  */
 export function takeEarlier(state: CellState, module: ModuleRecord, events: CellEvent[]): boolean {
-  const source = earlierResult(state, module);
+  return endWithEarlier(state, module, earlierResult(state, module), events);
+}
+
+function endWithEarlier(state: CellState, module: ModuleRecord, source: EarlierResult, events: CellEvent[]): boolean {
   if (source === undefined) return false;
   // The result gets no cache key, because it may have been made with other source files.
   if (source !== 'unusable' && takeResult(state, module, source, '', events)) return true;
@@ -172,17 +203,18 @@ export function cachedNote(state: CellState, { run, reusedFrom }: ModuleRecord):
   return sentence('cached', { run: origin.shortId });
 }
 
-export function reuse(state: CellState, claims: readonly ClaimItem[]): Applied {
+export function reuse(state: CellState, { claims, lookups }: Extract<Command, { type: 'reuse' }>): Applied {
   if (claims.length > ITEMS_PER_ENTRY_MAX)
     return {
       reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} results in one entry`),
       events: [],
     };
   const events: CellEvent[] = [];
-  for (const item of claims) {
+  const found = byPosition(lookups);
+  for (const [at, item] of claims.entries()) {
     const module = moduleAt(state, item.run, item.module);
     const session = state.sessions.get(item.session);
-    if (module !== undefined && session !== undefined) takeCached(state, module, session, events);
+    if (module !== undefined && session !== undefined) tryReuse(state, module, session, found.get(at), events);
   }
   return { reply: ok, events };
 }

@@ -22,6 +22,9 @@ export const LEVEL_3_TOOL = 'skein:level-3';
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
+/** The tool that a node advertises if it withholds what a module with `cache: strict` does not name. */
+export const STRICT_CACHE_TOOL = 'skein:strict-cache';
+
 /** The tool that a node advertises if it can decrypt and mask secrets. */
 export const SECRETS_TOOL = 'skein:secrets';
 
@@ -64,6 +67,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [ITEM_PATHS_TOOL]: '',
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
+  [STRICT_CACHE_TOOL]: '',
   [SECRETS_TOOL]: '',
   [PYTHON_TOOL]: '',
   [CONTEXTS_TOOL]: '',

@@ -149,6 +149,28 @@ const decision = (bytes: CustomCodecShape<Uint8Array>) =>
   });
 export type Decision = Infer<ReturnType<typeof decision>>;
 
+/** The number of cached results that one new result can replace. */
+export const REPLACED_KEYS_MAX = 6;
+
+/** What the leader found out about reusing a result, for one claim or result (`lookups/`). */
+const lookup = struct({
+  /** The position of the claim or result in its command. */
+  at: count,
+  /** The lookup is valid only while this equals the module's `basisOf`. */
+  basis: name,
+  /** The cache key under which to find a result, or to store a success. It may be ''. */
+  key: name,
+  /** Whether the resumed run has a success of the module, and whether that can be reused. */
+  earlier: choice('none', 'unusable', 'reusable'),
+  /** The position of a reusable success in the resumed run. */
+  source: count,
+  /** The other keys of the same work, whose results a success replaces. */
+  replaces: values(name, REPLACED_KEYS_MAX),
+});
+export type Lookup = Infer<typeof lookup>;
+
+const lookups = added(6, list(lookup, ITEMS_PER_ENTRY_MAX));
+
 /**
  * The fields of commands that have hand-written codecs. Most are on the hot path of every module.
  */
@@ -210,13 +232,13 @@ export function commandShape(parts: CommandParts) {
     /** Cancels a run and stops its executions. */
     cancel: struct({ now: time, run, reason, write }),
     /** Assigns modules to sessions. Each claim gets a fence, or 0 if it is refused. */
-    claimBatch: struct({ now: time, claims }),
+    claimBatch: struct({ now: time, claims, lookups }),
     /** Ends claims without a result. */
     release: struct({ now: time, reason: releaseReason, claims: running }),
     /**
      * Records the results of executions. `jitter`, in [0, 1), randomises the delays before retries.
      */
-    results: struct({ now: time, jitter: time, items: results }),
+    results: struct({ now: time, jitter: time, items: results, lookups }),
     /** Drains a node (`on`), so that it gets no new work, or undrains it. */
     nodeDrain: struct({ now: time, node, on: flag, write }),
     /** Removes finished runs that exceed the retention limits. */
@@ -249,7 +271,7 @@ export function commandShape(parts: CommandParts) {
      */
     hedgeBatch: struct({ now: time, claims }),
     /** Completes ready modules from the result cache, using the platform of the given session. */
-    reuse: struct({ now: time, claims }),
+    reuse: struct({ now: time, claims, lookups }),
     /**
      * Reruns a finished run as a new run. If `failedOnly` is set or `modules` is not empty, the
      * results of succeeded modules are reused. The modules at the positions in `modules` run again
@@ -372,7 +394,7 @@ export function commandShape(parts: CommandParts) {
     /** Binds image names to images for the rest of a run. The first pin of a name wins. */
     pin: struct({ now: time, run, images: imagePins }),
     /** Assigns a module to an HTTP worker, for its poll with this key. */
-    workerClaim: struct({ now: time, run, module: count, worker: name, key: name }),
+    workerClaim: struct({ now: time, run, module: count, worker: name, key: name, lookups }),
     /** Gives an HTTP worker back a claim that it is still running. */
     workerReturn: struct({ now: time, claim }),
     /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */

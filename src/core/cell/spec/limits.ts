@@ -104,6 +104,8 @@ export const NODE_NAMES_MAX = 10_000;
  * `results`.
  */
 export const ITEMS_PER_ENTRY_MAX = 10_000;
+/** The number of sets of installed packages for which an assignment lists a cached result. */
+export const REUSABLE_PACKAGES_MAX = 16;
 
 // ── Request keys and parts ───────────────────────────────────────────────────────────────────────────────────────
 /** Length of a request key. @limit cluster */

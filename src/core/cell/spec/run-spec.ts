@@ -168,6 +168,7 @@ function contradictionIn(module: ModuleSpec): string {
     if (files !== undefined)
       return 'has input or output files, which registered functions do not support';
   }
+  if (module.strictCache === true && cache !== true) return 'has `strictCache` without `cache`';
   if (cache === true && effectful) return 'is effectful, so it cannot be cached';
   if (checkpoint !== undefined && !isFolder(checkpoint.folder))
     return `has a checkpoint in ${JSON.stringify(checkpoint.folder)}, which is not a subdirectory of the working directory`;

@@ -215,11 +215,13 @@ export interface Outcome {
    */
   readonly memoryAsked?: number;
   /**
-   * The files that a cached module provably never read, as bits (`cache/scope.ts`). They are left
-   * out of its cache key.
+   * The members of its context that a cached function never read, as bits (`CONTEXT_BITS`). Nodes
+   * of level 5 report files in the two lowest bits, which later levels ignore.
    * @default it may have read all of them
    */
   readonly unread?: number;
+  /** The digest of the packages that uv installed for a cached function. It exists from level 6 on. */
+  readonly packages?: string;
   /** Identifies the versions of the secrets that the execution got, for its cache key. */
   readonly secretsVersion?: string;
   /** The images that the execution used, ordered by name. The run's record keeps them. */

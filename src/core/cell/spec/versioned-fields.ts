@@ -156,6 +156,7 @@ const features: readonly VersionedFeature[] = [
     name: '`worker`',
     usage: ofModules(({ action }) => (action.type === 'worker' ? true : undefined)),
   },
+  { since: 6, name: '`cache: strict`', usage: ofModules(({ strictCache }) => strictCache) },
   { since: 6, name: '`failed-values`', usage: ofModules(({ failedValues }) => failedValues) },
   {
     since: 6,

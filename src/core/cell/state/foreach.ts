@@ -452,6 +452,15 @@ export function listedFile(
   return isFiles(source) ? fileAt(item.run, source, item.item) : undefined;
 }
 
+/** Returns the item of another `foreach` module that produced an item's file or value, if any. */
+export function producingItem(item: ModuleRecord): ModuleRecord | undefined {
+  const { source } = foreachOf(item);
+  if (!('module' in source) || !item.run.expansions.has(source.module)) return undefined;
+  return source.type === 'files'
+    ? listedFile(item)?.producer
+    : settersOf(item.run, specOf(item), source)[item.item];
+}
+
 function foreachOf(item: ModuleRecord): ForeachSpec {
   const { foreach } = specOf(item);
   assert(item.item >= 0 && foreach !== undefined, 'the module must be an item of a foreach');

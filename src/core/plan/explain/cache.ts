@@ -2,12 +2,15 @@
  * Explains why a module did not reuse a cached result. Nothing is stored for this purpose: the parts
  * of both cache keys are computed again from the specs that the cell keeps for reruns.
  */
-import { isCached, platformText, unreadOfKey } from '../../cell/rules/cache.ts';
-import { ALL_UNREAD, ITEM_KEYS_LEVEL } from '../../cell/cache/scope.ts';
+import { isCached, platformText, LOOKUPS_LEVEL } from '../../cell/rules/cache.ts';
+import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
+import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts';
+import { cacheScope, usesPackages } from '../../cell/cache/scope.ts';
+import { gapInReleasedKey, packagesOfKey, unreadOfKey } from '../../cell/lookups/keys.ts';
 import { imagesUsedBy, pinOf, usesImages } from '../../cell/images/pins.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
-import { itemParts, sharedParts, type CachePart } from '../../cell/cache/parts.ts';
+import { differences, subjectOf, type CachePart, type Difference } from '../../cell/cache/parts.ts';
 import { newFlow } from '../../cell/state/conditions.ts';
 import { isFiles, itemsOf, producersOf } from '../../cell/state/foreach.ts';
 import { itemName, moduleTitle } from '../../cell/state/item-names.ts';
@@ -173,11 +176,11 @@ function* counterpart(
 ): Generator<undefined, ModuleRecord | undefined> {
   const source = specOf(module).foreach?.source;
   const name = source !== undefined && isFiles(source) ? itemName(module) : '';
-  const item = itemParts(module)[0]?.text;
+  const item = itemTextOf(module);
   let namesake: ModuleRecord | undefined;
   for (const other of earlier) {
     if (slice.spent(MODULE_STEPS)) yield undefined;
-    if (itemParts(other)[0]?.text === item) return other;
+    if (itemTextOf(other) === item) return other;
     if (name !== '' && itemName(other) === name) namesake = other;
   }
   return namesake;
@@ -191,16 +194,16 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   }
   if (lacksValues(module) || lacksValues(earlier))
     return verdict('unknown', "not cached, but its dependencies' values are no longer kept", run);
-  const all = differences(partsOf(state, earlier), partsOf(state, module));
-  // The earlier key may have moved to a later run. The same work probably reads the same files.
-  const unread =
-    state.level < ITEM_KEYS_LEVEL
-      ? 0
-      : (unreadOfKey(earlier.cacheKey || module.cacheKey) ?? ALL_UNREAD);
-  const counting = all.filter(({ unless }) => (unless & unread) === 0);
+  // The earlier key may have moved to a later run. The same work probably reads the same things.
+  const unread = unreadOfKey(earlier.cacheKey || module.cacheKey) ?? ALL_CONTEXT_BITS;
+  const counts = ({ unless }: CachePart): boolean => (unless & unread) === 0;
+  const [before, after] = [partsOf(state, earlier), partsOf(state, module)];
+  const counting = differences(before.filter(counts), after.filter(counts));
   const isExact = unreadOfKey(earlier.cacheKey) !== undefined;
+  const found = counting.length > 0 || isExact ? counting : differences(before, after);
   const changes = [
-    ...described(counting.length > 0 || isExact ? counting : all, gitNote(run, module.run)),
+    ...described(found, module, gitNote(run, module.run)),
+    ...packagesChange(module, earlier),
     ...platformChange(state, module, earlier),
     ...imageChanges(module, earlier),
   ];
@@ -209,10 +212,18 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     const text = `not cached: ${count} since run ${run.shortId}`;
     return { ...verdict('changed', text, run), changes: changes.slice(0, CACHE_CHANGES_MAX) };
   }
+  const isReleased = state.level >= LOOKUPS_LEVEL && earlier.cacheKey !== '' && !isExact;
+  const gap = isReleased ? gapInReleasedKey(state, module, earlier) : undefined;
+  if (gap !== undefined) {
+    const text = `not cached: an earlier version stored the result of run ${run.shortId} under a key that left out ${gap}`;
+    return verdict('evicted', text, run);
+  }
   if (module.startedAt !== 0 && earlier.finishedAt > module.startedAt)
     return verdict('first', `not cached: run ${run.shortId} had not finished the same work`, run);
   if (module.phase !== 'succeeded' && usesImages(specOf(module)))
     return verdict('unknown', `only its images can have changed since run ${run.shortId}`, run);
+  if (module.phase !== 'succeeded' && usesPackages(specOf(module)))
+    return verdict('unknown', `only its packages can have changed since run ${run.shortId}`, run);
   if (module.phase === 'ready' && earlier.cacheKey !== '')
     return verdict('unknown', `nothing has changed since run ${run.shortId}`, run);
   const { secrets } = specOf(module);
@@ -230,56 +241,18 @@ function lacksValues(module: ModuleRecord): boolean {
   );
 }
 
-/** Returns the parts by kind and name. An input with several producers has its parts joined. */
-function partsOf(state: CellState, module: ModuleRecord): Map<string, CachePart> {
-  const parts = new Map<string, CachePart>();
-  for (const part of [...sharedParts(state, module), ...itemParts(module)]) {
-    const key = `${part.kind} ${part.name}`;
-    parts.set(key, { ...part, text: `${parts.get(key)?.text ?? ''}${part.text}` });
-  }
-  return parts;
+function partsOf(state: CellState, module: ModuleRecord): CachePart[] {
+  return [...sharedParts(state, module), ...ownParts(state, module)];
 }
 
-interface Difference extends CachePart {
-  readonly change: 'was added' | 'changed' | 'was removed';
-  readonly earlier?: FilesRef | undefined;
+/** Says why a part counts although the module does not refer to it. */
+function whyCounted({ kind, name, isWork }: CachePart, module: ModuleRecord): string {
+  if (isWork === true) return ' (it has no outputs, so its definition and inputs count)';
+  if (specOf(module).strictCache === true) return '';
+  const { spec } = module.run;
+  const isUnnamed = kind === 'parameter' && !cacheScope(spec, module.template).namesParam(name);
+  return isUnnamed || kind === 'pipeline-file' ? ' (`cache: strict` would withhold it)' : '';
 }
-
-function differences(before: Map<string, CachePart>, after: Map<string, CachePart>): Difference[] {
-  const found: Difference[] = [];
-  for (const [key, part] of after) {
-    const old = before.get(key);
-    if (old === undefined) found.push({ ...part, change: 'was added' });
-    else if (old.text !== part.text) found.push({ ...part, change: 'changed', earlier: old.files });
-  }
-  for (const [key, part] of before)
-    if (!after.has(key)) found.push({ ...part, change: 'was removed' });
-  // The part for the pipeline file also changes with every other source file.
-  const hasSource = found.some(({ kind }) => kind === 'source');
-  return found.filter(({ kind }) => kind !== 'pipeline-file' || !hasSource);
-}
-
-/** How each kind of part is named to users. */
-const subjects: Readonly<Record<CachePart['kind'], (name: string) => string>> = {
-  command: () => 'the command or function',
-  variable: (name) => `environment variable ${name}`,
-  parameter: (name) => `parameter ${name}`,
-  source: () => 'source files',
-  'pipeline-file': (name) => `source file ${name}`,
-  input: (name) => `input ${name}`,
-  dependency: (name) => `the result of dependency ${name}`,
-  outputs: () => '`outputs`',
-  setting: (name) => `\`${name}\``,
-  name: (name) => `the name of the ${name}`,
-  item: () => "the item's file",
-  index: () => "the item's index",
-};
-
-/** Why a part counts although the module does not refer to it. */
-const whyCounted: Partial<Record<CachePart['kind'], string>> = {
-  parameter: ' (the module may have read it from SKEIN_PARAMS_FILE)',
-  'pipeline-file': ' (the module may have read it; exclude it from `source` if it is not needed)',
-};
 
 /** Names the git facts that differ, because the compiler writes their values into commands. */
 function gitNote(
@@ -294,24 +267,31 @@ function gitNote(
   return ` (it may use ${facts.join(' or ')}, which changed)`;
 }
 
-function described(found: readonly Difference[], commandNote: string): CacheChange[] {
+function described(found: readonly Difference[], module: ModuleRecord, commandNote: string): CacheChange[] {
   // The compiler moves the expressions of a command into variables, which users never see.
   const isCommand = ({ kind, name }: Difference): boolean =>
     kind === 'command' || (kind === 'variable' && /^SKEIN_[A-Z]+_\d+$/.test(name));
   const command: CacheChange = {
     kind: 'command',
     name: '',
-    text: `${subjects.command('')} changed${commandNote}`,
+    text: `the command or function changed${commandNote}`,
   };
   const others = found
     .filter((one) => !isCommand(one))
-    .map(({ kind, name, change, unless, files, earlier }): CacheChange => {
-      const why = unless === 0 ? '' : (whyCounted[kind] ?? '');
+    .map((one): CacheChange => {
+      const { kind, name, change, files, earlier } = one;
       const isTree = files?.kind === 'tree' && earlier?.kind === 'tree';
-      const text = `${subjects[kind](name)} ${change}${why}`;
+      const text = `${subjectOf(one)} ${change}${whyCounted(one, module)}`;
       return { kind, name, text, ...(isTree && { trees: [earlier, files] as const }) };
     });
   return found.some(isCommand) ? [command, ...others] : others;
+}
+
+function packagesChange(module: ModuleRecord, earlier: ModuleRecord): CacheChange[] {
+  const [before, after] = [packagesOfKey(earlier.cacheKey), packagesOfKey(module.cacheKey)];
+  return before === '' || after === '' || before === after
+    ? []
+    : [{ kind: 'platform', name: '', text: 'the packages that uv installed changed' }];
 }
 
 /** Compares the images of the earlier result with those that this run has pinned so far. */

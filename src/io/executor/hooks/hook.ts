@@ -9,7 +9,6 @@ import type {
   CheckpointTaken,
   JobHead,
   StagedFile,
-  UnreadHead,
 } from '../shared/messages.ts';
 import type { SourcePool } from '../workdir/source-pool.ts';
 import type { StablePaths } from '../workdir/stable-paths.ts';
@@ -69,8 +68,6 @@ export interface HookTools {
   readonly stablePaths?: StablePaths;
   /** Reports to the node that a cache was packed, or that packing or unpacking failed. */
   readonly onCached: (id: number, cached: CachedHead) => void;
-  /** Reports to the node which files a cached module never read. */
-  readonly onUnread?: (id: number, head: UnreadHead) => void;
   /** Reports to the node that a checkpoint was copied, or that copying failed. */
   readonly onCheckpoint: (id: number, taken: CheckpointTaken) => void;
 }

@@ -5,14 +5,12 @@ import { inputsHook } from './inputs.ts';
 import { outputsHook } from './outputs.ts';
 import { sourceHook } from './source.ts';
 import { tempHook } from './temp.ts';
-import { unreadHook } from './unread.ts';
 
 /**
  * All hooks, in the order in which they are called.
  *
  * A hook that writes to the working directory belongs after `cachesHook`, which resets that
- * directory if an archive is damaged. `outputsHook` moves files away, so only `unreadHook` follows
- * it, which must see those moves.
+ * directory if an archive is damaged. `outputsHook` moves files away, so it comes last.
  */
 export const hookFactories: readonly HookFactory[] = [
   tempHook,
@@ -21,5 +19,4 @@ export const hookFactories: readonly HookFactory[] = [
   cachesHook,
   checkpointHook,
   outputsHook,
-  unreadHook,
 ];

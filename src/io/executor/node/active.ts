@@ -4,7 +4,7 @@ import type { Execution, Progress } from '../../../ports/executor.ts';
 import type { ErrorCode } from '../../../errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
-import type { CachedHead, CancelHead, StagedFile, UnreadHead } from '../shared/messages.ts';
+import type { CachedHead, CancelHead, StagedFile } from '../shared/messages.ts';
 import type { KeptLog, LiveLog } from '../process/output-log.ts';
 import type { Times } from './outcome.ts';
 import type { ServiceLogs } from './service-logs.ts';
@@ -54,8 +54,6 @@ export interface ActiveExecution {
   readonly taken: StagedFile[];
   /** The cache archives and cache errors that the supervisor has reported. */
   readonly cached: CachedHead[];
-  /** The files that the supervisor has reported as never read. */
-  unread?: UnreadHead;
   /**
    * What the node is storing as blobs after the execution has exited: 'files' for its artifacts, or
    * 'output' for only its log. The value is '' until storing begins.

@@ -168,7 +168,6 @@ type CommonHead = Pick<
   | 'effectful'
   | 'outputs'
   | 'outputsOnFailure'
-  | 'watch'
 >;
 
 /** Returns the fields of `JobHead` that come from the module's spec. */
@@ -182,6 +181,5 @@ export function headOf(spec: ModuleSpec): CommonHead {
     effectful,
     outputs: filesOf(spec).outputs,
     ...(outputsOnFailure === true ? { outputsOnFailure } : {}),
-    ...(spec.cache === true && { watch: { pipelineFile: spec.cacheHints?.pipelineFile ?? '' } }),
   };
 }

@@ -10,6 +10,11 @@ import type { Line } from '../shared/lines.ts';
 import type { EndHead } from '../shared/messages.ts';
 import { clipText } from '../shared/tail.ts';
 import { checkValues } from '../shared/values.ts';
+import { ALL_CONTEXT_BITS } from '../../../core/cell/cache/context-bits.ts';
+import { REUSE_REQUESTED } from '../../../core/cell/images/pins.ts';
+import type { Execution } from '../../../ports/executor.ts';
+
+const PACKAGES_BYTES_MAX = 64;
 
 export interface Times {
   /** The wall-clock time, in milliseconds, at which the executor received the execution. */
@@ -50,6 +55,21 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   }
   if (!checked.ok) return failed('MODULE_OUTPUT', checked.message, exitCode, tail, own);
   return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
+}
+
+/** Adds what the runner of a cached function has reported for its cache key. */
+export function withKeyFacts(outcome: Outcome, line: Line, { spec, checkpoint, reusablePackages }: Execution): Outcome {
+  const mayReuse = reusablePackages !== undefined && outcome.error?.code === 'MODULE_CANCELLED';
+  if (spec.cache !== true || !(outcome.ok || mayReuse)) return outcome;
+  const { read, packages } = record(JSON.parse(line.head));
+  const digest = textOf(packages, PACKAGES_BYTES_MAX);
+  if (mayReuse)
+    return reusablePackages.includes(digest)
+      ? { ...outcome, error: { code: REUSE_REQUESTED, message: '' }, packages: digest }
+      : outcome;
+  // A checkpoint may hold anything that an earlier execution read.
+  const unread = typeof read === 'number' && checkpoint.length === 0 ? ALL_CONTEXT_BITS & ~read : 0;
+  return { ...outcome, ...(unread !== 0 && { unread }), ...(digest !== '' && { packages: digest }) };
 }
 
 /**

@@ -32,12 +32,12 @@ import type {
   RemarkHead,
   ServiceHead,
   TakenHead,
-  UnreadHead,
+  
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
 import { KeptWatch } from './kept-watch.ts';
-import { outcomeOfLine } from './outcome.ts';
+import { outcomeOfLine, withKeyFacts } from './outcome.ts';
 import { ServiceLogs } from './service-logs.ts';
 import { SupervisorLink } from './supervisor-link.ts';
 import { headOf, readsPaths } from './execution-message.ts';
@@ -318,7 +318,6 @@ export class SupervisedExecutions {
     else if (line.kind === 'taken')
       active.taken.push(...(JSON.parse(line.head) as TakenHead).files);
     else if (line.kind === 'cached') active.cached.push(JSON.parse(line.head) as CachedHead);
-    else if (line.kind === 'unread') active.unread = JSON.parse(line.head) as UnreadHead;
     else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
     else if (line.kind === 'index') active.logIndex = JSON.parse(line.head) as string;
     else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
@@ -348,7 +347,7 @@ export class SupervisedExecutions {
   #onEnd(active: ActiveExecution, line: Line): void {
     const { clock, observer } = this.#init;
     const { logIndex } = active;
-    const reported = { ...outcomeOfLine(line, timesOf(active, clock)), ...active.unread };
+    const reported = withKeyFacts(outcomeOfLine(line, timesOf(active, clock)), line, active.execution);
     const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
     const { kept, cached, services } = active;

@@ -7,6 +7,7 @@ import { repositoryVariables } from '../../../core/lib/git-variables.ts';
 import type { TriggerFacts } from '../../../ports/conditions.ts';
 import { MARKER_VARIABLE } from './messages.ts';
 import type { ItemFile } from '../../../core/lib/paths/item-file.ts';
+import type { Execution } from '../../../ports/executor.ts';
 
 /**
  * Returns the part of the node's environment that modules inherit. It omits the node's SKEIN_*
@@ -37,6 +38,13 @@ export function baseEnvironment(
   // Python buffers output to a pipe, so a module that is killed would lose what it had printed.
   kept['PYTHONUNBUFFERED'] ??= '1';
   return kept;
+}
+
+/** Returns the name and the item index that a module is given. An item's name ends in its index. */
+export function givenIdentity({ spec: { name }, item, withheld }: Execution): { readonly name: string; readonly index: number | undefined } {
+  return item !== undefined && withheld?.index === true
+    ? { name: name.slice(0, name.lastIndexOf('[')), index: undefined }
+    : { name, index: item?.index };
 }
 
 /** Merges layers of variables. On Windows, a later name replaces one that differs only in case. */

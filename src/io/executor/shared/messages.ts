@@ -4,7 +4,7 @@
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, prune, await-idle, retire, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, unread, absent, end, idle
+ *                         service, absent, end, idle
  */
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
@@ -70,13 +70,6 @@ export interface JobHead {
   readonly gpus?: readonly GpuDevice[];
   readonly checkpoint?: CheckpointHead;
   readonly caches?: readonly CacheHead[];
-  /** Set for a cached module: the path of the pipeline file in its working directory, or ''. */
-  readonly watch?: { readonly pipelineFile: string };
-}
-
-/** The header of the `unread` message, which precedes `end`. See `Outcome.unread`. */
-export interface UnreadHead {
-  readonly unread: number;
 }
 
 /** An execution's checkpoint directory, and the files to restore into it. */
@@ -210,6 +203,10 @@ export interface EndHead {
   readonly step?: string;
   /** The path to which the working directory of a failed module was moved. */
   readonly keptDirectory?: string;
+  /** What the process of a cached function has read from any context so far (`CONTEXT_BITS`). */
+  readonly read?: number;
+  /** See `Outcome.packages`. */
+  readonly packages?: string;
 }
 
 /**

@@ -108,7 +108,6 @@ class Supervisor {
       onProgress: sender('progress'),
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),
-      onUnread: sender('unread'),
       onAbsent: sender('absent'),
       onPoolEmpty: () => this.#reportIdle(),
     };

@@ -1,6 +1,6 @@
 /**
- * Reads `cache`. `true` enables result caching, and a map declares a dependency cache like those of
- * GitHub Actions and GitLab.
+ * Reads `cache`. `true` and `strict` enable result caching, and a map declares a dependency cache
+ * like those of GitHub Actions and GitLab.
  */
 import {
   CACHE_KEY_WRITTEN_MAX,
@@ -34,6 +34,8 @@ export interface Caching {
    * Whether the module may reuse the result of an earlier execution with the same code and inputs.
    */
   readonly cache: boolean;
+  /** Set for `cache: strict`. */
+  readonly strictCache?: true;
   /** The dependency caches that are restored before the module runs and saved afterwards. */
   readonly caches: readonly KeyedCache[];
 }
@@ -109,11 +111,12 @@ export const cacheField = defineField({
     cache: {
       type: types.anyOf(
         types.boolean,
+        types.choice(['strict']),
         cacheType,
         types.list(cacheType, { minItems: 1, maxItems: CACHES_PER_MODULE_MAX }),
       ),
       description:
-        '`true` reuses the result of an earlier execution with the same code and inputs, and is not allowed with `effectful`. A map, or a list of maps, declares dependency caches: directories that are saved for later runs. Not allowed with `call`.',
+        '`true` reuses the result of an earlier execution with the same code and inputs, and is not allowed with `effectful`. `strict` also withholds the pipeline file, the position of an item and the parameters that the module does not name, so that changing them repeats nothing. A map, or a list of maps, declares dependency caches: directories that are saved for later runs. Not allowed with `call`.',
       default: '`false`',
     },
   },
@@ -121,7 +124,7 @@ export const cacheField = defineField({
   draft: (fields, problems, { action }): { readonly caching: CacheDraft } => ({
     caching: checkCache(fields, action, problems),
   }),
-  read: (_fields, _problems, { caching: { cache, caches } }): Caching => ({ cache, caches }),
+  read: (_fields, _problems, { caching: { keys: _keys, ...caching } }): Caching => caching,
   check({ caching }, { scope, text, problems }) {
     for (const { text: key, span } of caching.keys) {
       const label = `${scope.label}: \`cache\``;
@@ -132,12 +135,12 @@ export const cacheField = defineField({
     caches: caches.map((cache) => withKeys(cache, (key) => renamedTemplate(key, rename))),
   }),
   templates: ({ caches }) => caches.flatMap(({ key, restoreKeys }) => [key, ...restoreKeys]),
-  compile({ cache, caches }, { numbers }) {
-    if (caches.length === 0) return cache ? { cache } : {};
+  compile({ cache, strictCache, caches }, { numbers }) {
+    if (caches.length === 0) return cache ? { cache, ...(strictCache && { strictCache }) } : {};
     const withNumbers = (key: string): string => withWrittenNumbers({ key }, numbers)['key']!;
     return { caches: caches.map((each) => withKeys(each, withNumbers)) };
   },
-  toJson: ({ cache, caches }) => ({ cache: caches.length === 0 ? cache : caches.map(cacheToJson) }),
+  toJson: ({ cache, strictCache, caches }) => ({ cache: strictCache ? 'strict' : caches.length === 0 ? cache : caches.map(cacheToJson) }),
 });
 
 export function withKeys(cache: KeyedCache, change: (key: string) => string): KeyedCache {
@@ -148,7 +151,7 @@ function cacheToJson({ key, restoreKeys, paths, policy, when }: KeyedCache): Jso
   return { key, 'restore-keys': restoreKeys, paths, policy, when };
 }
 
-const ALLOWED = 'true, { key: TEXT, paths: [DIRECTORY] }, or a list of those';
+const ALLOWED = 'true, strict, { key: TEXT, paths: [DIRECTORY] }, or a list of those';
 
 function checkCache(fields: Fields, action: PipelineAction, problems: Problems): CacheDraft {
   const node = fields.get('cache');
@@ -156,11 +159,13 @@ function checkCache(fields: Fields, action: PipelineAction, problems: Problems):
   if (node === undefined) return { cache: false, ...none };
   if (node.kind === 'scalar' && typeof node.value === 'boolean')
     return { cache: checkSameWork(node.value, fields, action, problems), ...none };
+  if (node.kind === 'scalar' && node.value === 'strict')
+    return { cache: checkSameWork(true, fields, action, problems), strictCache: true, ...none };
   const entries = node.kind === 'list' ? node.items : [node];
   const maps = entries.filter((entry) => entry.kind === 'map');
   if (maps.length < entries.length || maps.length === 0) {
     const wrong = entries.find((entry) => entry.kind !== 'map') ?? node;
-    fields.wrong(wrong, 'cache', 'must be a boolean, a map or a list of maps', {
+    fields.wrong(wrong, 'cache', 'must be a boolean, `strict`, a map or a list of maps', {
       allowed: ALLOWED,
     });
     return { cache: false, ...none };

@@ -12,6 +12,7 @@ import type { CommandTools } from './command-process.ts';
 import { DaemonSweeper } from './daemon-sweeper.ts';
 import { Launchers } from './launchers.ts';
 import { findPerl, findShell } from './shell.ts';
+import { givenIdentity } from '../../shared/environment.ts';
 
 export const commandDriver: Driver<ActionOf<'run'>> = {
   createRunner: ({ nodeName }) => ({
@@ -91,10 +92,11 @@ export function commandEnvironment(
   nodeName: string,
 ): Record<string, string> {
   const { memory = 0, trigger } = execution;
+  const { name, index } = givenIdentity(execution);
   return {
     ...pipelineEnv,
     SKEIN_RUN_ID: execution.runId,
-    SKEIN_MODULE: execution.spec.name,
+    SKEIN_MODULE: name,
     SKEIN_ATTEMPT: String(execution.attempt),
     SKEIN_FENCE: String(execution.fence),
     SKEIN_NODE: nodeName,
@@ -104,6 +106,6 @@ export function commandEnvironment(
       SKEIN_SCHEDULED_TIME: new Date(trigger.time).toISOString().replace(/\.\d+Z$/, 'Z'),
     }),
     SKEIN_IDEMPOTENCY_KEY: execution.idempotencyKey,
-    ...(execution.item === undefined ? {} : { SKEIN_ITEM_INDEX: String(execution.item.index) }),
+    ...(index === undefined ? {} : { SKEIN_ITEM_INDEX: String(index) }),
   };
 }

@@ -26,6 +26,7 @@ import { progressOf } from '../../workdir/progress-file.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { CallHead, CallPlace } from './messages.ts';
+import { contextReads, watchContext } from './watched-context.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -188,6 +189,7 @@ function end(
     message,
     exitCode: null,
     durationMs: performance.now() - current.startedAt,
+    ...contextReads(),
   };
   send(takeOutput() + lineText(kind, current.id, JSON.stringify(head), values));
   current = undefined;
@@ -206,6 +208,7 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     },
     capture,
   );
+  if (head.cached !== undefined) watchContext(context, plain.params, head.cached.withheld);
   current = { id, context, startedAt: performance.now() };
   if (exports === undefined) {
     const problem = await loading;

@@ -24,6 +24,20 @@ export interface CallHead extends JobHead {
    * message and empties `inputs` and `outputs`.
    */
   readonly place?: CallPlace;
+  readonly cached?: CachedCall;
+}
+
+/** What the process of a cached function needs to know. It reports what the function reads. */
+export interface CachedCall {
+  /** The digest of the values that the function is given, apart from its item. */
+  readonly given: string;
+  /** The parameters that `cache: strict` withholds. Reading one is an error. */
+  readonly withheld: readonly string[];
+  /**
+   * Set if the process must report its packages. If their digest is in this list, it ends the call
+   * with MODULE_CANCELLED instead of starting it.
+   */
+  readonly packages?: readonly string[];
 }
 
 /** The paths at which a function reads its inputs and writes its outputs. */

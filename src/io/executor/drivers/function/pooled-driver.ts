@@ -15,6 +15,8 @@ import { ResultBatch } from './result-batch.ts';
 import { SentBundles } from './sent-bundles.ts';
 import { itemBase } from '../../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../../core/lib/paths/item-file.ts';
+import { givenIdentity } from '../../shared/environment.ts';
+import { cachedCallOf, cachedVariantOf } from './variants.ts';
 
 type FunctionType = 'bundle' | 'python';
 
@@ -49,6 +51,7 @@ function createRunner(
         export: action.export,
         sourceName,
         tellsMemory: handlesMemoryErrors(execution.spec),
+        ...(execution.spec.cache === true && { cached: cachedCallOf(task) }),
         ...extraHead?.(task),
       };
       const handle = task.startJob({
@@ -88,7 +91,8 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
     create(id, given, headText) {
       const head = given as CallHead;
       results.begin(id);
-      return new CallJob(id, head, headText, callTools, pool, language.variantOf?.(head));
+      const variant = (language.variantOf?.(head) ?? '') + cachedVariantOf(head);
+      return new CallJob(id, head, headText, callTools, pool, variant);
     },
     receive(message, body) {
       const { hash, file, drop } = message as BundleHead;
@@ -110,6 +114,7 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
 /** Returns the data fields of the function's `ModuleContext` as JSON text. */
 function contextOf({ execution, env, needs }: Task): string {
   const { params, attempt, fence, runId, runName, idempotencyKey, spec, item } = execution;
+  const { name, index } = givenIdentity(execution);
   return JSON.stringify({
     params,
     needs: needs(),
@@ -118,9 +123,9 @@ function contextOf({ execution, env, needs }: Task): string {
     fence,
     runId,
     runName,
-    module: spec.name,
+    module: name,
     idempotencyKey,
-    ...(item === undefined ? {} : { item: item.value, itemIndex: item.index }),
+    ...(item === undefined ? {} : { item: item.value, itemIndex: index }),
     ...(item?.file == null ? {} : { itemFile: itemFileOf(item.file.path, itemBase(spec)) }),
   });
 }

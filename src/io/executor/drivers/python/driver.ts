@@ -2,18 +2,17 @@
  * The driver of Python functions. It shares the pool of ../function, and its processes run the
  * program in skein_runner/.
  */
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { pythonRunnerPath } from '../../../../programs.ts';
 import { findTool } from '../../../capabilities/tools.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
 import { PYTHON_IDLE_MS, PYTHON_WARM_COUNT } from '../../shared/limits.ts';
-import type { PlacedFile } from '../../shared/messages.ts';
 import type { Task } from '../driver.ts';
 import type { Language } from '../function/language.ts';
 import type { CallHead } from '../function/messages.ts';
 import { pooledDriver } from '../function/pooled-driver.ts';
+import { digestOf } from '../function/variants.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -75,23 +74,4 @@ function withThreads(env: Environment, threads: number): Environment {
   // The libraries fall back on OMP_NUM_THREADS, so setting the others would override it.
   if (env['OMP_NUM_THREADS'] !== undefined) return env;
   return { ...Object.fromEntries(THREAD_VARIABLES.map((name) => [name, `${threads}`])), ...env };
-}
-
-const digests = new WeakMap<readonly PlacedFile[], string>();
-
-/** Identifies the content of the source files. The path of a blob contains its hash. */
-function digestOf(files: readonly PlacedFile[]): string {
-  if (files.length === 0) return '';
-  let digest = digests.get(files);
-  if (digest === undefined) {
-    const entries = files.map(({ path, source, link, executable }) => [
-      path,
-      source,
-      link,
-      executable,
-    ]);
-    digest = createHash('sha256').update(JSON.stringify(entries)).digest('hex');
-    digests.set(files, digest);
-  }
-  return digest;
 }

@@ -40,6 +40,20 @@ def switch_interpreter(entry: str, source: str, scripts_directory: str) -> None:
     os.execv(python, arguments)
 
 
+def installed_digest() -> str:
+    """Identifies the interpreter's version and its packages, in 16 hex digits."""
+    import hashlib
+    from importlib.metadata import distributions
+
+    # A package from a repository keeps its version between commits, but its URL has the commit.
+    packages = sorted(
+        ascii((package.metadata["Name"], package.version, package.read_text("direct_url.json")))
+        for package in distributions()
+    )
+    interpreter = sys.implementation.name, tuple(sys.version_info)
+    return hashlib.sha256(ascii((interpreter, packages)).encode()).hexdigest()[:16]
+
+
 def _store(block: str, directory: str) -> str:
     """Writes the block to a file that is named after its hash, and returns the file's path.
 

@@ -25,6 +25,7 @@ from .leftovers import Leftovers
 from .loader import Bundle, function_of, import_entry
 from .source_copy import SourceCopy
 from .values import encode_outputs
+from .watched_context import StrictParams, WatchedContext, context_reads
 
 NO_PLACE = {"workDir": "", "inputs": {}, "checkpointDir": "", "hasSource": False}
 
@@ -40,6 +41,8 @@ class Host:
         self._cancellation: Cancellation | None = None
         self._module: ModuleType | None = None
         self._source: SourceCopy | None = None
+        # The digest of the installed packages, once a call has asked for it.
+        self._packages = ""
         # The directories of the user's code.
         self._roots: list[str] = []
 
@@ -57,9 +60,17 @@ class Host:
 
     def _serve_call(self, call_id: int, head: dict[str, Any], data: dict[str, Any]) -> None:
         started = time.monotonic()
+        if self._has_cached_result(head):
+            reuse = Failure("MODULE_CANCELLED", "")
+            self._channel.send("end", call_id, _end_head(reuse, started, self._key_facts()))
+            return
         place = head.get("place", NO_PLACE)
         cancellation = Cancellation(self._channel)
-        context = Context(call_id, data, place, self._channel, cancellation)
+        cached = head.get("cached")
+        if cached and cached["withheld"]:
+            data["params"] = StrictParams(data["params"], cached["withheld"])
+        kind = WatchedContext if cached else Context
+        context = kind(call_id, data, place, self._channel, cancellation)
         shadowed = {name: os.environ.get(name) for name in (*place["inputs"], "TRACEPARENT")}
         streams = sys.stdout, sys.stderr
         outputs, failure = "{}", None
@@ -90,7 +101,19 @@ class Host:
         )
         if is_spent:
             self._channel.send("spent", call_id)
-        self._channel.send("end", call_id, _end_head(failure, started), outputs)
+        facts = self._key_facts() if cached else {}
+        self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
+
+    def _has_cached_result(self, head: dict[str, Any]) -> bool:
+        """Returns whether the cluster has a result that was made with this process's packages."""
+        reusable = head.get("cached", {}).get("packages")
+        if reusable is None or isinstance(self._bundle, Failure):
+            return False
+        self._packages = self._packages or dependencies.installed_digest()
+        return self._packages in reusable
+
+    def _key_facts(self) -> dict[str, Any]:
+        return {"read": context_reads(), "packages": self._packages}
 
     def _call(
         self,
@@ -119,7 +142,7 @@ class Host:
             raise bundle
         sys.argv[:] = [source_name]
         try:
-            source = self._source_directory(head, place)
+            source = self._source_directory(place)
             root = source and bundle.find_in(source, source_name)
             root = root or bundle.unpack(os.path.join(self._home, "code"))
             self._roots = [source, root] if source else [root]
@@ -128,14 +151,13 @@ class Host:
             problem = report(error, self._roots)
             raise Failure("MODULE_SPAWN", f"{source_name} could not be loaded: {problem}") from None
 
-    def _source_directory(self, head: dict[str, Any], place: dict[str, Any]) -> str | None:
+    def _source_directory(self, place: dict[str, Any]) -> str | None:
         work_dir: str = place["workDir"]
         if not place["hasSource"]:
             return None
         if not place["isPooled"]:
             return work_dir
-        pipeline_file = head.get("watch", {}).get("pipelineFile", "")
-        self._source = SourceCopy(self._home, work_dir, place["checkpointDir"], pipeline_file)
+        self._source = SourceCopy(self._home, work_dir, place["checkpointDir"])
         self._source.follow(work_dir)
         return self._source.root
 
@@ -163,12 +185,14 @@ def _flush(streams: tuple[Any, Any]) -> bool:
     return streams == (sys.stdout, sys.stderr)
 
 
-def _end_head(failure: Failure | None, started: float) -> str:
+def _end_head(failure: Failure | None, started: float, facts: dict[str, Any]) -> str:
     duration_ms = (time.monotonic() - started) * 1000
-    if failure is None:
+    if failure is None and not facts:
         return f'{{"code":"","message":"","exitCode":null,"durationMs":{duration_ms:.3f}}}'
-    head = {"code": failure.code, "message": failure.message, "exitCode": failure.exit_code}
-    return json.dumps({**head, "durationMs": duration_ms})
+    head: dict[str, Any] = {"code": "", "message": "", "exitCode": None}
+    if failure is not None:
+        head = {"code": failure.code, "message": failure.message, "exitCode": failure.exit_code}
+    return json.dumps({**head, **facts, "durationMs": duration_ms})
 
 
 def main(bundle_path: str, scripts_directory: str, *flags: str) -> NoReturn:

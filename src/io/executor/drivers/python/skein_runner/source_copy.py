@@ -17,7 +17,7 @@ NATIVE_LIBRARIES = (".so", ".pyd", ".dylib")
 
 
 class SourceCopy:
-    def __init__(self, home: str, work_dir: str, checkpoint_dir: str, pipeline_file: str) -> None:
+    def __init__(self, home: str, work_dir: str, checkpoint_dir: str) -> None:
         """Copies `work_dir`, which the function has not changed yet, into `home`."""
         self.root = os.path.join(home, "source")
         self._current = os.path.join(home, "current")
@@ -27,8 +27,7 @@ class SourceCopy:
             path = os.path.relpath(source, work_dir)
             is_code = source.endswith((".py", *NATIVE_LIBRARIES))
             is_large = not is_code and os.path.getsize(source) > COPIED_BYTES_MAX
-            # Reading the pipeline file would make it part of the module's cache key.
-            if os.name != "nt" and (is_large or path == pipeline_file):
+            if os.name != "nt" and is_large:
                 os.symlink(os.path.join(self._current, path), target)
                 self._has_links = True
             else:

@@ -1,0 +1,222 @@
+/**
+ * Completes the parts of a cache key with what is known only once a module is ready: its item, and
+ * what its dependencies produced. A dependency without outputs can matter only through work done
+ * elsewhere, such as on a share, so its own parts stand for its result.
+ */
+import { Hasher } from '../../lib/hash.ts';
+import { jsonText } from '../../lib/json-text.ts';
+import { filesOf, filesOfParam } from '../spec/files.ts';
+import { requiresOfItems } from '../spec/foreach-spec.ts';
+import { openNeeds, specOf } from '../state/accessors.ts';
+import { countingNeeds } from '../state/conditions.ts';
+import { needEnd } from '../state/dependency-results.ts';
+import { filesOfNeed, hasValues, isOnlyList, producersOf, valuesFor } from '../state/foreach.ts';
+import { valuesDigestOf } from '../state/inputs.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
+import { CONTEXT_BITS } from './context-bits.ts';
+import { hasSameList, isPaired, pairedItem } from './pairs.ts';
+import { newPart, part, resourceParts, specParts, type CachePart } from './parts.ts';
+import { filesText, itemText, listModules, sorted } from './released/parts.ts';
+import { cacheScope } from './scope.ts';
+
+/** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
+export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
+  const record = run.modules[template]!;
+  return [
+    ...specParts(run.spec, template),
+    ...artifactParts(record),
+    ...countingNeeds(specOf(record)).flatMap((need) => dependencyParts(state, record, need)),
+    ...orderingParts(record),
+    ...workParts(state, record),
+  ];
+}
+
+/** Returns the parts that can differ between the items of a module, in constant time. */
+export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
+  const spec = specOf(module);
+  const resources = resourceParts(spec, requiresOfItems(spec.foreach)?.[module.item]);
+  if (module.item === -1) return resources;
+  const { namesIndex, hidesIndex, isFunction } = cacheScope(module.run.spec, module.template);
+  const index = part('index', '', String(module.item), namesIndex ? 0 : CONTEXT_BITS.index);
+  return [
+    part('item', '', itemTextOf(module)),
+    ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
+    ...resources,
+    ...pairedParts(state, module),
+    ...workParts(state, module),
+  ];
+}
+
+/** Identifies the value or file of an item. It is '' for a module that is not an item. */
+export function itemTextOf(module: ModuleRecord): string {
+  if (module.item === -1) return '';
+  return itemText(module, cacheScope(module.run.spec, module.template).itemDigests);
+}
+
+export function hashParts(parts: readonly CachePart[], hasher = new Hasher()): string {
+  for (const { kind, name, text } of parts) hasher.text(kind).text(name).text(text);
+  return hasher.hex();
+}
+
+function artifactParts(record: ModuleRecord): CachePart[] {
+  const { run } = record;
+  return filesOf(specOf(record)).inputs.flatMap((input) => {
+    if ('param' in input) return [];
+    const refs = filesOfNeed(run, input.module, input.output);
+    // The files of a `foreach` module are laid out differently, even if it has only one item.
+    const isGathered = run.spec.modules[input.module]!.foreach !== undefined;
+    const hasher = new Hasher().word(isGathered ? 1 : 0).text(input.output);
+    for (const ref of refs) hasher.text(filesText(ref));
+    const files = refs.length === 1 ? refs[0] : undefined;
+    return { ...part('input', input.variable, hasher.hex()), ...(files && { files }) };
+  });
+}
+
+/**
+ * Describes a dependency's result. All of its outputs count, even those that the module is not
+ * given, unless they grow with the list of the module's items.
+ */
+function dependencyParts(state: CellState, reader: ModuleRecord, need: number): CachePart[] {
+  const { run, template } = reader;
+  const module = specOf(reader);
+  const record = run.modules[need]!;
+  const { name, foreach } = specOf(record);
+  const { namesValue, isFunction } = cacheScope(run.spec, template);
+  const values = (isWanted: (output: string) => boolean): string => {
+    const hasher = new Hasher();
+    for (const [output, value] of sorted(valuesFor(run, module, need)))
+      if (isWanted(output) && !isOnlyList(module, need, output))
+        hasher.text(output).text(jsonText(value));
+    return hasher.hex();
+  };
+  const end = part('dependency', name, jsonText(needEnd(run, need)));
+  const isList = module.foreach !== undefined && listModules(run.spec).has(need);
+  if (isList && (foreach === undefined || isPaired(run.spec, template, need)))
+    return [
+      end,
+      part('dependency', name, values(namesValue)),
+      ...(isFunction ? [part('dependency', name, values(() => true), CONTEXT_BITS.needs)] : []),
+    ];
+  // Which values of a failure the module gets depends on `failed-values`.
+  const hasFailures = producersOf(run, need).some(({ phase }) => phase !== 'succeeded');
+  const whole = valuesDigestOf(state, record).join() + (hasFailures ? values(() => true) : '');
+  return [end, (isList ? newPart : part)('dependency', name, whole)];
+}
+
+/** Describes how the modules in `after` ended, if the module can find that out. */
+function orderingParts(record: ModuleRecord): CachePart[] {
+  const { run, template } = record;
+  const { namesValue, isFunction } = cacheScope(run.spec, template);
+  const isNamed = namesValue('result') || namesValue('outcome');
+  if (!isNamed && !isFunction) return [];
+  const unless = isNamed ? 0 : CONTEXT_BITS.needs;
+  return (specOf(record).after ?? []).map((need) =>
+    newPart('dependency', run.spec.modules[need]!.name, jsonText(needEnd(run, need)), unless),
+  );
+}
+
+const pairedNeeds = new WeakMap<ModuleRecord, readonly number[]>();
+
+function pairedItems(item: ModuleRecord): ModuleRecord[] {
+  const { run, template } = item;
+  const record = run.modules[template]!;
+  let needs = pairedNeeds.get(record);
+  needs ??= countingNeeds(specOf(item)).filter((need) => isPaired(run.spec, template, need));
+  pairedNeeds.set(record, needs);
+  return needs.flatMap((need) => pairedItem(item, need) ?? []);
+}
+
+/** Describes what the dependencies' items for the same thing reported, such as a checksum. */
+function pairedParts(state: CellState, item: ModuleRecord): CachePart[] {
+  const module = specOf(item);
+  return pairedItems(item).flatMap((other) => {
+    const { name } = specOf(other);
+    if (hasSameList(module, specOf(other)))
+      return newPart('dependency', name, valuesDigestOf(state, other).join());
+    // The files of a producer are left out, because they include those of other items.
+    const values = sorted(other.outcome?.values ?? {}).filter(
+      ([output]) => !isOnlyList(module, other.template, output),
+    );
+    return values.length === 0 ? [] : newPart('dependency', name, jsonText(values));
+  });
+}
+
+/** Returns the dependencies without outputs that an item has to itself, or that a module has. */
+function silentNeeds(record: ModuleRecord): ModuleRecord[] {
+  const { run, template, item } = record;
+  const needs =
+    item === -1
+      ? countingNeeds(specOf(record))
+          .filter((need) => !isPaired(run.spec, template, need))
+          .flatMap((need) => producersOf(run, need))
+      : pairedItems(record);
+  return needs.filter(
+    (need) =>
+      (need.phase === 'succeeded' || need.phase === 'failed') &&
+      !hasValues(need) &&
+      Object.values(need.outcome?.files ?? {}).every(({ count }) => count === 0),
+  );
+}
+
+function workParts(state: CellState, record: ModuleRecord): CachePart[] {
+  return silentNeeds(record).map((need) => {
+    const isSameItem = record.item !== -1 && hasSameList(specOf(record), specOf(need));
+    const item = isSameItem || openNeeds(need) !== 0 ? '' : itemTextOf(need);
+    return { ...newPart('dependency', specOf(need).name, workOf(state, need) + item), isWork: true };
+  });
+}
+
+/** Memoises `workOf` until a module of the run is executed again. */
+const works = new WeakMap<RunRecord, { remade: number; digests: Map<ModuleRecord, string> }>();
+
+/** Returns the digest of what an ended module was given, apart from its item. */
+function workOf(state: CellState, wanted: ModuleRecord): string {
+  const { run } = wanted;
+  let known = works.get(run);
+  if (known?.remade !== run.remade) works.set(run, (known = { remade: run.remade, digests: new Map() }));
+  const { digests } = known;
+  // A chain of dependencies can be too long for recursion, so its far end is computed first.
+  const stack = [wanted];
+  for (let record; (record = stack.at(-1)); ) {
+    if (digests.has(record)) stack.pop();
+    else if (isWorkUnknown(record)) digests.set(record, `${run.runId} ${run.remade}`);
+    else {
+      const template = run.modules[record.template]!;
+      const first = [...silentNeeds(record), ...(record === template ? [] : [template])];
+      const missing = first.filter((other) => !digests.has(other));
+      for (const other of missing) stack.push(other);
+      if (missing.length > 0) continue;
+      const parts = record === template ? sharedParts(state, record) : ownParts(state, record);
+      const hasher = new Hasher().text(digests.get(template) ?? '');
+      digests.set(record, hashParts(parts.filter(describesWorkOf(record)), hasher));
+    }
+  }
+  return digests.get(wanted)!;
+}
+
+/** Whether a module's result may have been made from something else than its parts describe. */
+function isWorkUnknown(record: ModuleRecord): boolean {
+  const { run, template, reusedFrom } = record;
+  const { resumes } = run.spec;
+  if (openNeeds(record) !== 0) return true;
+  if (reusedFrom === 0 || resumes === undefined) return false;
+  let outdated = outdatedModules.get(run);
+  outdated ??= new Set([
+    ...(resumes.stale?.oldSource ?? []),
+    ...(resumes.stale?.oldParams ?? []),
+    ...resumes.modules.filter(({ forced }) => forced).map(({ module }) => module),
+  ]);
+  outdatedModules.set(run, outdated);
+  return outdated.has(template);
+}
+
+const outdatedModules = new WeakMap<RunRecord, ReadonlySet<number>>();
+
+/** Leaves out the item, and the position and file parameters that a module does not refer to. */
+function describesWorkOf({ run, template }: ModuleRecord): (part: CachePart) => boolean {
+  const { namesParam } = cacheScope(run.spec, template);
+  return ({ kind, name, unless }) =>
+    kind === 'parameter'
+      ? namesParam(name) || filesOfParam(run.spec.params, name) === undefined
+      : kind !== 'item' && unless !== CONTEXT_BITS.index;
+}

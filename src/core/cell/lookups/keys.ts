@@ -1,0 +1,161 @@
+/**
+ * Computes cache keys. A key is `k`, one hex digit for the members of its context that a function
+ * never read, and the hash of all other parts. The digest of uv's packages may follow.
+ */
+import type { ImagePin } from '../../../records/image-pin.ts';
+import { Hasher } from '../../lib/hash.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { CONTEXT_BITS } from '../cache/context-bits.ts';
+import { subjectOf, type CachePart } from '../cache/parts.ts';
+import { level5Scope, PARAMS_FILE, PIPELINE_FILE } from '../cache/released/scope.ts';
+import { hashParts, ownParts, sharedParts } from '../cache/run-parts.ts';
+import { usesPackages } from '../cache/scope.ts';
+import { usesImages } from '../images/pins.ts';
+import { LOOKUPS_LEVEL, platformText, releasedHits, type CacheHit } from '../rules/cache.ts';
+import { secretsVersion } from '../secrets/lookup.ts';
+import { declaredParams } from '../spec/source.ts';
+import { specOf } from '../state/accessors.ts';
+import { inputsHashOfModule } from '../state/inputs.ts';
+import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
+
+/** The parts of a key that only the executing node knows. */
+export interface NodeFacts {
+  readonly images?: readonly ImagePin[];
+  readonly packages?: string | undefined;
+  /** @default the version of the current secrets */
+  readonly secretsVersion?: string;
+}
+
+const PREFIX = 'k';
+/** The number of hex digits in a hash. A key of level 4 has no other characters. */
+const HASH_LENGTH = 32;
+const PACKAGES_START = PREFIX.length + 1 + HASH_LENGTH;
+const LOWEST_BIT = CONTEXT_BITS.params;
+
+/** Returns the `Outcome.unread` in a key, or undefined if it is not a key of this version. */
+export function unreadOfKey(key: string): number | undefined {
+  return key.startsWith(PREFIX) ? LOWEST_BIT * Number.parseInt(key[1]!, 16) : undefined;
+}
+
+/** Returns the digest of the packages in a key, or ''. */
+export function packagesOfKey(key: string): string {
+  return key.slice(PACKAGES_START);
+}
+
+interface Shared {
+  readonly stamp: string;
+  readonly parts: readonly CachePart[];
+  /** The bits of `Outcome.unread` that remove any of the parts. */
+  readonly optional: number;
+  /** The digests that have been computed, by `Outcome.unread`. */
+  readonly digests: Map<number, string>;
+}
+
+/** Memoises what all items of a module share, so that each item costs constant time. */
+const sharedByTemplate = new WeakMap<ModuleRecord, Shared>();
+
+function sharedOf(state: CellState, { run, template }: ModuleRecord): Shared {
+  const record = run.modules[template]!;
+  const stamp = `${inputsHashOfModule(state, record)} ${run.remade}`;
+  const known = sharedByTemplate.get(record);
+  if (known?.stamp === stamp) return known;
+  const parts = sharedParts(state, record);
+  const shared = { stamp, parts, optional: optionalBits(parts), digests: new Map<number, string>() };
+  sharedByTemplate.set(record, shared);
+  return shared;
+}
+
+function optionalBits(parts: readonly CachePart[]): number {
+  return parts.reduce((bits, { unless }) => bits | unless, 0);
+}
+
+interface Keys {
+  /** The bits of `Outcome.unread` that make a difference. */
+  readonly optional: number;
+  readonly without: (unread: number) => string;
+}
+
+/** Returns undefined while a dependency is unfinished, or a fact of the node is missing. */
+function keysOf(state: CellState, module: ModuleRecord, { capabilities }: SessionRecord, facts: NodeFacts): Keys | undefined {
+  const spec = specOf(module);
+  const { images = [], packages = '' } = facts;
+  if (inputsHashOfModule(state, module) === '') return undefined;
+  if (images.length === 0 && usesImages(spec)) return undefined;
+  if (usesPackages(spec) ? !/^[\da-f]{16}$/.test(packages) : packages !== '') return undefined;
+  const node = new Hasher().text(platformText(state, capabilities, module.requirement));
+  if (spec.secrets !== undefined && !mutant(state.hooks, 'cache-ignores-secrets'))
+    node.text(facts.secretsVersion ?? secretsVersion(state, spec.secrets));
+  if (!mutant(state.hooks, 'cache-ignores-images'))
+    for (const { name, id } of images) node.text(name).text(id);
+  const nodeDigest = node.hex();
+  const ignored = mutant(state.hooks, 'cache-ignores-inputs') ? ['input', 'dependency', 'item'] : [];
+  const shared = sharedOf(state, module);
+  const own = ownParts(state, module);
+  return {
+    optional: shared.optional | optionalBits(own),
+    without(unread) {
+      const counts = ({ kind, unless }: CachePart): boolean => (unless & unread) === 0 && !ignored.includes(kind);
+      const digest = shared.digests.get(unread) ?? hashParts(shared.parts.filter(counts));
+      shared.digests.set(unread, digest);
+      const hash = hashParts(own.filter(counts), new Hasher().text(digest).text(nodeDigest));
+      return `${PREFIX}${(unread / LOWEST_BIT).toString(16)}${hash}${packages}`;
+    },
+  };
+}
+
+/** Returns the key of an execution on a session's node, or '' if it cannot have one yet. */
+export function keyOf(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts, unread: number): string {
+  const keys = keysOf(state, module, session, facts);
+  return keys?.without(unread & keys.optional) ?? '';
+}
+
+/** Returns the cached results of the same work on a session's platform, best first. */
+export function hitsOf(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts = {}): CacheHit[] {
+  if (state.cache.size === 0) return [];
+  const platform = platformText(state, session.capabilities, module.requirement);
+  const released = releasedHits(state, module, platform, facts.images);
+  if (state.level < LOOKUPS_LEVEL) return released;
+  const keys = keysOf(state, module, session, facts);
+  if (keys === undefined) return [];
+  const hits: CacheHit[] = [];
+  for (let unread = keys.optional; unread >= 0; unread -= LOWEST_BIT) {
+    const key = (unread & ~keys.optional) === 0 ? keys.without(unread) : '';
+    const source = state.cache.get(key);
+    if (source !== undefined) hits.push({ source, key });
+  }
+  for (const { source } of released)
+    if (gapInReleasedKey(state, module, source) === undefined) hits.push({ source, key: source.cacheKey });
+  return hits;
+}
+
+/** Names something that a module is given, and that the key of a released version left out. */
+export function gapInReleasedKey(state: CellState, module: ModuleRecord, source: ModuleRecord): string | undefined {
+  if (usesPackages(specOf(module))) return 'the installed packages';
+  const { spec } = module.run;
+  const scope = level5Scope(spec, module.template);
+  const isLevel5 = source.cacheKey.length > HASH_LENGTH;
+  const unread = isLevel5 ? Number(source.cacheKey[0]) : 0;
+  const hasAllParams = !isLevel5 || (scope.hasParamsFile && (unread & PARAMS_FILE) === 0);
+  const origin = state.runs.get(source.reusedFrom) ?? source.run;
+  const isLeftOut = ({ kind, name, isNew }: CachePart): boolean =>
+    isNew === true ||
+    (kind === 'parameter' && !hasAllParams && !scope.usesParam(name)) ||
+    (kind === 'pipeline-file' && (unread & PIPELINE_FILE) !== 0 && !scope.usesPipelineFile) ||
+    (kind === 'name' && name === 'pipeline' && origin.spec.name !== spec.name);
+  const gap = sharedOf(state, module).parts.find(isLeftOut) ?? ownParts(state, module).find(isLeftOut);
+  if (gap !== undefined) return subjectOf(gap);
+  // The earlier execution may have had what this one lacks.
+  if (scope.hasParamsFile && (source.outcome?.memoryAsked ?? 0) > 0) return '`requires.memory`';
+  const removed = Object.keys(declaredParams(origin.spec.params)).find((name) => !Object.hasOwn(spec.params, name));
+  return hasAllParams || removed === undefined ? undefined : `parameter ${removed}`;
+}
+
+const packagesByRun = new WeakMap<RunRecord, readonly string[]>();
+
+/** Returns the digests of packages in all keys, as of the first time that a run asks. */
+export function storedPackages({ cache }: CellState, { run }: ModuleRecord): readonly string[] {
+  let known = packagesByRun.get(run);
+  known ??= [...new Set(Array.from(cache.keys(), packagesOfKey))].filter((one) => one !== '');
+  packagesByRun.set(run, known);
+  return known;
+}

@@ -1,0 +1,174 @@
+/**
+ * Decides which results are reused, and under which keys new ones are cached. Only the leader runs
+ * this code, and it writes the answers into its commands. Replaying a log therefore does not depend
+ * on how keys are computed.
+ */
+import type { ImagePin } from '../../../records/image-pin.ts';
+import { mayUseIndex, usesPackages } from '../cache/scope.ts';
+import { REUSE_REQUESTED } from '../images/pins.ts';
+import { basisOf, isCached, LOOKUPS_LEVEL, platformText } from '../rules/cache.ts';
+import { earlierResult, isResumed, type EarlierResult } from '../rules/resume.ts';
+import { canTake, resultForImages } from '../rules/reuse.ts';
+import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
+import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
+import { sessionOf, specOf } from '../state/accessors.ts';
+import { inputsHashOfModule } from '../state/inputs.ts';
+import { sessionFits } from '../state/node-capacity.ts';
+import { isFinal, moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
+import { hitsOf, keyOf, storedPackages, type NodeFacts } from './keys.ts';
+import { ALL_CONTEXT_BITS } from '../cache/context-bits.ts';
+import type { Fence } from '../../lib/ids.ts';
+import { REUSABLE_PACKAGES_MAX } from '../spec/limits.ts';
+import { filesOf } from '../spec/files.ts';
+import { isNeverRebuilt, presentHolders } from '../state/copies.ts';
+import { producersOf } from '../state/foreach.ts';
+
+/** The number of claims that are looked up for one log entry. Later ones are planned again. */
+export const LOOKUPS_PER_ENTRY_MAX = 2048;
+
+/** A lookup that is never current, so that its claim is refused. */
+const undecided: Lookup = { at: 0, basis: '', key: '', earlier: 'none', source: 0, replaces: [] };
+
+/** Adds the lookups to a command that is about to be proposed. */
+export function withLookups(state: CellState, command: Command): Command {
+  if (state.level < LOOKUPS_LEVEL) return command;
+  const { type } = command;
+  if (type !== 'results' && type !== 'claimBatch' && type !== 'reuse' && type !== 'workerClaim')
+    return command;
+  const items: readonly (ResultItem | ClaimItem | Omit<ClaimItem, 'session'>)[] =
+    type === 'results' ? command.items : type === 'workerClaim' ? [command] : command.claims;
+  const lookups: Lookup[] = [];
+  items.forEach((item, at) => {
+    const module = moduleAt(state, item.run, item.module);
+    if (module === undefined || isFinal(module.phase)) return;
+    if (!isCached(specOf(module)) && !isResumed(module)) return;
+    const session = 'session' in item ? state.sessions.get(item.session) : state.workerSession;
+    const lookup =
+      'outcome' in item
+        ? lookUpResult(state, module, item)
+        : session === undefined || lookups.length >= LOOKUPS_PER_ENTRY_MAX
+          ? undecided
+          : lookUp(state, module, session);
+    if (lookup !== undefined) lookups.push({ ...lookup, at });
+  });
+  return lookups.length === 0 ? command : { ...command, lookups };
+}
+
+/** Returns the result that a module could take from the run that its run resumes. */
+function resumedResult(state: CellState, module: ModuleRecord, images?: readonly ImagePin[]): EarlierResult {
+  if (!isResumed(module)) return undefined;
+  const usesIndex = state.level < LOOKUPS_LEVEL ? undefined : mayUseIndex(module.run.spec, module.template);
+  return earlierResult(state, module, images, usesIndex);
+}
+
+/** Returns the key of the best cached result that a module could take on a session's node. */
+function cachedKey(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts = {}): string | undefined {
+  return hitsOf(state, module, session, facts).find(({ source }) => canTake(state, module, source))?.key;
+}
+
+function lookUp(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts = {}): Lookup {
+  const basis = basisOf(state, module);
+  if (basis === '') return undecided;
+  // After a miss, a result of the same work may still be committed ahead of this entry.
+  const key = isCached(specOf(module))
+    ? (cachedKey(state, module, session, facts) ?? keyOf(state, module, session, facts, ALL_CONTEXT_BITS))
+    : '';
+  const earlier = resumedResult(state, module, facts.images);
+  return typeof earlier === 'object'
+    ? { ...undecided, basis, key, earlier: 'reusable', source: earlier.index }
+    : { ...undecided, basis, key, earlier: earlier ?? 'none' };
+}
+
+/**
+ * Returns the key of a success, or the result that a node asks to reuse. A success gets no key if
+ * its node has left, or if it may have had other inputs than the module has now.
+ */
+function lookUpResult(state: CellState, module: ModuleRecord, { fence, inputsHash, outcome }: ResultItem): Lookup | undefined {
+  const session = sessionOfFence(state, module, fence);
+  if (session === undefined || inputsHash !== inputsHashOfModule(state, module)) return undefined;
+  const { images = [], packages, secretsVersion = '', unread = 0 } = outcome;
+  if (outcome.error?.code === REUSE_REQUESTED) return lookUp(state, module, session, { images, packages });
+  if (!outcome.ok || !isCached(specOf(module)) || mayLackInputs(state, module)) return undefined;
+  const facts = { images, packages, secretsVersion };
+  const key = keyOf(state, module, session, facts, unread);
+  const replaces = hitsOf(state, module, session, facts)
+    .flatMap((hit) => (hit.key === key ? [] : hit.key))
+    .slice(0, REPLACED_KEYS_MAX);
+  return { ...undecided, basis: basisOf(state, module), key, replaces };
+}
+
+/** Whether a clean-up may have run without some of its inputs, because they were lost. */
+function mayLackInputs(state: CellState, module: ModuleRecord): boolean {
+  const { run } = module;
+  const isLost = (source: ModuleRecord): boolean =>
+    source.phase === 'succeeded' && isNeverRebuilt(source) && presentHolders(state, source).length === 0;
+  return (
+    run.flow !== null &&
+    filesOf(specOf(module)).inputs.some((input) => 'module' in input && producersOf(run, input.module).some(isLost))
+  );
+}
+
+function sessionOfFence(state: CellState, module: ModuleRecord, fence: Fence): SessionRecord | undefined {
+  const node = [module, module.hedge, ...module.earlier].find((one) => one?.fence === fence)?.nodeId;
+  return node === undefined || node === '' ? undefined : sessionOf(state, node);
+}
+
+/** Whether a claimed module need not start, now that its node has reported its images. */
+export function hasReusableResult(state: CellState, module: ModuleRecord, session: SessionRecord, images: readonly ImagePin[]): boolean {
+  const lookup = state.level < LOOKUPS_LEVEL ? undefined : lookUp(state, module, session, { images });
+  return resultForImages(state, module, session, images, lookup) !== undefined;
+}
+
+/** Returns the digests of the installed packages with which a claimed module need not start. */
+export function reusablePackages(state: CellState, module: ModuleRecord, fence: Fence): string[] {
+  const spec = specOf(module);
+  if (state.level < LOOKUPS_LEVEL || !isCached(spec) || !usesPackages(spec)) return [];
+  const session = sessionOfFence(state, module, fence);
+  if (session === undefined) return [];
+  return storedPackages(state, module)
+    .filter((packages) => cachedKey(state, module, session, { packages }) !== undefined)
+    .slice(-REUSABLE_PACKAGES_MAX);
+}
+
+/** Returns the ready modules that the earlier run decides, so that they need no free slot. */
+export function resumable(state: CellState, modules: readonly ModuleRecord[]): ClaimItem[] {
+  const session = state.sessions.keys().next().value;
+  if (session === undefined) return [];
+  return modules
+    .filter((module) => module.phase === 'ready' && typeof resumedResult(state, module) === 'object')
+    .map(({ run, index }) => ({ run: run.number, module: index, session }));
+}
+
+/**
+ * Returns the modules that need not run, because they have a cache hit on the platform of some open
+ * session.
+ */
+export function reusable(state: CellState, modules: Iterable<ModuleRecord>): ClaimItem[] {
+  const found: ClaimItem[] = [];
+  if (state.cache.size === 0) return found;
+  const platforms = new Map<string, Map<string, SessionRecord>>();
+  for (const module of modules) {
+    const own = specOf(module);
+    if (!isCached(own) || module.phase !== 'ready') continue;
+    const { key } = module.requirement;
+    let sessions = platforms.get(key);
+    if (sessions === undefined) platforms.set(key, (sessions = platformsFor(state, module)));
+    for (const session of sessions.values()) {
+      if (hitsOf(state, module, session).length === 0) continue;
+      found.push({ run: module.run.number, module: module.index, session: session.id });
+      break;
+    }
+  }
+  return found;
+}
+
+/** Returns one session that fits the module for each combination of OS, CPU type and tool versions. */
+function platformsFor(state: CellState, { requirement }: ModuleRecord): Map<string, SessionRecord> {
+  const sessions = new Map<string, SessionRecord>();
+  for (const session of state.sessions.values()) {
+    if (!sessionFits(session, requirement)) continue;
+    const platform = platformText(state, session.capabilities, requirement);
+    if (!sessions.has(platform)) sessions.set(platform, session);
+  }
+  return sessions;
+}
