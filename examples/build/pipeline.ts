@@ -32,7 +32,7 @@ function compile(unit: string): ModuleDefinition {
     run: `${COMPILE} -frandom-seed=${unit} -c "$SOURCES/${unit}.c" -o ${unit}.o`,
     outputs: { object: `${unit}.o` },
     // A later run with the same sources reuses the object file.
-    cache: true,
+    cache: 'strict',
   });
 }
 

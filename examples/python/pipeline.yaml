@@ -5,15 +5,18 @@ params:
 modules:
   generate:
     uses: ./steps.py#generate
+    # With `cache: strict`, `ctx.params` has only the parameters that the module names.
+    env:
+      SLOPE: ${{ params.slope }}
     outputs: { points: points.json }
-    cache: true
+    cache: strict
   train:
     needs: [generate]
     foreach: [0.0001, 0.01, 0.5]
     uses: ./steps.py#train
     inputs:
       POINTS: ${{ needs.generate.outputs.points }}
-    cache: true
+    cache: strict
   report:
     needs: [train]
     uses: ./steps.py#report

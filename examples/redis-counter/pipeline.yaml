@@ -31,7 +31,7 @@ modules:
     source: false
     requires: { tools: [redis-server, redis-cli] }
     # A program that has already passed is not tested again.
-    cache: true
+    cache: strict
     services:
       redis:
         run: redis-server --bind 127.0.0.1 --port "$REDIS_PORT" --save ''

@@ -15,5 +15,5 @@ modules:
         epochs: [10, 100]
       fail-fast: false
     requires: { tools: [python3] }
-    cache: true
+    cache: strict
     run: python3 fit.py --rate ${{ matrix.rate }} --epochs ${{ matrix.epochs }} >> "$SKEIN_OUTPUT"

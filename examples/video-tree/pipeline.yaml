@@ -14,7 +14,7 @@ modules:
     requires: { tools: [ffmpeg] }
     # One damaged video does not cancel the others.
     fail-fast: false
-    cache: true
+    cache: strict
     run: |
       mkdir -p "out/${{ item.dir }}"
       ffmpeg -v error -i "${{ item.path }}" -vf "scale=-2:'2*trunc(min(${{ params.height }},ih)/2)'" \

@@ -85,6 +85,8 @@ modules:
         rate: [0.01, 0.1, 0.3]
         momentum: [0, 0.5]
       fail-fast: false
+    # After you add a value above, only the new combinations run.
+    cache: strict
     env:
       RATE: \${{ matrix.rate }}
       MOMENTUM: \${{ matrix.momentum }}

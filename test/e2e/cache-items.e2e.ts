@@ -2,27 +2,28 @@
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { canClone, watchReads } from '../../src/io/executor/hooks/unread.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 
-scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step, t) => {
+scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
   const root = join(cluster.root, 'project');
   const ledger = join(cluster.root, 'ledger');
   const write = (name: string, text: string): void => {
     mkdirSync(dirname(join(root, name)), { recursive: true });
     writeFileSync(join(root, name), text);
   };
+  let notes = '';
   const skein = async (...argv: string[]): Promise<string> => {
     const cli = await runCli(cluster, [...argv, '--data-dir', cluster.alive[0]!.dataDir]);
     assert.equal(cli.code, 0, cli.stdout + cli.stderr);
+    notes = cli.stderr;
     return cli.stdout;
   };
   /** Runs a pipeline, and returns what its executions wrote to the ledger. */
-  const run = async (file: string, pipeline: object): Promise<string> => {
+  const run = async (file: string, pipeline: object, ...flags: string[]): Promise<string> => {
     write(file, JSON.stringify(pipeline));
     writeFileSync(ledger, '');
-    await skein('run', join(root, file));
+    await skein('run', join(root, file), ...flags);
     return readFileSync(ledger, 'utf8').trim().split('\n').toSorted().join(', ');
   };
 
@@ -76,42 +77,49 @@ scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step, t) => {
   );
 
   await step(
-    'a wider sweep runs the new value, and the modules that read what changed',
+    'a wider sweep repeats only the modules that are given what changed',
     async () => {
-      write('probe', '');
-      const probe = join(root, 'probe');
-      if (canClone(probe, `${probe}.copy`) || !watchReads(probe)())
-        return t.diagnostic('the sweep was not tried: this file system does not show every read');
-      // This script is not a source file, so only the access time shows what it reads.
       write('outside.sh', `echo "$(cat "$SKEIN_PARAMS_FILE")" >> ${ledger}`);
-      write('sweep/train.sh', `echo train $1 >> ${ledger}`);
+      write('sweep/train.sh', `echo train $1 $(ls; cat "$SKEIN_PARAMS_FILE"; env | grep -e _ITEM_IND -e N_MODULE=) >> ${ledger}`);
       const sweep = (rates: string): object => ({
         source: '.',
         params: { rates: { default: rates } },
         modules: {
           train: {
             strategy: { matrix: { rate: '${{ fromJSON(params.rates) }}' } },
-            cache: true,
+            cache: 'strict',
             run: 'sh train.sh ${{ matrix.rate }}',
           },
-          lint: { cache: true, run: `cat *.json > /dev/null; echo lint >> ${ledger}` },
+          lint: { cache: true, run: `echo lint $(ls *.json) >> ${ledger}` },
           report: { cache: true, run: `sh ${join(root, 'outside.sh')}` },
         },
       });
       await run('sweep/p.json', sweep('[2,3]'));
+      assert.match(notes, /p.json or parameter rates can repeat all of `lint`.*`cache: strict`/);
       assert.equal(
         await run('sweep/p.json', sweep('[1,2,3]')),
-        'lint, train 1, {"rates":"[1,2,3]"}',
+        'lint p.json, train 1 train.sh {}SKEIN_MODULE=train, {"rates":"[1,2,3]"}',
       );
+      assert.doesNotMatch(notes, /cache: strict/);
       write('sweep/train.sh', `echo train $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
       write('sweep/data/new.txt', '');
       await run('sweep/p.json', sweep('[1,2,3]'));
+      assert.match(notes, /`train` may read its item's position/);
       assert.match(
         await skein('module', 'explain', 'latest', 'train'),
         /0 of 3 items reused a result.*\n {4}source files changed\n {6}added: data\/new.txt\n {6}changed: train.sh\n/,
       );
-      // The script now reads its index, so a value that moves is other work.
-      assert.match(await run('sweep/p.json', sweep('[1,3,2]')), /train 2 2, train 3 1/);
     },
   );
+
+  await step('a resume repeats a moved item whose large script reads its position', async () => {
+    write('moved/n.sh', `#${' '.repeat(2 ** 20)}\necho $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
+    const over = (...foreach: string[]): object => ({
+      source: 'n.sh',
+      modules: { n: { foreach, run: 'sh n.sh ${{ item }}' } },
+    });
+    await run('moved/p.json', over('a', 'c'));
+    assert.equal(await run('moved/p.json', over('a', 'b', 'c'), '--resume', 'latest'), 'b 1, c 2');
+    assert.match(notes, /may read their position: n\n/);
+  });
 });

@@ -1,12 +1,11 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
-import { seesItsPlace } from '../../core/cell/cache/legacy-key.ts';
+import { mayUseIndex } from '../../core/cell/cache/scope.ts';
 import { contentText, filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
-import { declaredParams, isSourceParam } from '../../core/cell/spec/source.ts';
+import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
-import { scriptOf } from '../../records/actions.ts';
 import type { ResumedModule, Resumes } from '../../records/run.ts';
-import { outputsReadIndex } from '../../core/cell/spec/item-files.ts';
+import { compareModules } from './resume-changes.ts';
 
 /** One of the two runs that are compared. */
 export interface ComparedRun {
@@ -97,6 +96,10 @@ export interface Verdict {
   readonly dependsOn?: string;
   /** Whether the module's source files differ from those that its results were made with. */
   readonly hasNewSource: boolean;
+  /** Whether some items run again only because they may read their position, which has changed. */
+  readonly hasMovedItems: boolean;
+  /** See `ModuleChanges.ignored`. */
+  readonly ignored: readonly string[];
 }
 
 export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overrides): Verdict[] {
@@ -113,17 +116,18 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
       module.wait === undefined && overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
     const matched = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
     // An item that can read its index may do other work at another index.
-    const keepsPlace = !forced && (seesItsPlace(module) || outputsReadIndex(module));
+    const keepsPlace = !forced && mayUseIndex(now.spec, position);
     const items = matched?.map((item, at) => (keepsPlace && item !== at + 1 ? 0 : item));
     const isEffectful = module.effectful || old.effectful;
-    let change = forced ? '' : changeOf(now.spec, module, then.spec, old, changed);
-    if (change === '' && isEffectful && items?.some((item, at) => item !== matched![at]) === true)
-      change = 'its items have other indexes';
+    const compared = compareModules(now.spec, position, then.spec, earlier, changed);
+    const hasMovedItems = items?.some((item, at) => item !== matched![at]) === true;
+    let change = forced ? '' : compared.change;
+    if (change === '' && isEffectful && hasMovedItems) change = 'its items have other indexes';
     if (overrides.rerun.has(name)) change = 'it is named in --rerun';
     const hasNewSource =
       then.stale?.oldSource.has(name) === true ||
-      takenParams(module).some((param) => isSourceParam(param) && changed.has(param));
-    const verdict = { name, isEffectful, change, hasNewSource };
+      compared.hasNewSource;
+    const verdict = { name, isEffectful, change, hasNewSource, hasMovedItems, ignored: compared.ignored };
     if (change !== '') {
       verdicts.set(name, verdict);
       continue;
@@ -185,89 +189,6 @@ function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
     Object.keys(now.params).filter((name) => textOf(now, name) !== textOf(then, name)),
   );
 }
-
-function takenParams(module: ModuleSpec): string[] {
-  return filesOf(module).inputs.flatMap((input) => ('param' in input ? [input.param] : []));
-}
-
-/** Returns why an earlier success does not stand for the module any more, or ''. */
-function changeOf(
-  now: RunSpec,
-  module: ModuleSpec,
-  then: RunSpec,
-  old: ModuleSpec,
-  changed: ReadonlySet<string>,
-): string {
-  const definition = definitionOf(now, module);
-  if (definition !== definitionOf(then, old)) return 'its definition has changed';
-  const named = new Set([
-    ...takenParams(module),
-    ...Array.from(definition.matchAll(/\bparams\s*\.\s*([\w-]+)/gi), ([, name]) => name!),
-  ]);
-  // An answer was given for the run as a whole.
-  if (module.wait !== undefined && changed.size > 0)
-    return 'the parameters or source files have changed';
-  const readsAll = /\bparams\s*[[)},]|SKEIN_PARAMS_FILE/i.test(definition);
-  // A function receives every value, but only the files that it lists in `inputs`.
-  const readsValues = scriptOf(module.action) === undefined;
-  const param = Object.keys(declaredParams(now.params)).find(
-    (name) =>
-      changed.has(name) &&
-      (readsAll ||
-        named.has(name) ||
-        (readsValues && filesOfParam(now.params, name) === undefined)),
-  );
-  return param === undefined ? '' : `parameter ${param} has changed`;
-}
-
-/**
- * Describes what a module does. Fields that only decide when, where and how often it runs are left
- * out; any other field counts. Dependencies are identified by name.
- */
-function definitionOf(spec: RunSpec, module: ModuleSpec): string {
-  const nameOf = (position: number): string => spec.modules[position]!.name;
-  const named = (value: object): object =>
-    'module' in value ? { ...value, module: nameOf(value.module as number) } : value;
-  const { inputs, outputs } = filesOf(module);
-  const source = module.foreach?.source;
-  const fields = Object.entries(module).filter(([field]) => !schedulingFields.has(field));
-  return jsonText({
-    ...Object.fromEntries(fields),
-    env: { ...spec.env, ...module.env },
-    needs: module.needs.map(nameOf).sort(),
-    files: [inputs.map(named), outputs],
-    foreach:
-      source === undefined
-        ? null
-        : 'module' in source
-          ? named(source)
-          : [source.type, source.type === 'param' ? source.param : ''],
-  });
-}
-
-const schedulingFields: ReadonlySet<string> = new Set<keyof ModuleSpec>([
-  'affinity',
-  'after',
-  'cache',
-  'caches',
-  'cacheHints',
-  'checkpoint',
-  'condition',
-  'continueOnError',
-  'description',
-  'durationMs',
-  'effectful',
-  'excusedItems',
-  'graceMs',
-  'itemNames',
-  'legacyName',
-  'outputsOnFailure',
-  'policy',
-  'requires',
-  'retry',
-  'timeoutMs',
-  'together',
-]);
 
 /** Describes the form of a module's results. A result of another form cannot be reused at all. */
 function shapeOf(module: ModuleSpec): string {

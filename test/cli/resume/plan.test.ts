@@ -66,3 +66,15 @@ test('an effectful success behind a changed module needs a decision', async () =
   await check({ ...none, rerun: new Set(['deploy']) });
   await check({ ...none, reuse: new Set(['deploy']) });
 });
+
+test('a resume names the parts of a cache key that it ignores', async () => {
+  const cases = [
+    ['timeout: 1m', 'timeout: 2m', []],
+    ['timeout: 1m', 'requires: { memory: 1GB }', ['`requires.memory`']],
+    [', other: { default: a }', '', ['parameter other']],
+  ] as const;
+  for (const [from, to, ignored] of cases) {
+    const [build] = await plan(from, to);
+    assert.deepEqual([build!.change, build!.ignored], ['', ignored]);
+  }
+});

@@ -4,94 +4,29 @@ import test from 'node:test';
 import * as fc from 'fast-check';
 import { reusable } from '../../../src/core/cell/lookups/lookups.ts';
 import {
-  PARAMS_FILE,
-  PIPELINE_FILE,
   unhashedModuleFields,
   unhashedRunFields,
   visibleParams,
 } from '../../../src/core/cell/cache/scope.ts';
 import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
-import type { Json, ModuleSpec, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
-import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { specOf } from '../../../src/core/cell/state/accessors.ts';
 import { itemSource, valuesForItem, valuesOfNeed } from '../../../src/core/cell/state/foreach.ts';
-import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
-import { nodeId } from '../../../src/core/lib/ids.ts';
 import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { explainCache } from '../../../src/core/plan/explain/cache.ts';
-import { moduleTemplate, type CacheHints } from '../../../src/records/module.ts';
+import { moduleTemplate } from '../../../src/records/module.ts';
 import { runRest } from '../../../src/records/run.ts';
 import type { StructShape, UnionShape } from '../../../src/records/shape.ts';
 import { byTier } from '../../support/tiers.ts';
-import { module, spec, succeeded, TestCell, type ModuleSketch } from './cells.ts';
+import { module, spec, type ModuleSketch } from './cells.ts';
 import { cids, list, over, valueOf } from './foreach-cells.ts';
-
-const command = (text: string): ModuleSketch => ({ action: { type: 'run', command: text } });
-const cached = (name: string, needs: number[] = [], more: ModuleSketch = {}): ModuleSpec =>
-  module(name, needs, { cache: true, ...command(name), ...more });
-const hints = (more: Partial<CacheHints>): ModuleSketch => ({
-  cacheHints: {
-    reads: [],
-    pipelineFile: '',
-    sourceDigest: '',
-    itemDigests: '',
-    listParams: ['rate', 'unused'],
-    ...more,
-  },
-});
-const tree = (cid: string, count = 1): Json => ({ kind: 'tree', cid, name: '', size: 1, count });
-
-/** A cell with one node, which runs whole pipelines. */
-class Bed {
-  readonly cell = new TestCell();
-  readonly session = this.cell.open('a');
-  last = 0;
-
-  constructor(level = 5) {
-    this.cell.apply({ type: 'level', level });
-  }
-
-  /** Runs a pipeline to its end, and returns the names of the modules that were executed. */
-  run(
-    modules: readonly ModuleSpec[],
-    more: Partial<RunSpec> = {},
-    execute: (module: ModuleRecord) => Partial<Outcome> = () => ({}),
-  ): string[] {
-    const { cell, session } = this;
-    const whole = { ...spec(modules), ...more };
-    const reply = cell.apply({ type: 'submit', requestKey: `key-${cell.index}`, spec: whole });
-    assert.ok(reply.type === 'run', JSON.stringify(reply));
-    this.last = reply.run;
-    const run = cell.state.runs.get(reply.run)!;
-    const executed: string[] = [];
-    for (let ready; (ready = run.modules.find(({ phase }) => phase === 'ready'));) {
-      const fence = cell.claim(run.number, ready.index, session);
-      if (fence === 0) continue;
-      executed.push(moduleName(ready));
-      cell.result(
-        run.number,
-        ready.index,
-        fence,
-        { ...succeeded(), ...execute(ready) },
-        { holders: [nodeId('a')] },
-      );
-    }
-    assert.equal(run.phase, 'succeeded');
-    return executed;
-  }
-
-  /** Explains a module of the last run as its code, followed by its changes. */
-  explain(index: number): string[] {
-    const { state } = this.cell;
-    const record = this.cell.module(this.last, index);
-    const { code, changes } = runToCompletion((slice) => explainCache(state, record, slice))!;
-    return [code, ...changes.map(({ text }) => text.replace(/ \(.*/, ''))];
-  }
-}
+import { PARAMS_FILE, PIPELINE_FILE } from '../../../src/core/cell/cache/released/scope.ts';
+import { Bed, cached, command, hints, tree } from './cache-bed.ts';
 
 test('every field of a module and a run is either hashed or listed as irrelevant', () => {
   // A new field is hashed by default. Add it here after deciding that it can affect a result.
   const hashed =
-    'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome variableSecrets'.split(
+    'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome variableSecrets strictCache'.split(
       ' ',
     );
   assert.deepEqual(
@@ -142,7 +77,7 @@ test('the sources of a `foreach` have no field that the key overlooks', () => {
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
-test('a parameter that decides a list counts if the module refers to it, or may have read the parameters file', () => {
+test('at level 5, a parameter that decides a list counts if the module refers to it, or may have read the parameters file', () => {
   const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
   const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
   const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
@@ -161,7 +96,7 @@ test('a parameter that decides a list counts if the module refers to it, or may 
     [{ action: code, ...hints({}) }, 0, false],
   ];
   for (const [sketch, unread, runsAgain] of table) {
-    const bed = new Bed();
+    const bed = new Bed(5);
     const run = (rate: number): string[] =>
       bed.run(
         [cached('a', [], { ...(sketch.action !== code && hints({})), ...sketch })],
@@ -180,17 +115,17 @@ test('a module that read an empty parameters file depends on a parameter that is
   assert.deepEqual(bed.run([cached('a')], { params: { rate: 1 } }), ['a']);
 });
 
-test('the pipeline file counts as a source file only if the module may have read it', () => {
+test('at level 5, the pipeline file counts as a source file only if the module may have read it', () => {
   const table = [
     ['sh train.sh', PIPELINE_FILE, 'same', []],
     ['sh train.sh', PIPELINE_FILE, 'other', ['source files changed']],
     ['sh train.sh', 0, 'same', ['source file p.yaml changed']],
-    ['wc -c p.yaml', PIPELINE_FILE, 'same', ['source files changed']],
-    ['docker run -v "$PWD":/src:ro lint', PIPELINE_FILE, 'same', ['source files changed']],
+    ['wc -c p.yaml', PIPELINE_FILE, 'same', ['source file p.yaml changed']],
+    ['docker run -v "$PWD":/src:ro lint', PIPELINE_FILE, 'same', ['source file p.yaml changed']],
   ] as const;
   const files = { inputs: [{ variable: SOURCE_VARIABLE, param: 'source/' }], outputs: [] };
   for (const [text, unread, digest, changes] of table) {
-    const bed = new Bed();
+    const bed = new Bed(5);
     const run = (cid: string, sourceDigest: string): string[] => {
       const own = { ...command(text), files, ...hints({ pipelineFile: 'p.yaml', sourceDigest }) };
       return bed.run([cached('a', [], own)], { params: { 'source/': tree(cid) } }, () => ({
@@ -277,7 +212,7 @@ test('results of earlier levels still hit, unless their key missed something tha
 });
 
 test('the explanation tells apart caching that is off, an evicted result and a new one', () => {
-  const bed = new Bed();
+  const bed = new Bed(5);
   bed.run([module('a')]);
   assert.deepEqual(bed.explain(0), ['off']);
   // A finished run keeps 256 KiB of values, which is 65 of these.
@@ -289,7 +224,7 @@ test('the explanation tells apart caching that is off, an evicted result and a n
   assert.deepEqual(bed.explain(66), ['evicted']);
 });
 
-test('a module runs if and only if no execution has observed the same [both]', () => {
+test('at level 5, a module runs if and only if no execution has observed the same [both]', () => {
   const round = fc.record({
     values: fc.uniqueArray(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 }),
     tool: fc.integer({ min: 0, max: 1 }),
@@ -308,7 +243,7 @@ test('a module runs if and only if no execution has observed the same [both]', (
       cached('second', [0, 2], { ...over(valueOf(2, 'made')), ...hints({}) }),
       cached('gather', [3], hints({})),
     ];
-    const bed = new Bed();
+    const bed = new Bed(5);
     const seen = new Set<string>();
     for (const { values, tool, unused } of rounds) {
       // The slow oracle: each result spells out everything that its execution looked at.

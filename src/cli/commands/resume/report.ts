@@ -74,6 +74,11 @@ export function reportLines(
       group.map(({ name }) => name),
     );
   add(
+    'Running items again that have moved and may read their position',
+    verdicts.filter(({ change, hasMovedItems }) => change === '' && hasMovedItems).map(({ name }) => name),
+  );
+  add('Reused results ignore any change to', [...new Set(kept.flatMap(({ ignored }) => ignored))]);
+  add(
     'Effectful, and running for each failed, new or changed item',
     effects.map(({ name }) => name),
   );

@@ -1,0 +1,181 @@
+/** A cache key has everything that a module is given, and the log carries the keys. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { ALL_CONTEXT_BITS, CONTEXT_BITS } from '../../../src/core/cell/cache/context-bits.ts';
+import { ALL_UNREAD } from '../../../src/core/cell/cache/released/scope.ts';
+import { visibleParams } from '../../../src/core/cell/cache/scope.ts';
+import { apply } from '../../../src/core/cell/cell.ts';
+import { REUSE_REQUESTED } from '../../../src/core/cell/images/pins.ts';
+import { reusablePackages, withLookups } from '../../../src/core/cell/lookups/lookups.ts';
+import { stateHash } from '../../../src/core/cell/snapshot/snapshot.ts';
+import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
+import type { Command, ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
+import { explainCache } from '../../../src/core/plan/explain/cache.ts';
+import { decodeCommand, encodeCommand } from '../../../src/protocol/command-codec.ts';
+import { Bed, cached, command, hints, tree } from './cache-bed.ts';
+import { failed, module, spec, succeeded, type ModuleSketch } from './cells.ts';
+import { cids, list, over, valueOf } from './foreach-cells.ts';
+
+const code = { bundle: 'f'.repeat(64), export: 'f', sourceName: 'f' };
+const script: ModuleSketch = { action: { type: 'bundle', ...code } };
+const python: ModuleSketch = { action: { type: 'python', ...code } };
+const strict: ModuleSketch = { strictCache: true };
+const withSource: ModuleSketch = {
+  files: { inputs: [{ variable: SOURCE_VARIABLE, param: 'source/' }], outputs: [] },
+  ...hints({ pipelineFile: 'p.yaml', sourceDigest: 'same' }),
+};
+
+/** Builds a run from a number that stands for one edit. */
+type Edit = (n: number) => [ModuleSpec[], Partial<RunSpec>];
+const one = (sketch: ModuleSketch): ModuleSpec[] => [cached('a', [], { ...hints({}), ...sketch })];
+const rate = (sketch: ModuleSketch): Edit => (n) => [one(sketch), { params: { rate: n } }];
+const pipelineFile = (sketch: ModuleSketch): Edit => (n) => [one({ ...withSource, ...sketch }), { params: { 'source/': tree(cids[n]!) } }];
+const memory: Edit = (n) => [one({ requires: { memory: 1 + n } }), {}];
+const setup: Edit = (n) => [[module('first', [], command(`make ${n}`)), module('setup', [0]), cached('a', [1])], {}];
+
+test('a change of what a module is given is a miss, and any other change is a hit', () => {
+  const reads = (bit: number): number => ALL_CONTEXT_BITS & ~bit;
+  const name: Edit = (n) => [one(script), { name: `p${n}` }];
+  const order = (sketch: ModuleSketch): Edit => (n) => [one({ ...sketch, ...over(list(n, 1 - n)) }), {}];
+  const table: Record<string, [Edit, unread: number, isMiss: boolean]> = {
+    'a parameter in the parameters file': [rate({}), ALL_UNREAD, true],
+    'a withheld parameter': [rate(strict), 0, false],
+    'a named parameter': [rate({ ...strict, env: { A: '${{ params.rate }}' } }), 0, true],
+    'the pipeline file': [pipelineFile({}), ALL_UNREAD, true],
+    'the withheld pipeline file': [pipelineFile(strict), 0, false],
+    'SKEIN_MEMORY': [memory, 0, true],
+    "Python's threads": [(n) => [one({ ...python, requires: { cpu: 1 + n } }), {}], 0, true],
+    'a chain without outputs': [setup, 0, true],
+    'parameters that were read': [rate(script), reads(CONTEXT_BITS.params), true],
+    'parameters that were not': [rate(script), CONTEXT_BITS.params, false],
+    'a name that was read': [name, reads(CONTEXT_BITS.names), true],
+    'a name that was not': [name, CONTEXT_BITS.names, false],
+    'a position that was read': [order(script), reads(CONTEXT_BITS.index), true],
+    'a position that was not': [order(script), CONTEXT_BITS.index, false],
+    'a withheld position': [order({ ...script, ...strict }), 0, false],
+    'a named position': [order({ ...strict, env: { A: '${{ item.index }}' } }), 0, true],
+  };
+  for (const [title, [edit, unread, isMiss]] of Object.entries(table)) {
+    const bed = new Bed();
+    const runs = (n: number): boolean => bed.run(...edit(n), () => ({ unread })).some((executed) => executed.startsWith('a'));
+    assert.deepEqual([runs(0), runs(0), runs(1)], [true, false, isMiss], title);
+  }
+});
+
+test('a strict module is given the parameters that its expressions name', () => {
+  const given = (text: string): string => {
+    const modules = one({ ...strict, ...command('cat params $SKEIN_PARAMS_FILE'), env: { A: text } });
+    return Object.keys(visibleParams({ ...spec(modules), params: { x: 1, y: 2 } }, 0)).join();
+  };
+  assert.deepEqual(
+    ['params.x', '${{ params.X }}', "${{ params['y'] }}", '${{ toJSON(params) }}'].map(given),
+    ['', 'x', 'y', 'x,y'],
+  );
+});
+
+test('an item depends on the item of a dependency that worked on the same thing', () => {
+  const bed = new Bed();
+  const run = (sums: Record<string, number>, prepare = 'cp'): string[] => {
+    const files = Object.keys(sums);
+    const each = over(list(...files));
+    const modules = [
+      module('_sum', [], each),
+      module('_prepare', [], { ...each, ...command(prepare) }),
+      cached('same', [0], each),
+      cached('derived', [0], over(valueOf(0, 'file'))),
+      cached('prepared', [1], each),
+      cached('other', [0], over(list(1))),
+    ];
+    return bed
+      .run(modules, {}, ({ template, item }) => (template === 0 ? { values: { file: files[item]!, sum: sums[files[item]!]! } } : {}))
+      .filter((name) => !name.startsWith('_'))
+      .toSorted();
+  };
+  run({ b: 1, c: 1 });
+  assert.deepEqual(run({ b: 1, c: 2 }), ['derived[1]', 'other[0]', 'same[1]']);
+  assert.deepEqual(run({ a: 1, b: 1, c: 2 }), ['derived[0]', 'other[0]', 'prepared[0]', 'same[0]']);
+  assert.deepEqual(run({ b: 1, c: 2 }, 'mv'), ['prepared[0]', 'prepared[1]']);
+  assert.deepEqual(bed.explain(4), ['changed', 'the work of dependency _prepare changed']);
+});
+
+test('a long chain of dependencies without outputs has a key [full]', () => {
+  const chain = Array.from({ length: 4000 }, (_, at) => module(`m${at}`, at === 0 ? [] : [at - 1]));
+  const bed = new Bed();
+  bed.run([...chain, cached('a', [chain.length - 1])]);
+  assert.equal(bed.cell.state.cache.size, 1);
+});
+
+test('a result of an earlier level hits if its key was complete, and else misses once', () => {
+  const table: readonly [level: number, Edit, unread: number, gap: string][] = [
+    [4, rate({}), 0, ''],
+    [4, pipelineFile({}), 0, ''],
+    [5, rate({}), 0, ''],
+    [5, () => [one({}), { params: { other: 1 } }], ALL_UNREAD, ''],
+    [5, () => [one(python), {}], 0, ''],
+    [5, rate({}), ALL_UNREAD, 'parameter rate'],
+    [5, rate(script), 0, 'parameter rate'],
+    [5, pipelineFile({}), ALL_UNREAD, 'source file p.yaml'],
+    [5, memory, 0, '`requires.memory`'],
+    [4, setup, 0, 'the work of dependency setup'],
+  ];
+  for (const [level, edit, unread, gap] of table) {
+    const bed = new Bed(level);
+    const [modules, more] = edit(0);
+    bed.run(modules, more, () => ({ unread }));
+    bed.cell.apply({ type: 'level', level: 6 });
+    assert.equal(bed.run(modules, more).includes('a'), gap !== '', gap);
+    const record = bed.cell.module(bed.last, modules.length - 1);
+    const { text } = runToCompletion((slice) => explainCache(bed.cell.state, record, slice))!;
+    assert.equal(text.split('left out ')[1] ?? '', gap);
+    assert.ok(!bed.run(modules, more).includes('a'));
+  }
+});
+
+test('a result is reused only with the packages that it was made with', () => {
+  const bed = new Bed();
+  const { cell } = bed;
+  const session = cell.open('b', { capabilities: { tools: { uv: '1' } } });
+  const run = (packages: string): boolean => {
+    bed.last = cell.submit(one({ ...python, requires: { tools: { uv: '*' } } }));
+    const fence = cell.claim(bed.last, 0, session);
+    const record = cell.module(bed.last, 0);
+    const isKnown = reusablePackages(cell.state, record, fence).includes(packages);
+    cell.result(bed.last, 0, fence, { ...(isKnown ? failed(REUSE_REQUESTED) : succeeded()), packages });
+    assert.equal(record.phase, 'succeeded');
+    return record.reusedFrom !== 0;
+  };
+  const [old, upgraded] = ['1'.repeat(16), '2'.repeat(16)];
+  // A node of level 5 reports no packages.
+  assert.deepEqual(['', '', old, old, upgraded].map(run), [false, false, false, true, false]);
+  assert.deepEqual(bed.explain(0), ['changed', 'the packages that uv installed changed']);
+});
+
+test('a claim is refused if its dependency ended after the lookup', () => {
+  const { cell, session } = new Bed();
+  const run = cell.submit([module('first'), cached('a', [0])]);
+  const claims = [{ run, module: 1, session }];
+  const early = withLookups(cell.state, { type: 'claimBatch', now: cell.now, claims });
+  cell.result(run, 0, cell.claim(run, 0, session), succeeded());
+  assert.deepEqual(apply(cell.state, ++cell.index, early).reply, { type: 'claims', fences: [0] });
+  assert.notEqual(cell.claim(run, 1, session), 0);
+});
+
+test('from level 6 on, a log replays to the same state under another key function', () => {
+  const replays = (level: number): boolean => {
+    const [leader, replica] = [new Bed(level), new Bed(level).cell];
+    const { cell } = leader;
+    // With this mutant, all items of a module have the same key.
+    Object.assign(replica.state, { hooks: { ...replica.state.hooks, mutants: new Set(['cache-ignores-inputs']) } });
+    const applyOnLeader = cell.apply.bind(cell);
+    cell.apply = (given) => {
+      const entry = encodeCommand(withLookups(cell.state, { now: cell.now, ...given } as Command));
+      apply(replica.state, ++replica.index, decodeCommand(entry));
+      return applyOnLeader(decodeCommand(entry));
+    };
+    leader.run(one(over(list(1, 2))));
+    assert.deepEqual(leader.run(one(over(list(1, 2, 3)))), ['a[2]']);
+    return stateHash(replica.state) === stateHash(cell.state);
+  };
+  assert.deepEqual([5, 6].map(replays), [false, true]);
+});
