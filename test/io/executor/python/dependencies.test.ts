@@ -52,6 +52,13 @@ test(
     assert.doesNotMatch(edited.tail, /Installed/);
     assert.equal(readdirSync(join(workDir, 'python-scripts')).length, 2);
 
+    const requires = { cpu: 1, memory: 0, labels: [], tools: { uv: '*' }, os: [], arch: [] };
+    const cached = (requirement: string, reusablePackages: string[] = []) =>
+      run(python(script(requirement), 'f', { env, spec: { cache: true, requires }, reusablePackages }));
+    const { packages = '' } = await cached('greeting==1');
+    assert.equal((await cached('greeting<2', [packages])).error?.code, 'REUSE_REQUESTED');
+    assert.deepEqual(outputsOf(await cached('greeting==2', [packages])), { value: 2 });
+
     const { error, tail } = await call(script('greeting==3'));
     assert.equal(error?.code, 'MODULE_SPAWN');
     assert.match(error.message, /uv could not install the dependencies of steps\.py/);
