@@ -3,7 +3,12 @@
  * encodes one claim per module.
  */
 import type { SealedSecret } from '../core/cell/secrets/lookup.ts';
-import { HOLDERS_MAX, NEED_FAILURES_MAX, REUSABLE_PACKAGES_MAX, ROW_VALUE_LENGTH_MAX } from '../core/cell/spec/limits.ts';
+import {
+  HOLDERS_MAX,
+  NEED_FAILURES_MAX,
+  REUSABLE_PACKAGES_MAX,
+  ROW_VALUE_LENGTH_MAX,
+} from '../core/cell/spec/limits.ts';
 import { results, type NeedEnd } from '../core/cell/state/dependency-results.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef, Json } from '../core/cell/spec/types.ts';
@@ -97,7 +102,14 @@ function lastFields(
 ): unknown[] {
   if (secrets !== undefined || reusablePackages !== undefined) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
-    const fields = [written, needEnds ?? [], memory ?? 0, idempotencyKey ?? '', secrets?.version ?? '', list];
+    const fields = [
+      written,
+      needEnds ?? [],
+      memory ?? 0,
+      idempotencyKey ?? '',
+      secrets?.version ?? '',
+      list,
+    ];
     return reusablePackages === undefined ? fields : [...fields, reusablePackages];
   }
   if (idempotencyKey !== undefined) return [written, needEnds ?? [], memory ?? 0, idempotencyKey];

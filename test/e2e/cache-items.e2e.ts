@@ -76,41 +76,41 @@ scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
     },
   );
 
-  await step(
-    'a wider sweep repeats only the modules that are given what changed',
-    async () => {
-      write('outside.sh', `echo "$(cat "$SKEIN_PARAMS_FILE")" >> ${ledger}`);
-      write('sweep/train.sh', `echo train $1 $(ls; cat "$SKEIN_PARAMS_FILE"; env | grep -e _ITEM_IND -e N_MODULE=) >> ${ledger}`);
-      const sweep = (rates: string): object => ({
-        source: '.',
-        params: { rates: { default: rates } },
-        modules: {
-          train: {
-            strategy: { matrix: { rate: '${{ fromJSON(params.rates) }}' } },
-            cache: 'strict',
-            run: 'sh train.sh ${{ matrix.rate }}',
-          },
-          lint: { cache: true, run: `echo lint $(ls *.json) >> ${ledger}` },
-          report: { cache: true, run: `sh ${join(root, 'outside.sh')}` },
+  await step('a wider sweep repeats only the modules that are given what changed', async () => {
+    write('outside.sh', `echo "$(cat "$SKEIN_PARAMS_FILE")" >> ${ledger}`);
+    write(
+      'sweep/train.sh',
+      `echo train $1 $(ls; cat "$SKEIN_PARAMS_FILE"; env | grep -e _ITEM_IND -e N_MODULE=) >> ${ledger}`,
+    );
+    const sweep = (rates: string): object => ({
+      source: '.',
+      params: { rates: { default: rates } },
+      modules: {
+        train: {
+          strategy: { matrix: { rate: '${{ fromJSON(params.rates) }}' } },
+          cache: 'strict',
+          run: 'sh train.sh ${{ matrix.rate }}',
         },
-      });
-      await run('sweep/p.json', sweep('[2,3]'));
-      assert.match(notes, /p.json or parameter rates can repeat all of `lint`.*`cache: strict`/);
-      assert.equal(
-        await run('sweep/p.json', sweep('[1,2,3]')),
-        'lint p.json, train 1 train.sh {}SKEIN_MODULE=train, {"rates":"[1,2,3]"}',
-      );
-      assert.doesNotMatch(notes, /cache: strict/);
-      write('sweep/train.sh', `echo train $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
-      write('sweep/data/new.txt', '');
-      await run('sweep/p.json', sweep('[1,2,3]'));
-      assert.match(notes, /`train` may read its item's position/);
-      assert.match(
-        await skein('module', 'explain', 'latest', 'train'),
-        /0 of 3 items reused a result.*\n {4}source files changed\n {6}added: data\/new.txt\n {6}changed: train.sh\n/,
-      );
-    },
-  );
+        lint: { cache: true, run: `echo lint $(ls *.json) >> ${ledger}` },
+        report: { cache: true, run: `sh ${join(root, 'outside.sh')}` },
+      },
+    });
+    await run('sweep/p.json', sweep('[2,3]'));
+    assert.match(notes, /p.json or parameter rates can repeat all of `lint`.*`cache: strict`/);
+    assert.equal(
+      await run('sweep/p.json', sweep('[1,2,3]')),
+      'lint p.json, train 1 train.sh {}SKEIN_MODULE=train, {"rates":"[1,2,3]"}',
+    );
+    assert.doesNotMatch(notes, /cache: strict/);
+    write('sweep/train.sh', `echo train $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
+    write('sweep/data/new.txt', '');
+    await run('sweep/p.json', sweep('[1,2,3]'));
+    assert.match(notes, /`train` may read its item's position/);
+    assert.match(
+      await skein('module', 'explain', 'latest', 'train'),
+      /0 of 3 items reused a result.*\n {4}source files changed\n {6}added: data\/new.txt\n {6}changed: train.sh\n/,
+    );
+  });
 
   await step('a resume repeats a moved item whose large script reads its position', async () => {
     write('moved/n.sh', `#${' '.repeat(2 ** 20)}\necho $1 $SKEIN_ITEM_INDEX >> ${ledger}`);

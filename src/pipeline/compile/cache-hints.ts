@@ -3,7 +3,6 @@
  * it iterates over, which of its source files is the pipeline file, and which facts about the run
  * its code mentions. See `core/cell/cache/scope.ts`.
  */
-import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -24,7 +23,6 @@ import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { pythonReads } from '../python/context-reads.ts';
 import { listParamsOf } from './list-params.ts';
-import { cidOf } from '../../protocol/cid.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -70,7 +68,9 @@ export async function cacheHintsOf(
   const file = path.resolve(origin.directory ?? '', path.basename(origin.file));
   const ofFolder = once((folder) => sourceHints(folder, file, sources));
   const inLargeFiles = once((folder) =>
-    variablesMentioned(filesIn(folder, sources).flatMap((one) => (one.size > SEARCHED_BYTES_MAX ? one.file : []))),
+    variablesMentioned(
+      filesIn(folder, sources).flatMap((one) => (one.size > SEARCHED_BYTES_MAX ? one.file : [])),
+    ),
   );
   const pythonIn = once((folder) => pythonTexts(folder, sources));
   const byContent = once((folder) => pipelineFileByContent(folder, origin.text, sources));
@@ -152,7 +152,11 @@ async function sourceHints(
   const found = files.find(({ file }) => file === pipelineFile);
   const where = found?.path.slice(folder === '' ? 0 : folder.length + 1) ?? '';
   if (where === '' || where.length > PATTERN_LENGTH_MAX) return { ...noCode, reads };
-  return { reads, pipelineFile: where, sourceDigest: digestWithout(where, tree, await place.files(tree.cid)) };
+  return {
+    reads,
+    pipelineFile: where,
+    sourceDigest: digestWithout(where, tree, await place.files(tree.cid)),
+  };
 }
 
 function filesIn(folder: string, { source }: Pick<HintSources, 'source'>): LocalFile[] {
@@ -171,14 +175,22 @@ function digestWithout(where: string, tree: FilesRef, files: readonly BlobFile[]
 }
 
 /** Finds the pipeline file among source files that were sent or fetched, so that its path is unknown. */
-async function pipelineFileByContent(folder: string, text: string, { params, place }: HintSources): Promise<Omit<CodeHints, 'reads'> | undefined> {
+async function pipelineFileByContent(
+  folder: string,
+  text: string,
+  { params, place }: HintSources,
+): Promise<Omit<CodeHints, 'reads'> | undefined> {
   const tree = filesOfParam(params, sourceParam(folder));
-  if (text === '' || tree === undefined) return undefined;
+  if (text === '' || tree === undefined || place === undefined) return undefined;
   // Without the list, the module is given the pipeline file, which is then part of its key.
-  const files = (await place?.files(tree.cid).catch(() => undefined)) ?? [];
-  const cid = cidOf('raw', hash('sha256', text, 'buffer'));
+  const files = await place.files(tree.cid).catch((): readonly BlobFile[] => []);
+  const bytes = Buffer.from(text);
+  if (!files.some(({ size }) => size === bytes.length)) return undefined;
+  const { cid } = await place.putBytes(bytes);
   const found = files.find((file) => file.cid === cid && file.path.length <= PATTERN_LENGTH_MAX);
-  return found && { pipelineFile: found.path, sourceDigest: digestWithout(found.path, tree, files) };
+  return (
+    found && { pipelineFile: found.path, sourceDigest: digestWithout(found.path, tree, files) }
+  );
 }
 
 async function pythonTexts(folder: string, sources: HintSources): Promise<string[]> {

@@ -1,5 +1,11 @@
 /** Compares a module with its counterpart in a resumed run, by the parts of its cache key. */
-import { differences, resourceParts, specParts, subjectOf, type CachePart } from '../../core/cell/cache/parts.ts';
+import {
+  differences,
+  resourceParts,
+  specParts,
+  subjectOf,
+  type CachePart,
+} from '../../core/cell/cache/parts.ts';
 import { cacheScope, usesPackages } from '../../core/cell/cache/scope.ts';
 import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { requiresOf } from '../../core/cell/spec/foreach-spec.ts';
@@ -23,18 +29,28 @@ export interface ModuleChanges {
 const ignoredSettings = ['caches', 'checkpoint', 'requires.cpu', 'requires.memory'];
 
 /** @param changed The parameters of `now` whose values differ, including source parameters. */
-export function compareModules(now: RunSpec, position: number, then: RunSpec, earlier: number, changed: ReadonlySet<string>): ModuleChanges {
+export function compareModules(
+  now: RunSpec,
+  position: number,
+  then: RunSpec,
+  earlier: number,
+  changed: ReadonlySet<string>,
+): ModuleChanges {
   const module = now.modules[position]!;
   const found = differences(partsOf(then, earlier), partsOf(now, position));
-  const ofKind = (...kinds: CachePart['kind'][]): CachePart[] => found.filter(({ kind }) => kinds.includes(kind));
+  const ofKind = (...kinds: CachePart['kind'][]): CachePart[] =>
+    found.filter(({ kind }) => kinds.includes(kind));
   const settings = ofKind('setting').filter(({ name }) => ignoredSettings.includes(name));
   const isRedefined =
     ofKind('command', 'variable', 'outputs', 'setting').length > settings.length ||
     wiringOf(now, module) !== wiringOf(then, then.modules[earlier]!);
   const isRemoved = (name: string): boolean => !Object.hasOwn(now.params, name);
-  const isFiles = (name: string): boolean => filesOfParam((isRemoved(name) ? then : now).params, name) !== undefined;
+  const isFiles = (name: string): boolean =>
+    filesOfParam((isRemoved(name) ? then : now).params, name) !== undefined;
   const params = ofKind('parameter').filter(({ name }) => changed.has(name) || isRemoved(name));
-  const inputs = filesOf(module).inputs.flatMap((input) => ('param' in input && changed.has(input.param) ? input.param : []));
+  const inputs = filesOf(module).inputs.flatMap((input) =>
+    'param' in input && changed.has(input.param) ? input.param : [],
+  );
   const { namesParam } = cacheScope(now, position);
   // A function receives every value, but only the files that it lists in `inputs`.
   const readsValues = scriptOf(module.action) === undefined;
@@ -43,12 +59,15 @@ export function compareModules(now: RunSpec, position: number, then: RunSpec, ea
     params.find(({ name }) => namesParam(name) || (readsValues && !isFiles(name)))?.name;
   let change = used === undefined ? '' : `parameter ${used} has changed`;
   // An answer was given for the run as a whole.
-  if (module.wait !== undefined && changed.size > 0) change = 'the parameters or source files have changed';
+  if (module.wait !== undefined && changed.size > 0)
+    change = 'the parameters or source files have changed';
   return {
     change: isRedefined ? 'its definition has changed' : change,
     hasNewSource: inputs.some(isSourceParam) && ofKind('source', 'pipeline-file').length > 0,
     ignored: [
-      ...[...settings, ...params.filter(({ name }) => isRemoved(name) || isFiles(name))].map(subjectOf),
+      ...[...settings, ...params.filter(({ name }) => isRemoved(name) || isFiles(name))].map(
+        subjectOf,
+      ),
       ...(module.secrets ?? []).map((name) => `secret ${name}`),
       ...(usesPackages(module) ? ['the packages that uv installs'] : []),
     ],
@@ -59,7 +78,9 @@ function partsOf(spec: RunSpec, position: number): CachePart[] {
   const module = spec.modules[position]!;
   const resources = requiresOf(module).flatMap((requires) => resourceParts(module, requires));
   // A resumed run has the trigger of the earlier one.
-  const parts = specParts(spec, position).filter(({ kind, name }) => kind !== 'setting' || name !== 'trigger');
+  const parts = specParts(spec, position).filter(
+    ({ kind, name }) => kind !== 'setting' || name !== 'trigger',
+  );
   return [...parts, ...resources];
 }
 
@@ -72,9 +93,15 @@ function wiringOf(spec: RunSpec, module: ModuleSpec): string {
   const named = (value: object): object =>
     'module' in value ? { ...value, module: nameOf(value.module as number) } : value;
   const source = module.foreach?.source;
-  const list = source && ('module' in source ? named(source) : [source.type, source.type === 'param' ? source.param : '']);
+  const list =
+    source &&
+    ('module' in source
+      ? named(source)
+      : [source.type, source.type === 'param' ? source.param : '']);
   return jsonText([
-    module.needs.map((need) => jsonText([nameOf(need), module.after?.includes(need) === true])).sort(),
+    module.needs
+      .map((need) => jsonText([nameOf(need), module.after?.includes(need) === true]))
+      .sort(),
     filesOf(module).inputs.map(named),
     list ?? null,
     module.failedValues ?? null,

@@ -124,10 +124,15 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     let change = forced ? '' : compared.change;
     if (change === '' && isEffectful && hasMovedItems) change = 'its items have other indexes';
     if (overrides.rerun.has(name)) change = 'it is named in --rerun';
-    const hasNewSource =
-      then.stale?.oldSource.has(name) === true ||
-      compared.hasNewSource;
-    const verdict = { name, isEffectful, change, hasNewSource, hasMovedItems, ignored: compared.ignored };
+    const hasNewSource = then.stale?.oldSource.has(name) === true || compared.hasNewSource;
+    const verdict = {
+      name,
+      isEffectful,
+      change,
+      hasNewSource,
+      hasMovedItems,
+      ignored: compared.ignored,
+    };
     if (change !== '') {
       verdicts.set(name, verdict);
       continue;

@@ -98,7 +98,10 @@ function inBatches(queue: readonly Queued[], state: CellState): Queued[][] {
   let items = 0;
   let text = 0;
   for (const queued of queue) {
-    const length = queued.items.reduce((sum, item) => sum + sizeOf(item) + lookupSize(state, item), 0);
+    const length = queued.items.reduce(
+      (sum, item) => sum + sizeOf(item) + lookupSize(state, item),
+      0,
+    );
     if (
       batch.length > 0 &&
       (items + queued.items.length > ITEMS_PER_ENTRY || text + length > TEXT_PER_ENTRY)

@@ -102,7 +102,10 @@ function placedPartOf(tree: FileTree, withheld: string): FileTree {
   if (part === undefined) {
     part = withoutLinked(tree);
     if (withheld !== '')
-      part = { ...part, files: part.files.filter(({ path, link }) => path !== withheld && link !== withheld) };
+      part = {
+        ...part,
+        files: part.files.filter(({ path, link }) => path !== withheld && link !== withheld),
+      };
     placedParts.set(tree, known.set(withheld, part));
   }
   return part;

@@ -23,7 +23,13 @@ export const hints = (more: Partial<CacheHints>): ModuleSketch => ({
     ...more,
   },
 });
-export const tree = (cid: string, count = 1): Json => ({ kind: 'tree', cid, name: '', size: 1, count });
+export const tree = (cid: string, count = 1): Json => ({
+  kind: 'tree',
+  cid,
+  name: '',
+  size: 1,
+  count,
+});
 
 /** A cell with one node, which runs whole pipelines. */
 export class Bed {
@@ -72,4 +78,3 @@ export class Bed {
     return [code, ...changes.map(({ text }) => text.replace(/ \(.*/, ''))];
   }
 }
-

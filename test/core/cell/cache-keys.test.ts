@@ -29,22 +29,31 @@ const withSource: ModuleSketch = {
 /** Builds a run from a number that stands for one edit. */
 type Edit = (n: number) => [ModuleSpec[], Partial<RunSpec>];
 const one = (sketch: ModuleSketch): ModuleSpec[] => [cached('a', [], { ...hints({}), ...sketch })];
-const rate = (sketch: ModuleSketch): Edit => (n) => [one(sketch), { params: { rate: n } }];
-const pipelineFile = (sketch: ModuleSketch): Edit => (n) => [one({ ...withSource, ...sketch }), { params: { 'source/': tree(cids[n]!) } }];
+const rate =
+  (sketch: ModuleSketch): Edit =>
+  (n) => [one(sketch), { params: { rate: n } }];
+const pipelineFile =
+  (sketch: ModuleSketch): Edit =>
+  (n) => [one({ ...withSource, ...sketch }), { params: { 'source/': tree(cids[n]!) } }];
 const memory: Edit = (n) => [one({ requires: { memory: 1 + n } }), {}];
-const setup: Edit = (n) => [[module('first', [], command(`make ${n}`)), module('setup', [0]), cached('a', [1])], {}];
+const setup: Edit = (n) => [
+  [module('first', [], command(`make ${n}`)), module('setup', [0]), cached('a', [1])],
+  {},
+];
 
 test('a change of what a module is given is a miss, and any other change is a hit', () => {
   const reads = (bit: number): number => ALL_CONTEXT_BITS & ~bit;
   const name: Edit = (n) => [one(script), { name: `p${n}` }];
-  const order = (sketch: ModuleSketch): Edit => (n) => [one({ ...sketch, ...over(list(n, 1 - n)) }), {}];
+  const order =
+    (sketch: ModuleSketch): Edit =>
+    (n) => [one({ ...sketch, ...over(list(n, 1 - n)) }), {}];
   const table: Record<string, [Edit, unread: number, isMiss: boolean]> = {
     'a parameter in the parameters file': [rate({}), ALL_UNREAD, true],
     'a withheld parameter': [rate(strict), 0, false],
     'a named parameter': [rate({ ...strict, env: { A: '${{ params.rate }}' } }), 0, true],
     'the pipeline file': [pipelineFile({}), ALL_UNREAD, true],
     'the withheld pipeline file': [pipelineFile(strict), 0, false],
-    'SKEIN_MEMORY': [memory, 0, true],
+    SKEIN_MEMORY: [memory, 0, true],
     "Python's threads": [(n) => [one({ ...python, requires: { cpu: 1 + n } }), {}], 0, true],
     'a chain without outputs': [setup, 0, true],
     'parameters that were read': [rate(script), reads(CONTEXT_BITS.params), true],
@@ -58,14 +67,19 @@ test('a change of what a module is given is a miss, and any other change is a hi
   };
   for (const [title, [edit, unread, isMiss]] of Object.entries(table)) {
     const bed = new Bed();
-    const runs = (n: number): boolean => bed.run(...edit(n), () => ({ unread })).some((executed) => executed.startsWith('a'));
+    const runs = (n: number): boolean =>
+      bed.run(...edit(n), () => ({ unread })).some((executed) => executed.startsWith('a'));
     assert.deepEqual([runs(0), runs(0), runs(1)], [true, false, isMiss], title);
   }
 });
 
 test('a strict module is given the parameters that its expressions name', () => {
   const given = (text: string): string => {
-    const modules = one({ ...strict, ...command('cat params $SKEIN_PARAMS_FILE'), env: { A: text } });
+    const modules = one({
+      ...strict,
+      ...command('cat params $SKEIN_PARAMS_FILE'),
+      env: { A: text },
+    });
     return Object.keys(visibleParams({ ...spec(modules), params: { x: 1, y: 2 } }, 0)).join();
   };
   assert.deepEqual(
@@ -88,7 +102,9 @@ test('an item depends on the item of a dependency that worked on the same thing'
       cached('other', [0], over(list(1))),
     ];
     return bed
-      .run(modules, {}, ({ template, item }) => (template === 0 ? { values: { file: files[item]!, sum: sums[files[item]!]! } } : {}))
+      .run(modules, {}, ({ template, item }) =>
+        template === 0 ? { values: { file: files[item]!, sum: sums[files[item]!]! } } : {},
+      )
       .filter((name) => !name.startsWith('_'))
       .toSorted();
   };
@@ -141,7 +157,10 @@ test('a result is reused only with the packages that it was made with', () => {
     const fence = cell.claim(bed.last, 0, session);
     const record = cell.module(bed.last, 0);
     const isKnown = reusablePackages(cell.state, record, fence).includes(packages);
-    cell.result(bed.last, 0, fence, { ...(isKnown ? failed(REUSE_REQUESTED) : succeeded()), packages });
+    cell.result(bed.last, 0, fence, {
+      ...(isKnown ? failed(REUSE_REQUESTED) : succeeded()),
+      packages,
+    });
     assert.equal(record.phase, 'succeeded');
     return record.reusedFrom !== 0;
   };
@@ -166,7 +185,9 @@ test('from level 6 on, a log replays to the same state under another key functio
     const [leader, replica] = [new Bed(level), new Bed(level).cell];
     const { cell } = leader;
     // With this mutant, all items of a module have the same key.
-    Object.assign(replica.state, { hooks: { ...replica.state.hooks, mutants: new Set(['cache-ignores-inputs']) } });
+    Object.assign(replica.state, {
+      hooks: { ...replica.state.hooks, mutants: new Set(['cache-ignores-inputs']) },
+    });
     const applyOnLeader = cell.apply.bind(cell);
     cell.apply = (given) => {
       const entry = encodeCommand(withLookups(cell.state, { now: cell.now, ...given } as Command));
@@ -178,4 +199,18 @@ test('from level 6 on, a log replays to the same state under another key functio
     return stateHash(replica.state) === stateHash(cell.state);
   };
   assert.deepEqual([5, 6].map(replays), [false, true]);
+});
+
+test('a resume repeats a module whose dependency has no outputs and is now other work', () => {
+  const bed = new Bed();
+  const modules = (text: string): ModuleSpec[] => [
+    cached('setup', [], command(text)),
+    module('a', [0]),
+  ];
+  bed.run(modules('one'));
+  bed.run(modules('two'));
+  const { runId } = bed.cell.state.runs.get(bed.last)!;
+  const resumes = { run: runId, modules: [{ module: 1, earlier: 1, forced: false }] };
+  assert.deepEqual(bed.run(modules('two'), { resumes }), []);
+  assert.deepEqual(bed.run(modules('one'), { resumes }), ['a']);
 });

@@ -7,8 +7,9 @@ import { failed, hooks, module, spec, succeeded, TestCell } from './cells.ts';
 import { end, over, valueOf } from './foreach-cells.ts';
 
 /** Runs `first` and then whatever is ready, and returns a function that resumes that run. */
-function earlier(modules: readonly ModuleSpec[], first: Outcome) {
+function earlierAt(level: number, modules: readonly ModuleSpec[], first: Outcome) {
   const cell = new TestCell();
+  cell.apply({ type: 'level', level });
   const session = cell.open('a');
   const before = cell.submit(modules);
   end(cell, before, 0, session, first);
@@ -44,6 +45,16 @@ function earlier(modules: readonly ModuleSpec[], first: Outcome) {
       );
   };
   return resume;
+}
+
+/** Like `earlierAt`, and checks that the leader of level 6 decides as the reducer of level 5 does. */
+function earlier(modules: readonly ModuleSpec[], first: Outcome): ReturnType<typeof earlierAt> {
+  const [old, current] = [earlierAt(5, modules, first), earlierAt(6, modules, first)];
+  return (...again) => {
+    const phases = current(...again);
+    assert.deepEqual(old(...again), phases);
+    return phases;
+  };
 }
 
 test('a module is reused only if its dependency gives the same outputs again', () => {

@@ -10,7 +10,8 @@ import { lacksPython, outputsOf, python } from './python/support.ts';
 const languages = {
   JavaScript: {
     skip: false,
-    call: (options: ExecutionOptions) => bundled('let kept; export const f = (ctx) => ({ got: eval(ctx.item) })', 'f', options),
+    call: (options: ExecutionOptions) =>
+      bundled('let kept; export const f = (ctx) => ({ got: eval(ctx.item) })', 'f', options),
     index: 'ctx.itemIndex ?? null',
     remembered: 'kept ??= ctx.params.x',
     withDefault: 'ctx.params.y ?? 1',
@@ -18,7 +19,8 @@ const languages = {
   },
   Python: {
     skip: lacksPython,
-    call: (options: ExecutionOptions) => python('kept = {}\ndef f(ctx): return {"got": eval(ctx.item)}', 'f', options),
+    call: (options: ExecutionOptions) =>
+      python('kept = {}\ndef f(ctx): return {"got": eval(ctx.item)}', 'f', options),
     index: 'ctx.item_index',
     remembered: 'kept.setdefault("x", ctx.params["x"])',
     withDefault: 'ctx.params.get("y", 1)',
@@ -33,14 +35,17 @@ function cachedItem(value: string, more: ExecutionOptions = {}): ExecutionOption
 
 function readsOf(outcome: Outcome): string {
   outputsOf(outcome);
-  const read = Object.entries(CONTEXT_BITS).filter(([, bit]) => ((outcome.unread ?? 0) & bit) === 0);
+  const read = Object.entries(CONTEXT_BITS).filter(
+    ([, bit]) => ((outcome.unread ?? 0) & bit) === 0,
+  );
   return read.map(([name]) => name).join();
 }
 
 for (const [name, { skip, call, ...code }] of Object.entries(languages))
   test(`${name} reports reads, and is not given what is withheld [full]`, { skip }, async (t) => {
     const { run } = bench(t);
-    const evaluate = (...item: Parameters<typeof cachedItem>): Promise<Outcome> => run(call(cachedItem(...item)));
+    const evaluate = (...item: Parameters<typeof cachedItem>): Promise<Outcome> =>
+      run(call(cachedItem(...item)));
     assert.equal(readsOf(await evaluate('1')), '');
     assert.equal(readsOf(await evaluate(code.remembered)), 'params');
     assert.equal(readsOf(await evaluate(code.index)), 'params,index', 'earlier reads count');
@@ -48,7 +53,9 @@ for (const [name, { skip, call, ...code }] of Object.entries(languages))
 
     const strict = { params: { x: 2 }, withheld: { params: ['y'], index: true } };
     assert.deepEqual(outputsOf(await evaluate(code.remembered, { params: { x: 2 } })), { got: 2 });
-    assert.deepEqual(outputsOf(await evaluate(`[${code.index}, ctx.module, ctx.params]`, strict)), { got: [null, 'a', { x: 2 }] });
+    assert.deepEqual(outputsOf(await evaluate(`[${code.index}, ctx.module, ctx.params]`, strict)), {
+      got: [null, 'a', { x: 2 }],
+    });
     const { error } = await evaluate(code.withDefault, strict);
     assert.match(error!.message, /parameter y is withheld.*\$\{\{ params\.y \}\}/);
   });

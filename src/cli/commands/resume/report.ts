@@ -75,7 +75,9 @@ export function reportLines(
     );
   add(
     'Running items again that have moved and may read their position',
-    verdicts.filter(({ change, hasMovedItems }) => change === '' && hasMovedItems).map(({ name }) => name),
+    verdicts
+      .filter(({ change, hasMovedItems }) => change === '' && hasMovedItems)
+      .map(({ name }) => name),
   );
   add('Reused results ignore any change to', [...new Set(kept.flatMap(({ ignored }) => ignored))]);
   add(

@@ -36,7 +36,7 @@ export function hasSameList(one: ModuleSpec, other: ModuleSpec): boolean {
 export function isPaired({ modules }: RunSpec, template: number, need: number): boolean {
   const other = modules[need]!;
   if (other.foreach === undefined) return false;
-  for (let module = modules[template]; module?.foreach !== undefined; ) {
+  for (let module = modules[template]; module?.foreach !== undefined;) {
     if (hasSameList(module, other)) return true;
     const source: ForeachSource = module.foreach.source;
     module = 'module' in source ? modules[source.module] : undefined;
@@ -51,5 +51,7 @@ export function pairedItem(item: ModuleRecord, need: number): ModuleRecord | und
   while (at !== undefined && !hasSameList(specOf(at), spec.modules[need]!))
     at = openNeeds(at) === 0 ? producingItem(at) : undefined;
   const expansion = expansions.get(need);
-  return at && expansion && at.item < expansion.count ? modules[expansion.first + at.item] : undefined;
+  return at && expansion && at.item < expansion.count
+    ? modules[expansion.first + at.item]
+    : undefined;
 }

@@ -61,20 +61,33 @@ export function specParts(spec: RunSpec, template: number): CachePart[] {
   const { action, env, files, checkpoint, ...settings } = scope.fields;
   const { inputs, ...outputs } = files ?? filesOf(module);
   const { trigger, ...runFields } = scope.runFields;
-  const derived = { trigger, checkpoint: checkpoint?.folder, foreach: itemBase(module) || undefined };
+  const derived = {
+    trigger,
+    checkpoint: checkpoint?.folder,
+    foreach: itemBase(module) || undefined,
+  };
   // Users change a parameter to make modules run again, unless it decides a list.
   const countsIfRead = (name: string): boolean =>
-    scope.isFunction && !scope.namesParam(name) && module.cacheHints?.listParams.includes(name) === true;
+    scope.isFunction &&
+    !scope.namesParam(name) &&
+    module.cacheHints?.listParams.includes(name) === true;
   const nameParts = (name: string, text: string, isNamed: boolean): CachePart[] =>
     isNamed || scope.isFunction ? [part('name', name, text, isNamed ? 0 : CONTEXT_BITS.names)] : [];
   return [
     part('command', '', jsonText(action)),
     ...sorted({ ...spec.env, ...env }).map(([name, value]) => part('variable', name, value)),
     ...sorted(scope.visibleParams).map(([name]) =>
-      part('parameter', name, paramDigest(spec, name), countsIfRead(name) ? CONTEXT_BITS.params : 0),
+      part(
+        'parameter',
+        name,
+        paramDigest(spec, name),
+        countsIfRead(name) ? CONTEXT_BITS.params : 0,
+      ),
     ),
     ...inputs.flatMap((input) =>
-      'param' in input ? inputParts(module, input.variable, filesOfParam(spec.params, input.param)) : [],
+      'param' in input
+        ? inputParts(module, input.variable, filesOfParam(spec.params, input.param))
+        : [],
     ),
     part('outputs', '', jsonText(outputs)),
     ...sorted<unknown>({ ...settings, ...runFields }).map(([name, value]) =>
@@ -87,22 +100,32 @@ export function specParts(spec: RunSpec, template: number): CachePart[] {
 }
 
 /** Returns what a module learns about its resources: `SKEIN_MEMORY`, or Python's thread count. */
-export function resourceParts({ action, requires }: ModuleSpec, { memory } = requires): CachePart[] {
+export function resourceParts(
+  { action, requires }: ModuleSpec,
+  { memory } = requires,
+): CachePart[] {
   if (action.type === 'python' && requires.cpu >= 2)
     return [newPart('setting', 'requires.cpu', String(Math.floor(requires.cpu)))];
   const hasMemory = memory !== 0 && scriptOf(action) !== undefined;
   return hasMemory ? [newPart('setting', 'requires.memory', String(memory))] : [];
 }
 
-function inputParts(module: ModuleSpec, variable: string, files: FilesRef | undefined): CachePart[] {
+function inputParts(
+  module: ModuleSpec,
+  variable: string,
+  files: FilesRef | undefined,
+): CachePart[] {
   if (files === undefined) return [part('input', variable, '')];
-  if (variable !== SOURCE_VARIABLE) return [{ ...part('input', variable, filesText(files)), files }];
+  if (variable !== SOURCE_VARIABLE)
+    return [{ ...part('input', variable, filesText(files)), files }];
   const { cache, cacheHints: hints } = module;
   const whole = contentText(files);
   if (cache !== true || hints === undefined || hints.pipelineFile === '')
     return [{ ...part('source', '', whole), files }];
   const others = { ...part('source', '', hints.sourceDigest), files };
-  return withheldFile(module) === '' ? [others, part('pipeline-file', hints.pipelineFile, whole)] : [others];
+  return withheldFile(module) === ''
+    ? [others, part('pipeline-file', hints.pipelineFile, whole)]
+    : [others];
 }
 
 export interface Difference extends CachePart {
@@ -111,7 +134,10 @@ export interface Difference extends CachePart {
 }
 
 /** Returns the parts in which two executions differ. */
-export function differences(earlier: readonly CachePart[], later: readonly CachePart[]): Difference[] {
+export function differences(
+  earlier: readonly CachePart[],
+  later: readonly CachePart[],
+): Difference[] {
   const [before, after] = [byName(earlier), byName(later)];
   const found: Difference[] = [];
   for (const [key, one] of after) {
@@ -119,7 +145,8 @@ export function differences(earlier: readonly CachePart[], later: readonly Cache
     if (old === undefined) found.push({ ...one, change: 'was added' });
     else if (old.text !== one.text) found.push({ ...one, change: 'changed', earlier: old.files });
   }
-  for (const [key, one] of before) if (!after.has(key)) found.push({ ...one, change: 'was removed' });
+  for (const [key, one] of before)
+    if (!after.has(key)) found.push({ ...one, change: 'was removed' });
   // The part for the pipeline file also changes with every other source file.
   const hasSource = found.some(({ kind }) => kind === 'source');
   return found.filter(({ kind }) => kind !== 'pipeline-file' || !hasSource);

@@ -10,7 +10,15 @@ import { requiresOfItems } from '../spec/foreach-spec.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { countingNeeds } from '../state/conditions.ts';
 import { needEnd } from '../state/dependency-results.ts';
-import { filesOfNeed, hasValues, isOnlyList, producersOf, valuesFor } from '../state/foreach.ts';
+import {
+  filesOfNeed,
+  hasValues,
+  isFiles,
+  isOnlyList,
+  listedFile,
+  producersOf,
+  valuesFor,
+} from '../state/foreach.ts';
 import { valuesDigestOf } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { CONTEXT_BITS } from './context-bits.ts';
@@ -50,6 +58,8 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
 /** Identifies the value or file of an item. It is '' for a module that is not an item. */
 export function itemTextOf(module: ModuleRecord): string {
   if (module.item === -1) return '';
+  // The list of an item that has ended may since have been rebuilt with fewer files.
+  if (isFiles(specOf(module).foreach!.source) && listedFile(module) === undefined) return '';
   return itemText(module, cacheScope(module.run.spec, module.template).itemDigests);
 }
 
@@ -95,7 +105,16 @@ function dependencyParts(state: CellState, reader: ModuleRecord, need: number): 
     return [
       end,
       part('dependency', name, values(namesValue)),
-      ...(isFunction ? [part('dependency', name, values(() => true), CONTEXT_BITS.needs)] : []),
+      ...(isFunction
+        ? [
+            part(
+              'dependency',
+              name,
+              values(() => true),
+              CONTEXT_BITS.needs,
+            ),
+          ]
+        : []),
     ];
   // Which values of a failure the module gets depends on `failed-values`.
   const hasFailures = producersOf(run, need).some(({ phase }) => phase !== 'succeeded');
@@ -162,7 +181,10 @@ function workParts(state: CellState, record: ModuleRecord): CachePart[] {
   return silentNeeds(record).map((need) => {
     const isSameItem = record.item !== -1 && hasSameList(specOf(record), specOf(need));
     const item = isSameItem || openNeeds(need) !== 0 ? '' : itemTextOf(need);
-    return { ...newPart('dependency', specOf(need).name, workOf(state, need) + item), isWork: true };
+    return {
+      ...newPart('dependency', specOf(need).name, workOf(state, need) + item),
+      isWork: true,
+    };
   });
 }
 
@@ -173,11 +195,12 @@ const works = new WeakMap<RunRecord, { remade: number; digests: Map<ModuleRecord
 function workOf(state: CellState, wanted: ModuleRecord): string {
   const { run } = wanted;
   let known = works.get(run);
-  if (known?.remade !== run.remade) works.set(run, (known = { remade: run.remade, digests: new Map() }));
+  if (known?.remade !== run.remade)
+    works.set(run, (known = { remade: run.remade, digests: new Map() }));
   const { digests } = known;
   // A chain of dependencies can be too long for recursion, so its far end is computed first.
   const stack = [wanted];
-  for (let record; (record = stack.at(-1)); ) {
+  for (let record; (record = stack.at(-1));) {
     if (digests.has(record)) stack.pop();
     else if (isWorkUnknown(record)) digests.set(record, `${run.runId} ${run.remade}`);
     else {

@@ -8,7 +8,13 @@ import type { ModuleTemplate } from '../../../records/module.ts';
 import { restOf, type RunRest } from '../../../records/run.ts';
 import { declaredParams } from '../spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
-import { level5Scope, mentionsIndex, namesAfter, NEEDS_REFERENCE, textsIn } from './released/scope.ts';
+import {
+  level5Scope,
+  mentionsIndex,
+  namesAfter,
+  NEEDS_REFERENCE,
+  textsIn,
+} from './released/scope.ts';
 
 /**
  * The fields that are not hashed as they are, because they cannot change the result of a successful
@@ -117,7 +123,10 @@ export function visibleTrigger(spec: RunSpec, template: number): RunSpec['trigge
 }
 
 /** Returns the parameters that a strict module is not given, and whether its position is withheld. */
-export function withheldFrom(spec: RunSpec, template: number): { readonly params: readonly string[]; readonly index: boolean } {
+export function withheldFrom(
+  spec: RunSpec,
+  template: number,
+): { readonly params: readonly string[]; readonly index: boolean } {
   const { namesParam, hidesIndex } = cacheScope(spec, template);
   const params = Object.keys(declaredParams(spec.params)).filter((name) => !namesParam(name));
   return { params, index: hidesIndex };

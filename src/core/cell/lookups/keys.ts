@@ -60,7 +60,12 @@ function sharedOf(state: CellState, { run, template }: ModuleRecord): Shared {
   const known = sharedByTemplate.get(record);
   if (known?.stamp === stamp) return known;
   const parts = sharedParts(state, record);
-  const shared = { stamp, parts, optional: optionalBits(parts), digests: new Map<number, string>() };
+  const shared = {
+    stamp,
+    parts,
+    optional: optionalBits(parts),
+    digests: new Map<number, string>(),
+  };
   sharedByTemplate.set(record, shared);
   return shared;
 }
@@ -76,7 +81,12 @@ interface Keys {
 }
 
 /** Returns undefined while a dependency is unfinished, or a fact of the node is missing. */
-function keysOf(state: CellState, module: ModuleRecord, { capabilities }: SessionRecord, facts: NodeFacts): Keys | undefined {
+function keysOf(
+  state: CellState,
+  module: ModuleRecord,
+  { capabilities }: SessionRecord,
+  facts: NodeFacts,
+): Keys | undefined {
   const spec = specOf(module);
   const { images = [], packages = '' } = facts;
   if (inputsHashOfModule(state, module) === '') return undefined;
@@ -88,13 +98,16 @@ function keysOf(state: CellState, module: ModuleRecord, { capabilities }: Sessio
   if (!mutant(state.hooks, 'cache-ignores-images'))
     for (const { name, id } of images) node.text(name).text(id);
   const nodeDigest = node.hex();
-  const ignored = mutant(state.hooks, 'cache-ignores-inputs') ? ['input', 'dependency', 'item'] : [];
+  const ignored = mutant(state.hooks, 'cache-ignores-inputs')
+    ? ['input', 'dependency', 'item']
+    : [];
   const shared = sharedOf(state, module);
   const own = ownParts(state, module);
   return {
     optional: shared.optional | optionalBits(own),
     without(unread) {
-      const counts = ({ kind, unless }: CachePart): boolean => (unless & unread) === 0 && !ignored.includes(kind);
+      const counts = ({ kind, unless }: CachePart): boolean =>
+        (unless & unread) === 0 && !ignored.includes(kind);
       const digest = shared.digests.get(unread) ?? hashParts(shared.parts.filter(counts));
       shared.digests.set(unread, digest);
       const hash = hashParts(own.filter(counts), new Hasher().text(digest).text(nodeDigest));
@@ -104,13 +117,24 @@ function keysOf(state: CellState, module: ModuleRecord, { capabilities }: Sessio
 }
 
 /** Returns the key of an execution on a session's node, or '' if it cannot have one yet. */
-export function keyOf(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts, unread: number): string {
+export function keyOf(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  facts: NodeFacts,
+  unread: number,
+): string {
   const keys = keysOf(state, module, session, facts);
   return keys?.without(unread & keys.optional) ?? '';
 }
 
 /** Returns the cached results of the same work on a session's platform, best first. */
-export function hitsOf(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts = {}): CacheHit[] {
+export function hitsOf(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  facts: NodeFacts = {},
+): CacheHit[] {
   if (state.cache.size === 0) return [];
   const platform = platformText(state, session.capabilities, module.requirement);
   const released = releasedHits(state, module, platform, facts.images);
@@ -124,12 +148,17 @@ export function hitsOf(state: CellState, module: ModuleRecord, session: SessionR
     if (source !== undefined) hits.push({ source, key });
   }
   for (const { source } of released)
-    if (gapInReleasedKey(state, module, source) === undefined) hits.push({ source, key: source.cacheKey });
+    if (gapInReleasedKey(state, module, source) === undefined)
+      hits.push({ source, key: source.cacheKey });
   return hits;
 }
 
 /** Names something that a module is given, and that the key of a released version left out. */
-export function gapInReleasedKey(state: CellState, module: ModuleRecord, source: ModuleRecord): string | undefined {
+export function gapInReleasedKey(
+  state: CellState,
+  module: ModuleRecord,
+  source: ModuleRecord,
+): string | undefined {
   if (usesPackages(specOf(module))) return 'the installed packages';
   const { spec } = module.run;
   const scope = level5Scope(spec, module.template);
@@ -142,11 +171,14 @@ export function gapInReleasedKey(state: CellState, module: ModuleRecord, source:
     (kind === 'parameter' && !hasAllParams && !scope.usesParam(name)) ||
     (kind === 'pipeline-file' && (unread & PIPELINE_FILE) !== 0 && !scope.usesPipelineFile) ||
     (kind === 'name' && name === 'pipeline' && origin.spec.name !== spec.name);
-  const gap = sharedOf(state, module).parts.find(isLeftOut) ?? ownParts(state, module).find(isLeftOut);
+  const gap =
+    sharedOf(state, module).parts.find(isLeftOut) ?? ownParts(state, module).find(isLeftOut);
   if (gap !== undefined) return subjectOf(gap);
   // The earlier execution may have had what this one lacks.
   if (scope.hasParamsFile && (source.outcome?.memoryAsked ?? 0) > 0) return '`requires.memory`';
-  const removed = Object.keys(declaredParams(origin.spec.params)).find((name) => !Object.hasOwn(spec.params, name));
+  const removed = Object.keys(declaredParams(origin.spec.params)).find(
+    (name) => !Object.hasOwn(spec.params, name),
+  );
   return hasAllParams || removed === undefined ? undefined : `parameter ${removed}`;
 }
 

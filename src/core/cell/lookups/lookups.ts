@@ -14,7 +14,13 @@ import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { sessionFits } from '../state/node-capacity.ts';
-import { isFinal, moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
+import {
+  isFinal,
+  moduleAt,
+  type CellState,
+  type ModuleRecord,
+  type SessionRecord,
+} from '../state/state.ts';
 import { hitsOf, keyOf, storedPackages, type NodeFacts } from './keys.ts';
 import { ALL_CONTEXT_BITS } from '../cache/context-bits.ts';
 import type { Fence } from '../../lib/ids.ts';
@@ -55,23 +61,40 @@ export function withLookups(state: CellState, command: Command): Command {
 }
 
 /** Returns the result that a module could take from the run that its run resumes. */
-function resumedResult(state: CellState, module: ModuleRecord, images?: readonly ImagePin[]): EarlierResult {
+function resumedResult(
+  state: CellState,
+  module: ModuleRecord,
+  images?: readonly ImagePin[],
+): EarlierResult {
   if (!isResumed(module)) return undefined;
-  const usesIndex = state.level < LOOKUPS_LEVEL ? undefined : mayUseIndex(module.run.spec, module.template);
+  const usesIndex =
+    state.level < LOOKUPS_LEVEL ? undefined : mayUseIndex(module.run.spec, module.template);
   return earlierResult(state, module, images, usesIndex);
 }
 
 /** Returns the key of the best cached result that a module could take on a session's node. */
-function cachedKey(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts = {}): string | undefined {
-  return hitsOf(state, module, session, facts).find(({ source }) => canTake(state, module, source))?.key;
+function cachedKey(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  facts: NodeFacts = {},
+): string | undefined {
+  return hitsOf(state, module, session, facts).find(({ source }) => canTake(state, module, source))
+    ?.key;
 }
 
-function lookUp(state: CellState, module: ModuleRecord, session: SessionRecord, facts: NodeFacts = {}): Lookup {
+function lookUp(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  facts: NodeFacts = {},
+): Lookup {
   const basis = basisOf(state, module);
   if (basis === '') return undecided;
   // After a miss, a result of the same work may still be committed ahead of this entry.
   const key = isCached(specOf(module))
-    ? (cachedKey(state, module, session, facts) ?? keyOf(state, module, session, facts, ALL_CONTEXT_BITS))
+    ? (cachedKey(state, module, session, facts) ??
+      keyOf(state, module, session, facts, ALL_CONTEXT_BITS))
     : '';
   const earlier = resumedResult(state, module, facts.images);
   return typeof earlier === 'object'
@@ -83,11 +106,16 @@ function lookUp(state: CellState, module: ModuleRecord, session: SessionRecord, 
  * Returns the key of a success, or the result that a node asks to reuse. A success gets no key if
  * its node has left, or if it may have had other inputs than the module has now.
  */
-function lookUpResult(state: CellState, module: ModuleRecord, { fence, inputsHash, outcome }: ResultItem): Lookup | undefined {
+function lookUpResult(
+  state: CellState,
+  module: ModuleRecord,
+  { fence, inputsHash, outcome }: ResultItem,
+): Lookup | undefined {
   const session = sessionOfFence(state, module, fence);
   if (session === undefined || inputsHash !== inputsHashOfModule(state, module)) return undefined;
   const { images = [], packages, secretsVersion = '', unread = 0 } = outcome;
-  if (outcome.error?.code === REUSE_REQUESTED) return lookUp(state, module, session, { images, packages });
+  if (outcome.error?.code === REUSE_REQUESTED)
+    return lookUp(state, module, session, { images, packages });
   if (!outcome.ok || !isCached(specOf(module)) || mayLackInputs(state, module)) return undefined;
   const facts = { images, packages, secretsVersion };
   const key = keyOf(state, module, session, facts, unread);
@@ -101,21 +129,37 @@ function lookUpResult(state: CellState, module: ModuleRecord, { fence, inputsHas
 function mayLackInputs(state: CellState, module: ModuleRecord): boolean {
   const { run } = module;
   const isLost = (source: ModuleRecord): boolean =>
-    source.phase === 'succeeded' && isNeverRebuilt(source) && presentHolders(state, source).length === 0;
+    source.phase === 'succeeded' &&
+    isNeverRebuilt(source) &&
+    presentHolders(state, source).length === 0;
   return (
     run.flow !== null &&
-    filesOf(specOf(module)).inputs.some((input) => 'module' in input && producersOf(run, input.module).some(isLost))
+    filesOf(specOf(module)).inputs.some(
+      (input) => 'module' in input && producersOf(run, input.module).some(isLost),
+    )
   );
 }
 
-function sessionOfFence(state: CellState, module: ModuleRecord, fence: Fence): SessionRecord | undefined {
-  const node = [module, module.hedge, ...module.earlier].find((one) => one?.fence === fence)?.nodeId;
+function sessionOfFence(
+  state: CellState,
+  module: ModuleRecord,
+  fence: Fence,
+): SessionRecord | undefined {
+  const node = [module, module.hedge, ...module.earlier].find(
+    (one) => one?.fence === fence,
+  )?.nodeId;
   return node === undefined || node === '' ? undefined : sessionOf(state, node);
 }
 
 /** Whether a claimed module need not start, now that its node has reported its images. */
-export function hasReusableResult(state: CellState, module: ModuleRecord, session: SessionRecord, images: readonly ImagePin[]): boolean {
-  const lookup = state.level < LOOKUPS_LEVEL ? undefined : lookUp(state, module, session, { images });
+export function hasReusableResult(
+  state: CellState,
+  module: ModuleRecord,
+  session: SessionRecord,
+  images: readonly ImagePin[],
+): boolean {
+  const lookup =
+    state.level < LOOKUPS_LEVEL ? undefined : lookUp(state, module, session, { images });
   return resultForImages(state, module, session, images, lookup) !== undefined;
 }
 
@@ -135,7 +179,9 @@ export function resumable(state: CellState, modules: readonly ModuleRecord[]): C
   const session = state.sessions.keys().next().value;
   if (session === undefined) return [];
   return modules
-    .filter((module) => module.phase === 'ready' && typeof resumedResult(state, module) === 'object')
+    .filter(
+      (module) => module.phase === 'ready' && typeof resumedResult(state, module) === 'object',
+    )
     .map(({ run, index }) => ({ run: run.number, module: index, session }));
 }
 

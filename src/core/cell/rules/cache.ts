@@ -10,7 +10,12 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { ALL_UNREAD, level5Scope, hasNewerFields, ITEM_KEYS_LEVEL } from '../cache/released/scope.ts';
+import {
+  ALL_UNREAD,
+  level5Scope,
+  hasNewerFields,
+  ITEM_KEYS_LEVEL,
+} from '../cache/released/scope.ts';
 import { usesImages } from '../images/pins.ts';
 import { systemText } from '../spec/builtin-tools.ts';
 import type { Requirement } from '../spec/matching.ts';
@@ -198,7 +203,11 @@ export function rememberResult(state: CellState, module: ModuleRecord, outcome: 
 }
 
 /** Adds a succeeded module's result to the cache under the key that the leader computed for it. */
-export function storeResult(state: CellState, module: ModuleRecord, lookup: Lookup | undefined): void {
+export function storeResult(
+  state: CellState,
+  module: ModuleRecord,
+  lookup: Lookup | undefined,
+): void {
   if (lookup === undefined || !isCurrent(state, module, lookup)) return;
   for (const key of lookup.replaces) {
     const replaced = state.cache.get(key);

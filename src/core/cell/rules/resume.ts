@@ -20,6 +20,7 @@ import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '.
 import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isOutdated } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
+import { LOOKUPS_LEVEL } from './cache.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -78,7 +79,8 @@ export function earlierResult(
   if (source.phase !== 'succeeded') return undefined;
   const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
   const hasMoved = entry.items === undefined && module.item !== -1 && item !== module.item;
-  const readsIndex = (spec: ModuleSpec): boolean => usesIndex ?? (seesItsPlace(spec) || outputsReadIndex(spec));
+  const readsIndex = (spec: ModuleSpec): boolean =>
+    usesIndex ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
     comparison.hasSameInputs && !isOutdated(source) && !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.
@@ -151,7 +153,7 @@ function compare(
     namesOfModule(run.spec.modules[need]!).flatMap((name) => earlierNeeds.get(name) ?? [])[0];
   const hasSameInputs = spec.needs.every((need) => {
     const earlier = earlierOf(need);
-    return earlier !== undefined && isSameDependency(spec, run, need, before, earlier);
+    return earlier !== undefined && isSameDependency(state, spec, run, need, before, earlier);
   });
   const keys =
     entry.items === undefined ? earlierKeys(spec.foreach?.source, before, earlierOf) : [];
@@ -176,6 +178,7 @@ function earlierKeys(
 
 /** Whether a dependency gives a module what it gave it in the earlier run, apart from its list. */
 function isSameDependency(
+  { level }: CellState,
   spec: ModuleSpec,
   run: RunRecord,
   need: number,
@@ -192,6 +195,9 @@ function isSameDependency(
   const then = producersOf(before, earlier);
   if (then.some(({ outcome }) => outcome?.valuesCut === true)) return false;
   if (jsonText(outputsOf(now)) !== jsonText(outputsOf(then))) return false;
+  // A cache hit may stand for other work than the earlier run's.
+  const isKept = ({ reusedFrom }: ModuleRecord, old: ModuleRecord): boolean =>
+    level < LOOKUPS_LEVEL ? reusedFrom !== 0 : reusedFrom === (old.reusedFrom || before.number);
   // A clean-up that follows a failure must follow the next attempt too. A dependency that ran again
   // and has no outputs can only matter through its side effects.
   return (
@@ -201,7 +207,7 @@ function isSameDependency(
         (producer, at) =>
           producer.phase === then[at]!.phase &&
           (producer.phase === 'skipped' ||
-            producer.reusedFrom !== 0 ||
+            isKept(producer, then[at]!) ||
             outputsText(producer, () => true) !== ''),
       ))
   );

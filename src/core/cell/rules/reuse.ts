@@ -4,7 +4,15 @@ import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { findRun, openNeeds, specOf } from '../state/accessors.ts';
 import { otherThanPinned, recordUse } from '../images/pins.ts';
-import { byPosition, cacheHits, giveKey, isCached, isCurrent, LOOKUPS_LEVEL, type CacheHit } from './cache.ts';
+import {
+  byPosition,
+  cacheHits,
+  giveKey,
+  isCached,
+  isCurrent,
+  LOOKUPS_LEVEL,
+  type CacheHit,
+} from './cache.ts';
 import { presentHolders } from '../state/copies.ts';
 import { endModule, maybeEndRun } from './finish.ts';
 import { aheadOf } from '../state/groups.ts';
@@ -117,7 +125,12 @@ export function takeEarlier(state: CellState, module: ModuleRecord, events: Cell
   return endWithEarlier(state, module, earlierResult(state, module), events);
 }
 
-function endWithEarlier(state: CellState, module: ModuleRecord, source: EarlierResult, events: CellEvent[]): boolean {
+function endWithEarlier(
+  state: CellState,
+  module: ModuleRecord,
+  source: EarlierResult,
+  events: CellEvent[],
+): boolean {
   if (source === undefined) return false;
   // The result gets no cache key, because it may have been made with other source files.
   if (source !== 'unusable' && takeResult(state, module, source, '', events)) return true;
@@ -203,7 +216,10 @@ export function cachedNote(state: CellState, { run, reusedFrom }: ModuleRecord):
   return sentence('cached', { run: origin.shortId });
 }
 
-export function reuse(state: CellState, { claims, lookups }: Extract<Command, { type: 'reuse' }>): Applied {
+export function reuse(
+  state: CellState,
+  { claims, lookups }: Extract<Command, { type: 'reuse' }>,
+): Applied {
   if (claims.length > ITEMS_PER_ENTRY_MAX)
     return {
       reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} results in one entry`),
@@ -214,7 +230,8 @@ export function reuse(state: CellState, { claims, lookups }: Extract<Command, { 
   for (const [at, item] of claims.entries()) {
     const module = moduleAt(state, item.run, item.module);
     const session = state.sessions.get(item.session);
-    if (module !== undefined && session !== undefined) tryReuse(state, module, session, found.get(at), events);
+    if (module !== undefined && session !== undefined)
+      tryReuse(state, module, session, found.get(at), events);
   }
   return { reply: ok, events };
 }

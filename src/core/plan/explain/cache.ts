@@ -267,7 +267,11 @@ function gitNote(
   return ` (it may use ${facts.join(' or ')}, which changed)`;
 }
 
-function described(found: readonly Difference[], module: ModuleRecord, commandNote: string): CacheChange[] {
+function described(
+  found: readonly Difference[],
+  module: ModuleRecord,
+  commandNote: string,
+): CacheChange[] {
   // The compiler moves the expressions of a command into variables, which users never see.
   const isCommand = ({ kind, name }: Difference): boolean =>
     kind === 'command' || (kind === 'variable' && /^SKEIN_[A-Z]+_\d+$/.test(name));

@@ -4,12 +4,7 @@
  */
 import type { ErrorCode } from '../../../errors.ts';
 import type { KeptDirectories } from '../workdir/kept-directories.ts';
-import type {
-  CachedHead,
-  CheckpointTaken,
-  JobHead,
-  StagedFile,
-} from '../shared/messages.ts';
+import type { CachedHead, CheckpointTaken, JobHead, StagedFile } from '../shared/messages.ts';
 import type { SourcePool } from '../workdir/source-pool.ts';
 import type { StablePaths } from '../workdir/stable-paths.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';

@@ -161,13 +161,7 @@ export function lostFilesOf({ needEnds = {} }: Execution): string[] {
 
 type CommonHead = Pick<
   JobHead,
-  | 'driver'
-  | 'timeoutMs'
-  | 'graceMs'
-  | 'exclusive'
-  | 'effectful'
-  | 'outputs'
-  | 'outputsOnFailure'
+  'driver' | 'timeoutMs' | 'graceMs' | 'exclusive' | 'effectful' | 'outputs' | 'outputsOnFailure'
 >;
 
 /** Returns the fields of `JobHead` that come from the module's spec. */

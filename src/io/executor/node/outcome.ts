@@ -58,7 +58,11 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
 }
 
 /** Adds what the runner of a cached function has reported for its cache key. */
-export function withKeyFacts(outcome: Outcome, line: Line, { spec, checkpoint, reusablePackages }: Execution): Outcome {
+export function withKeyFacts(
+  outcome: Outcome,
+  line: Line,
+  { spec, checkpoint, reusablePackages }: Execution,
+): Outcome {
   const mayReuse = reusablePackages !== undefined && outcome.error?.code === 'MODULE_CANCELLED';
   if (spec.cache !== true || !(outcome.ok || mayReuse)) return outcome;
   const { read, packages } = record(JSON.parse(line.head));
@@ -69,7 +73,11 @@ export function withKeyFacts(outcome: Outcome, line: Line, { spec, checkpoint, r
       : outcome;
   // A checkpoint may hold anything that an earlier execution read.
   const unread = typeof read === 'number' && checkpoint.length === 0 ? ALL_CONTEXT_BITS & ~read : 0;
-  return { ...outcome, ...(unread !== 0 && { unread }), ...(digest !== '' && { packages: digest }) };
+  return {
+    ...outcome,
+    ...(unread !== 0 && { unread }),
+    ...(digest !== '' && { packages: digest }),
+  };
 }
 
 /**

@@ -32,7 +32,6 @@ import type {
   RemarkHead,
   ServiceHead,
   TakenHead,
-  
 } from '../shared/messages.ts';
 import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
 import type { Handle, JobRequest } from '../drivers/driver.ts';
@@ -347,7 +346,11 @@ export class SupervisedExecutions {
   #onEnd(active: ActiveExecution, line: Line): void {
     const { clock, observer } = this.#init;
     const { logIndex } = active;
-    const reported = withKeyFacts(outcomeOfLine(line, timesOf(active, clock)), line, active.execution);
+    const reported = withKeyFacts(
+      outcomeOfLine(line, timesOf(active, clock)),
+      line,
+      active.execution,
+    );
     const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
     const { outputs } = filesOf(active.execution.spec);
     const { kept, cached, services } = active;

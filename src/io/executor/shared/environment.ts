@@ -41,7 +41,10 @@ export function baseEnvironment(
 }
 
 /** Returns the name and the item index that a module is given. An item's name ends in its index. */
-export function givenIdentity({ spec: { name }, item, withheld }: Execution): { readonly name: string; readonly index: number | undefined } {
+export function givenIdentity({ spec: { name }, item, withheld }: Execution): {
+  readonly name: string;
+  readonly index: number | undefined;
+} {
   return item !== undefined && withheld?.index === true
     ? { name: name.slice(0, name.lastIndexOf('[')), index: undefined }
     : { name, index: item?.index };

@@ -140,7 +140,9 @@ export const cacheField = defineField({
     const withNumbers = (key: string): string => withWrittenNumbers({ key }, numbers)['key']!;
     return { caches: caches.map((each) => withKeys(each, withNumbers)) };
   },
-  toJson: ({ cache, strictCache, caches }) => ({ cache: strictCache ? 'strict' : caches.length === 0 ? cache : caches.map(cacheToJson) }),
+  toJson: ({ cache, strictCache, caches }) => ({
+    cache: strictCache ? 'strict' : caches.length === 0 ? cache : caches.map(cacheToJson),
+  }),
 });
 
 export function withKeys(cache: KeyedCache, change: (key: string) => string): KeyedCache {

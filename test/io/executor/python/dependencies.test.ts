@@ -54,7 +54,13 @@ test(
 
     const requires = { cpu: 1, memory: 0, labels: [], tools: { uv: '*' }, os: [], arch: [] };
     const cached = (requirement: string, reusablePackages: string[] = []) =>
-      run(python(script(requirement), 'f', { env, spec: { cache: true, requires }, reusablePackages }));
+      run(
+        python(script(requirement), 'f', {
+          env,
+          spec: { cache: true, requires },
+          reusablePackages,
+        }),
+      );
     const { packages = '' } = await cached('greeting==1');
     assert.equal((await cached('greeting<2', [packages])).error?.code, 'REUSE_REQUESTED');
     assert.deepEqual(outputsOf(await cached('greeting==2', [packages])), { value: 2 });

@@ -137,7 +137,11 @@ function inputParts(run: RunRecord, module: ModuleSpec, scope: Level5Scope): Lev
  * Splits the source files into the pipeline file and the rest. What the pipeline file says about
  * the module is already in the other parts, so its bytes count only if the module reads them.
  */
-function sourceParts({ cacheHints }: ModuleSpec, scope: Level5Scope, files: FilesRef): Level5Part[] {
+function sourceParts(
+  { cacheHints }: ModuleSpec,
+  scope: Level5Scope,
+  files: FilesRef,
+): Level5Part[] {
   const whole = contentText(files);
   if (cacheHints === undefined || cacheHints.pipelineFile === '' || scope.usesPipelineFile)
     return [{ ...part('source', '', whole), files }];

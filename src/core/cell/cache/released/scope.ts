@@ -123,7 +123,8 @@ function newScope(spec: RunSpec, template: number): Level5Scope {
   const file = hints?.pipelineFile.split('/').at(-1) ?? '';
   return {
     fields,
-    runFields: spec.trigger !== undefined && NAMES_TRIGGER.test(text) ? { trigger: spec.trigger } : {},
+    runFields:
+      spec.trigger !== undefined && NAMES_TRIGGER.test(text) ? { trigger: spec.trigger } : {},
     visibleParams: Object.fromEntries(
       Object.entries(declaredParams(spec.params)).filter(
         ([name]) => isNamed(name) || (Object.hasOwn(seen, name) && name !== hidden),
