@@ -132,7 +132,8 @@ test('the cache key covers whatever the code may read about its run', () => {
   assert.equal(reads('(ctx.\nparams)'), 'params');
   assert.equal(reads('ctx.item_index, ctx.module, "clips"'), 'index,name,list');
   assert.equal(reads('vars(ctx)'), 'params,index,name,list');
-  assert.equal(reads('clips = 1', []), 'params,index,name');
+  assert.equal(reads('clips = ctx.params["a"]', []), 'params,index,name');
+  assert.equal(reads('ctx.params.items()', []), 'params,index,name,list');
   assert.equal(reads('', ['p["clips"]']), 'params,index,name,list');
 });
 

@@ -24,7 +24,7 @@ export function pythonReads(
   if (bundle === undefined) return EVERYTHING;
   const code = Object.values((JSON.parse(bundle) as { files: object }).files).join('\n');
   if (sources !== undefined)
-    return list === undefined || [code, ...sources].some((text) => namesParam(text, list))
+    return list === undefined || [code, ...sources].some((text) => mayReadParam(text, list))
       ? EVERYTHING
       : EVERYTHING.filter((what) => what !== 'list');
   if (INDIRECT.test(code)) return EVERYTHING;
@@ -37,8 +37,9 @@ export function pythonReads(
   return EVERYTHING.filter((what) => mentioned[what]);
 }
 
-/** Whether code has a parameter's name as a string, or as a word if it unpacks the parameters. */
-function namesParam(code: string, name: string): boolean {
-  const forms = /\*\*[\w.]*params\b/.test(code) ? [name] : [`"${name}"`, `'${name}'`];
-  return forms.some((form) => code.includes(form));
+/** Matches a use of the parameters other than by a literal key. */
+const ANY_PARAM = /\.\s*params\b(?!\s*(?:\[|\.get\()\s*["'][\w-]+["']\s*[\]),])|["']params["']/;
+
+function mayReadParam(code: string, name: string): boolean {
+  return ANY_PARAM.test(code) || code.includes(`"${name}"`) || code.includes(`'${name}'`);
 }

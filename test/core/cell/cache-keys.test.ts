@@ -55,6 +55,11 @@ test('a change of what a module is given is a miss, and any other change is a hi
     'the withheld pipeline file': [pipelineFile(strict), 0, false],
     SKEIN_MEMORY: [memory, 0, true],
     "Python's threads": [(n) => [one({ ...python, requires: { cpu: 1 + n } }), {}], 0, true],
+    'the trigger of a dependency without outputs': [
+      (time) => [setup(0)[0], { trigger: { name: 't', kind: 'schedule', time, queued: false } }],
+      0,
+      true,
+    ],
     'a chain without outputs': [setup, 0, true],
     'parameters that were read': [rate(script), reads(CONTEXT_BITS.params), true],
     'parameters that were not': [rate(script), CONTEXT_BITS.params, false],
@@ -213,4 +218,23 @@ test('a resume repeats a module whose dependency has no outputs and is now other
   const resumes = { run: runId, modules: [{ module: 1, earlier: 1, forced: false }] };
   assert.deepEqual(bed.run(modules('two'), { resumes }), []);
   assert.deepEqual(bed.run(modules('one'), { resumes }), ['a']);
+});
+
+test('one entry takes several cached results from the run that is resumed', () => {
+  const bed = new Bed();
+  const { cell, session } = bed;
+  const modules = [cached('a'), cached('b')];
+  bed.run(modules);
+  const resumes = { run: cell.state.runs.get(bed.last)!.runId, modules: [] };
+  const reply = cell.apply({
+    type: 'submit',
+    requestKey: 'k',
+    spec: { ...spec(modules), resumes },
+  });
+  assert.ok(reply.type === 'run');
+  cell.apply({
+    type: 'reuse',
+    claims: [0, 1].map((at) => ({ run: reply.run, module: at, session })),
+  });
+  assert.equal(cell.phase(reply.run), 'succeeded');
 });

@@ -25,7 +25,9 @@ import { CONTEXT_BITS } from './context-bits.ts';
 import { hasSameList, isPaired, pairedItem } from './pairs.ts';
 import { newPart, part, resourceParts, specParts, type CachePart } from './parts.ts';
 import { filesText, itemText, listModules, sorted } from './released/parts.ts';
-import { cacheScope } from './scope.ts';
+import { cacheScope, visibleTrigger } from './scope.ts';
+import { imagesUsedBy } from '../images/pins.ts';
+import { secretsVersion } from '../secrets/lookup.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -210,11 +212,22 @@ function workOf(state: CellState, wanted: ModuleRecord): string {
       for (const other of missing) stack.push(other);
       if (missing.length > 0) continue;
       const parts = record === template ? sharedParts(state, record) : ownParts(state, record);
-      const hasher = new Hasher().text(digests.get(template) ?? '');
+      const hasher = new Hasher().text(digests.get(template) ?? surroundingsOf(state, template));
       digests.set(record, hashParts(parts.filter(describesWorkOf(record)), hasher));
     }
   }
   return digests.get(wanted)!;
+}
+
+/** Describes the images, secrets and trigger of an ended module. */
+function surroundingsOf(state: CellState, { run, template }: ModuleRecord): string {
+  const { secrets = [] } = run.spec.modules[template]!;
+  const images = imagesUsedBy(run, template).map(({ id }) => id);
+  return jsonText([
+    images.sort(),
+    secretsVersion(state, secrets),
+    visibleTrigger(run.spec, template) ?? null,
+  ]);
 }
 
 /** Whether a module's result may have been made from something else than its parts describe. */

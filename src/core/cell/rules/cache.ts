@@ -228,11 +228,13 @@ export function basisOf(state: CellState, module: ModuleRecord): string {
   if (inputsHash === '') return '';
   const { secrets } = specOf(module);
   const { resumes } = module.run.spec;
+  // Its revision would not do, because that changes whenever one of its cache keys moves.
+  const before = resumes && findRun(state, resumes.run);
   return new Hasher()
     .text(inputsHash)
     .word(module.generation)
     .text(secrets === undefined ? '' : secretsVersion(state, secrets))
-    .text(String((resumes && findRun(state, resumes.run))?.revision ?? 0))
+    .text(before ? `${before.number} ${before.finishedAt} ${before.modules.length}` : '')
     .hex()
     .slice(0, BASIS_LENGTH);
 }

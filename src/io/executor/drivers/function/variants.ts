@@ -11,7 +11,20 @@ import type { CachedCall, CallHead } from './messages.ts';
 
 export function cachedCallOf({ execution, needs }: Task): CachedCall {
   const { spec, params, runName, env, trigger, withheld, reusablePackages = [] } = execution;
-  const given = [params, needs(), runName, env, spec.env, trigger, withheld?.index];
+  // A dependency without values may have changed anything that the process has read elsewhere.
+  const isPerRun = Object.values(execution.needs).some(
+    (values) => Object.keys(values).length === 0,
+  );
+  const given = [
+    isPerRun && execution.runId,
+    params,
+    needs(),
+    runName,
+    env,
+    spec.env,
+    trigger,
+    withheld?.index,
+  ];
   return {
     given: hash('sha256', JSON.stringify(given)),
     withheld: withheld?.params ?? [],
