@@ -71,7 +71,7 @@ export class Repeating {
   #maybeCached(module: ModuleSpec): ModuleSpec {
     if (module.effectful || !this.#random.chance(this.#mix.cacheRate)) return module;
     const isItemOnly = module.foreach !== undefined && this.#lists.chance(0.5);
-    const reads = isItemOnly ? { [ITEM_ONLY_VARIABLE]: '1' } : { READS: 'toJSON(needs)' };
+    const reads = isItemOnly ? { [ITEM_ONLY_VARIABLE]: '1' } : { READS: '${{ toJSON(needs) }}' };
     return { ...module, cache: true, env: { ...module.env, NAME: module.name, ...reads } };
   }
 

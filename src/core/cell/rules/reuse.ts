@@ -50,8 +50,8 @@ export function tryReuse(
     const isTaken = hits.some(({ source, key }) => takeResult(state, module, source, key, events));
     return isTaken ? 'ended' : 'miss';
   }
-  // The claim was proposed before the level rose. A resumed module must not repeat its effects.
-  if (lookup === undefined) return isResumed(module) ? 'stale' : 'miss';
+  // The claim was proposed before its run existed, or before the level rose.
+  if (lookup === undefined) return isCached(spec) || isResumed(module) ? 'stale' : 'miss';
   if (!isCurrent(state, module, lookup)) return 'stale';
   if (endWithEarlier(state, module, earlierOf(state, module, lookup), events)) return 'ended';
   const source = state.cache.get(lookup.key);
