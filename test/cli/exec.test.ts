@@ -88,3 +88,10 @@ test('without a node, run and exec suggest --local', async (t) => {
   for (const option of ['--detach', '--keep-failed', '--resume=latest'])
     assert.match((await bed.run(['run', '.', '--local', option])).stderr, /cannot be used with/);
 });
+
+test('exec warns before it stores the output of a command that has a secret', async (t) => {
+  const bed = new TestBed(t);
+  const warning = /secrets are not masked in redirected standard output/;
+  assert.match((await bed.run(['exec', '--secret', 'TOKEN', 'env'])).stderr, warning);
+  assert.doesNotMatch((await bed.run(['exec', 'env'])).stderr, warning);
+});

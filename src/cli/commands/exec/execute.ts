@@ -28,6 +28,9 @@ import { watchRun } from './watch.ts';
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** The placeholders of GNU parallel that would otherwise reach the command as text. */
 const FOREIGN_PLACEHOLDER = /(?<!\$)\{(?:\/[./]?|#)\}/;
+/** Masking would corrupt the output of a command that is meant to write a secret into a file. */
+const UNMASKED_STDOUT =
+  'skein: warning: secrets are not masked in redirected standard output, which is stored as an artifact that viewers can read. Print anything that may contain a secret to standard error';
 
 interface Job {
   readonly flags: ExecFlags;
@@ -64,6 +67,8 @@ export async function execute(
     capturesStdout: !(io.stdout.isTTY && io.stderr.isTTY),
   };
   const job = { flags, invocation, plan: await planRun(invocation, local, flags) };
+  if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
+    line(io.stderr, UNMASKED_STDOUT);
   return withClient(io, flags, async (client) => {
     const compiled = await upload(io, client, job);
     if (flags.local === true) await prepareLocalRun(io, client, compiled.spec);
