@@ -188,6 +188,22 @@ test('a write through a link to a blob is noticed, and the blob is checked befor
   assert.equal((await one.node.fetch(big.cid, { waitMs: 500 })).whole, !linked);
 });
 
+test('an input that lacks its own modification time is named in a warning', async (t) => {
+  const one = lab(t);
+  const { cid } = await put(one.store, 'big', new Uint8Array(600_000).fill(7));
+  const files = [{ path: 'big', source: join(one.store.path, 'whole', cid), executable: false }];
+  for (const links of [true, false]) {
+    const { variables, warning } = await placeInputs(
+      join(one.folder, `in-${links}`),
+      [{ variable: 'IN', single: true, files }],
+      new AbortController().signal,
+      { placer: new Placer(links, 0) },
+    );
+    const isShared = statSync(variables['IN']!).nlink > 1;
+    assert.match(warning, isShared ? /input IN.big is shared.*dated 2000-01-01/ : /^$/);
+  }
+});
+
 test('names that Windows does not know are refused there, and only there', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-names-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));

@@ -11,8 +11,9 @@ export const inputsHook: HookFactory = (head) => {
   if (inputs.length === 0) return undefined;
   let placement: Placement | undefined;
   return {
-    async beforeStart(folder, over) {
+    async beforeStart(folder, over, print) {
       placement = await placeInputs(folder.inputs, inputs, over);
+      if (placement.warning !== '') print(placement.warning);
       return placement.variables;
     },
     verify() {
@@ -34,6 +35,8 @@ export interface Placement {
    * Returns a hard-linked blob that has been modified since it was placed, or '' if there is none.
    */
   readonly changed: () => string;
+  /** A line for the module's log if any file lacks its own time and permissions; otherwise ''. */
+  readonly warning: string;
 }
 
 /**
@@ -56,7 +59,16 @@ export async function placeInputs(
     variables[variable] = !single ? root : first === undefined ? '' : placeOf(root, first.path);
     await placer.place(root, files, over);
   }
-  return { variables, changed: () => placer.changed() };
+  const warning = sharingWarning(placer.shared.map((file) => path.relative(folder, file)));
+  return { variables, changed: () => placer.changed(), warning };
+}
+
+/** A hard link has the modification time of its blob, which marks the blob as intact. */
+function sharingWarning(files: readonly string[]): string {
+  const [first, ...others] = files.toSorted();
+  if (first === undefined) return '';
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  return `warning: the large input ${first}${more} is shared with other modules, so it is read-only and dated 2000-01-01. Copy it first if a tool changes it or compares file times`;
 }
 
 /**

@@ -39,6 +39,8 @@ export class Placer {
   #clones: boolean | undefined;
   /** The modification time of each hard-linked blob, by path. */
   readonly #linked = new Map<string, number>();
+  /** The paths at which blobs were hard-linked. */
+  readonly shared: string[] = [];
 
   /** @param links Whether large files may be hard-linked to the blob store. */
   constructor(links: boolean, linkedBytesMin = LINKED_BYTES_MIN) {
@@ -125,6 +127,7 @@ export class Placer {
       return false;
     }
     this.#linked.set(source, mtimeMs);
+    this.shared.push(target);
     return true;
   }
 }
