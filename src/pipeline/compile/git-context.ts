@@ -71,7 +71,7 @@ export async function resolveGit(
   const git = reader.facts ?? NO_CHECKOUT;
   refuseUnknownDefaultBranch(pipeline, git);
   const warning = emptyValuesWarning(file, usedProperties(pipeline, read), git);
-  if (warning !== undefined) warn(warning);
+  if (warning !== undefined) warn(warning + unknownBranchClause(pipeline, git));
   return { pipeline: rewritten(pipeline, gitLiterals(git)), git };
 }
 
@@ -86,24 +86,44 @@ function propertiesOf(visit: (rename: Rename) => unknown): ReadonlySet<string> {
   return read;
 }
 
+/** Returns the names of the modules whose `if`, or that of a step, reads a property of `git`. */
+function modulesTesting({ modules }: Pipeline, property: string): string[] {
+  const readsIt = (condition: string | null | undefined): boolean =>
+    propertiesOf((rename) => renamed(condition ?? '', rename)).has(property);
+  return modules
+    .filter(
+      ({ condition, action }) =>
+        readsIt(condition) ||
+        (action.type === 'steps' && action.steps.some((step) => readsIt(step.condition))),
+    )
+    .map(({ name }) => name);
+}
+
 /** An empty default branch would equal the empty branch of a detached HEAD, and start a release. */
-function refuseUnknownDefaultBranch({ modules }: Pipeline, git: GitFacts): void {
+function refuseUnknownDefaultBranch(pipeline: Pipeline, git: GitFacts): void {
   const why = whyUnknown('default-branch', git);
   if (why === undefined) return;
-  const readsIt = (condition: string | null | undefined): boolean =>
-    propertiesOf((rename) => renamed(condition ?? '', rename)).has('default-branch');
-  for (const { name, condition, action } of modules)
-    if (
-      readsIt(condition) ||
-      (action.type === 'steps' && action.steps.some((step) => readsIt(step.condition)))
-    )
-      throw new SkeinError(
-        'PIPELINE_INVALID',
-        `module ${quote(name)}: \`if\` reads \`git.default-branch\`, but ${why}`,
-        {
-          hint: 'Set it with `git remote set-head origin --auto`, or make it the default of a parameter.',
-        },
-      );
+  const [name] = modulesTesting(pipeline, 'default-branch');
+  if (name === undefined) return;
+  throw new SkeinError(
+    'PIPELINE_INVALID',
+    `module ${quote(name)}: \`if\` reads \`git.default-branch\`, but ${why}`,
+    {
+      hint: 'Set it with `git remote set-head origin --auto`, or make it the default of a parameter.',
+    },
+  );
+}
+
+/**
+ * Returns the clause of a warning that names the conditions which test an unknown branch, or ''.
+ * Released versions run such a pipeline, so it is not refused.
+ */
+function unknownBranchClause(pipeline: Pipeline, git: GitFacts): string {
+  if (whyUnknown('branch', git) === undefined) return '';
+  const [name, ...others] = modulesTesting(pipeline, 'branch');
+  if (name === undefined) return '';
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  return `. An \`if\` in module ${quote(name)}${more} tests the unknown branch, for which \`git.branch != 'NAME'\` is always true. Check out a branch, or make \`git.branch\` the default of a parameter`;
 }
 
 /**

@@ -132,3 +132,19 @@ test('unknown facts are reported, and a rerun keeps the recorded ones', async (t
   const { message } = await failure(compiled(text, { beside }), 'PIPELINE_INVALID');
   assert.match(message, /the earlier run did not record them/);
 });
+
+test('the warning about an unknown branch names the modules that test it', async () => {
+  const text = `
+modules:
+  show: { run: "echo \${{ git.branch }}" }
+  wipe: { if: "git.branch != 'main'", run: a }
+  seed: { steps: [{ if: "git.branch != 'main'", run: a }] }`;
+  const warnings: string[] = [];
+  for (const branch of ['main', ''])
+    await compiled(text, {
+      git: { ...facts, branch, tag: '' },
+      onDoubt: (each) => warnings.push(each),
+    });
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0]!, /module `wipe` \(and 1 more\) tests the unknown branch.*always true/);
+});
