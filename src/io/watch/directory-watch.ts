@@ -1,8 +1,9 @@
 /**
  * Watches one directory for one trigger. It scans the directory, asks the cluster which complete
- * files are new, and starts their runs, oldest first. The cluster's state alone decides what is
+ * files are new, and starts their runs, oldest first. The cluster's state decides what is
  * new, so a watch can be stopped and started again at any time.
  */
+import { createHash, type Hash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSkeinError } from '../../errors.ts';
@@ -17,6 +18,7 @@ import {
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { FileAdmission } from '../../runtime/triggers/watch-queries.ts';
 import {
+  DOUBT_SHOWN_MS,
   FORGET_AFTER_MS,
   REST_PER_SCAN,
   RETRY_FILE_MS,
@@ -26,6 +28,7 @@ import {
   WAIT_FOR_TRIGGER_MS,
 } from './limits.ts';
 import type { ScannerRequest, ScannerResults } from './messages.ts';
+import { Replacements, type WaitingFile } from './replacements.ts';
 import type { OpenDirectory } from './scanner-link.ts';
 import type { Scan, SettledFile } from './scanner.ts';
 
@@ -50,7 +53,7 @@ export interface WatchPorts {
 const outages = ['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED', 'NODE_STOPPING'];
 
 interface Failure {
-  readonly file: SettledFile;
+  readonly file: WaitingFile;
   readonly problem: string;
   readonly delayMs: number;
   /** Infinity while the file is waiting again. */
@@ -69,8 +72,11 @@ export class DirectoryWatch {
   /** Complete files that the cluster has not been asked about, by path. */
   readonly #unchecked = new Map<string, SettledFile>();
   /** New files that are waiting for a run, by path. */
-  readonly #waiting = new Map<string, SettledFile>();
+  readonly #waiting = new Map<string, WaitingFile>();
   readonly #failed = new Map<string, Failure>();
+  readonly #replacements = new Replacements();
+  /** The time until which each file that may have been replaced is reported, by path. */
+  readonly #doubtful = new Map<string, number>();
   #seenCount = 0;
   /** The seen files that were missing at the last check, and the time of the next check. */
   #missing = { digests: new Set<string>(), checkAt: 0 };
@@ -125,7 +131,9 @@ export class DirectoryWatch {
     const restMs = Math.min(REST_PER_SCAN * (now - startedAt), RETRY_FILE_MS);
     this.#scanAt = now + Math.max(this.#settings.pollMs, restMs);
     for (const path of withdrawn)
-      for (const files of [this.#unchecked, this.#waiting, this.#failed]) files.delete(path);
+      for (const files of [this.#unchecked, this.#waiting, this.#failed, this.#doubtful])
+        files.delete(path);
+    for (const [path, until] of this.#doubtful) if (until <= now) this.#doubtful.delete(path);
     for (const file of settled) this.#unchecked.set(file.path, file);
     for (const failure of this.#failed.values()) {
       if (failure.retryAt > now) continue;
@@ -140,7 +148,9 @@ export class DirectoryWatch {
       const { seen } = await this.#admission(files);
       for (const file of files) {
         this.#unchecked.delete(file.path);
-        if (!seen.has(file.digest)) this.#waiting.set(file.path, file);
+        const found = seen.has(file.digest) ? this.#replacements.examine(file) : file;
+        if (found === 'unknown') this.#doubtful.set(file.path, this.#ports.now() + DOUBT_SHOWN_MS);
+        else if (found !== 'unchanged') this.#waiting.set(file.path, found);
       }
     }
   }
@@ -153,7 +163,8 @@ export class DirectoryWatch {
     const admission = await this.#admission(files);
     let { capacity } = admission;
     for (const file of files) {
-      if (!admission.seen.has(file.digest)) {
+      if (admission.seen.has(file.digest)) this.#replacements.remember(file);
+      else {
         if (capacity-- <= 0) return true;
         const outcome = await this.#start(file);
         if (outcome === 'blocked') return true;
@@ -165,13 +176,20 @@ export class DirectoryWatch {
     return false;
   }
 
-  async #start(file: SettledFile): Promise<'done' | 'blocked' | 'failed'> {
+  async #start(file: WaitingFile): Promise<'done' | 'blocked' | 'failed'> {
     try {
       if (!isFileName(posix.basename(file.path)))
         throw new Error(`its name has a backslash or more than ${NAME_LENGTH_MAX} characters`);
-      const blob = await this.#ports.upload(this.#content(file));
+      if (file.replaces !== undefined && (await this.#checksum(file)) === file.replaces.checksum) {
+        this.#replacements.remember(file, file.replaces.checksum);
+        return 'done';
+      }
+      const hash = createHash('sha256');
+      const blob = await this.#ports.upload(this.#content(file, hash));
       this.#stopped.signal.throwIfAborted();
-      return (await this.#ports.fire(file, blob)) ? 'done' : 'blocked';
+      if (!(await this.#ports.fire(file, blob))) return 'blocked';
+      this.#replacements.remember(file, hash.digest('base64'));
+      return 'done';
     } catch (error) {
       // The scanner reports the file again when it has settled.
       if (error instanceof FileChanged) return 'done';
@@ -185,11 +203,18 @@ export class DirectoryWatch {
     }
   }
 
-  async *#content(file: SettledFile): AsyncGenerator<Uint8Array> {
+  async #checksum(file: SettledFile): Promise<string> {
+    const hash = createHash('sha256');
+    for await (const bytes of this.#content(file)) hash.update(bytes);
+    return hash.digest('base64');
+  }
+
+  async *#content(file: SettledFile, hash?: Hash): AsyncGenerator<Uint8Array> {
     for (let offset = 0; offset < file.size;) {
       const bytes = await this.#request({ type: 'read', file, offset });
       if (bytes === undefined) throw new FileChanged();
       offset += bytes.length;
+      hash?.update(bytes);
       yield bytes;
     }
   }
@@ -240,11 +265,15 @@ export class DirectoryWatch {
     if (this.#seenCount >= SEEN_FILES_MAX)
       return `new files wait, because the trigger has reached its limit of ${SEEN_FILES_MAX} seen files; move processed files out of ${this.#settings.path}`;
     const [first] = this.#failed.values();
-    return first?.problem ?? '';
+    if (first !== undefined) return first.problem;
+    const [path] = this.#doubtful.keys();
+    if (path === undefined) return '';
+    const more = this.#doubtful.size === 1 ? '' : ` (and ${this.#doubtful.size - 1} more)`;
+    return `${join(this.#settings.path, path)}${more} may have been replaced: only its change time is new, and this node has not read its earlier content; touch it if it needs another run`;
   }
 }
 
-function firstOf(files: ReadonlyMap<string, SettledFile>, count: number): SettledFile[] {
+function firstOf(files: ReadonlyMap<string, WaitingFile>, count: number): WaitingFile[] {
   const values = files.values();
   return Array.from({ length: Math.min(count, files.size) }, () => values.next().value!);
 }

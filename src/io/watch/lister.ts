@@ -16,6 +16,7 @@ export interface ListedFile {
   readonly path: string;
   readonly size: number;
   readonly modifiedSeconds: number;
+  readonly changedSeconds: number;
   /** Changes whenever the file is written or replaced. It is comparable only on this node. */
   readonly stamp: string;
   /**
@@ -125,8 +126,16 @@ export class DirectoryLister {
     );
     if (stats === undefined || !stats.isFile() || stats.size === 0n) return;
     const modifiedSeconds = Number(stats.mtimeNs / 1_000_000_000n);
+    const changedSeconds = Number(stats.ctimeNs / 1_000_000_000n);
     const size = Number(stats.size);
-    listing.files.push({ path, size, modifiedSeconds, stamp: stampOf(stats), place });
+    listing.files.push({
+      path,
+      size,
+      modifiedSeconds,
+      changedSeconds,
+      stamp: stampOf(stats),
+      place,
+    });
   }
 
   #failed(listing: Listing, path: string, error: unknown): undefined {

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
-import { FORGET_AFTER_MS, READ_BYTES, RETRY_FILE_MS } from '../../../src/io/watch/limits.ts';
+import {
+  DOUBT_SHOWN_MS,
+  FORGET_AFTER_MS,
+  READ_BYTES,
+  RETRY_FILE_MS,
+} from '../../../src/io/watch/limits.ts';
 import { SEEN_FILES_KEPT, SEEN_FILES_MAX } from '../../../src/records/automation/files.ts';
 import { byTier } from '../../support/tiers.ts';
 import { SETTLED_MS, temporaryDirectory, WatchBench } from './watch-bench.ts';
@@ -107,6 +112,32 @@ test('a file is the same at another mount point and with coarser times', async (
   fs.utimesSync(`${path}/a`, 1001, 1001);
   await bench.settle();
   assert.deepEqual(bench.runs, ['a=x', 'a=y']);
+});
+
+test('new content starts a run even with the same size and modification time', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a');
+  for (const text of ['x', 'x', 'y', 'y']) {
+    overwrite(bench.at('a'), text);
+    await bench.settle();
+  }
+  bench.restart();
+  await bench.settle();
+  assert.deepEqual([bench.runs, bench.problem], [['a=x', 'a=y'], '']);
+});
+
+test('a possible replacement is reported if the earlier content is unknown', async (t) => {
+  const bench = new WatchBench(t);
+  bench.write('a');
+  overwrite(bench.at('a'), 'x');
+  await bench.settle();
+  bench.restart();
+  await bench.settle();
+  overwrite(bench.at('a'), 'y');
+  await bench.settle();
+  assert.match(bench.problem, /in.a may have been replaced.*touch it/);
+  await bench.after(DOUBT_SHOWN_MS);
+  assert.deepEqual([bench.runs, bench.problem], [['a=x'], '']);
 });
 
 test('a file that vanishes before it is read starts no run, unless it returns', async (t) => {

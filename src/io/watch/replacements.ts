@@ -1,0 +1,49 @@
+/**
+ * Notices when a seen file is replaced by one with the same size and modification time, as `cp -p`
+ * can do. Only its change time reveals that, and `chmod` sets that too, so the content decides.
+ */
+import { Hasher } from '../../core/lib/hash.ts';
+import { SEEN_FILES_MAX } from '../../records/automation/files.ts';
+import type { SettledFile } from './scanner.ts';
+
+export interface WaitingFile extends SettledFile {
+  /** The seen file that this one may have replaced. It starts a run only if its content differs. */
+  readonly replaces?: { readonly digest: string; readonly checksum: string };
+}
+
+interface Version {
+  readonly stamp: string;
+  /** It is undefined unless this watch has read the file. */
+  readonly checksum: string | undefined;
+}
+
+export class Replacements {
+  /** The last version of each seen file, by digest. Deleted files stay, because they may return. */
+  readonly #versions = new Map<string, Version>();
+
+  /** Records a version that needs no further run. */
+  remember({ digest, stamp, replaces }: WaitingFile, checksum?: string): void {
+    const key = replaces?.digest ?? digest;
+    this.#versions.delete(key);
+    this.#versions.set(key, { stamp, checksum });
+    if (this.#versions.size > SEEN_FILES_MAX)
+      this.#versions.delete(this.#versions.keys().next().value!);
+  }
+
+  /**
+   * Examines a file whose digest the trigger has seen.
+   * @returns The file under a new digest if its content has to be compared, or `unknown` if it has
+   * changed in some way and there is nothing to compare it with.
+   */
+  examine(file: SettledFile): WaitingFile | 'unchanged' | 'unknown' {
+    const known = this.#versions.get(file.digest);
+    if (known?.stamp === file.stamp) return 'unchanged';
+    if (known?.checksum === undefined) {
+      this.remember(file);
+      return known === undefined ? 'unchanged' : 'unknown';
+    }
+    // Every node that sees this change derives the same digest, so it starts one run.
+    const digest = new Hasher().text(file.digest).number(file.changedSeconds).hex().slice(16);
+    return { ...file, digest, replaces: { digest: file.digest, checksum: known.checksum } };
+  }
+}
