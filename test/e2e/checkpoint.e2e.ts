@@ -1,6 +1,6 @@
 /** A module that is lost goes on elsewhere from its last checkpoint. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BlobListJson } from '../../src/io/http/views/blobs.ts';
 import { runCli } from './support/cli.ts';
@@ -50,5 +50,23 @@ while [ ! -e ${gate} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.05; do
       Number(ended.moduleList[0]?.values['from']) > 0,
       JSON.stringify(ended.moduleList[0]?.values),
     );
+    await cluster.launch(worker.name);
+    await cluster.ready();
+  });
+
+  await step('a checkpoint written on SIGTERM moves off a stopping node', async () => {
+    const file = join(cluster.root, 'last.yaml');
+    const ready = join(cluster.root, 'ready');
+    const run = `if [ -e ${ready} ]; then echo "from=$(cat state/n)" >> "$SKEIN_OUTPUT"; exit; fi
+trap 'echo last > state/n; exit 0' TERM; echo early > state/n; sleep 2; : > ${ready}
+while :; do sleep 0.1 & wait; done`;
+    writeFileSync(file, JSON.stringify({ modules: { m: { run, checkpoint: 'state every 1s' } } }));
+    const { dataDir } = await cluster.leader();
+    const runId = (await runCli(cluster, ['run', file, '-d', '--data-dir', dataDir])).stdout.trim();
+    const begun = await cluster.run(runId, 'it has a checkpoint', () => existsSync(ready));
+    const worker = cluster.alive.find(({ name }) => name === begun.moduleList[0]?.node)!;
+    await runCli(cluster, ['stop', '--now', '--data-dir', worker.dataDir]);
+    await worker.exited;
+    assert.equal((await cluster.final(runId)).moduleList[0]?.values['from'], 'last');
   });
 });

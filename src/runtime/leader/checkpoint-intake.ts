@@ -5,16 +5,17 @@
  *
  * When an execution ends, its last checkpoint is recorded immediately, because its node still has
  * the files and the next attempt is about to start. The exception is a leaving node, which may be
- * gone before a large checkpoint is copied.
+ * gone before a large checkpoint is copied. Its modules are requeued only after a short wait for the
+ * copy.
  */
-import { liveFences } from '../../core/cell/state/accessors.ts';
+import { liveFences, moduleName } from '../../core/cell/state/accessors.ts';
 import { blobsOf } from '../../core/cell/spec/files.ts';
 import { moduleAt, type Checkpoint } from '../../core/cell/state/state.ts';
-import type { RunningClaim } from '../../core/cell/spec/types.ts';
+import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { CopiesInit } from './copies-init.ts';
-import { UNTRACKED_REQUESTS_MAX } from '../blobs/limits.ts';
+import { HAND_OVER_NOW_MS, UNTRACKED_REQUESTS_MAX } from '../blobs/limits.ts';
 import { rankedNodes } from '../blobs/ranked-nodes.ts';
 
 type Checkpointed = Extract<WorkMessage, { type: 'checkpoint' }>;
@@ -41,6 +42,8 @@ interface Pending {
   newer: Checkpointed | undefined;
   /** Cancels the copy request; undefined while the checkpoint is still queued. */
   giveUp: (() => void) | undefined;
+  /** The time until which the execution's result waits for the copy, in monotonic ms. */
+  heldUntil?: number | undefined;
 }
 
 export class CheckpointIntake {
@@ -73,6 +76,25 @@ export class CheckpointIntake {
   }
 
   /**
+   * Whether to leave results unanswered, so that their node sends them again. That applies if they
+   * only requeue the modules of a stopping node, whose checkpoints are still being copied.
+   */
+  holds(items: readonly Pick<ResultItem, 'fence' | 'outcome'>[]): boolean {
+    if (items.some(({ outcome }) => outcome.error?.code !== 'NODE_STOPPING')) return false;
+    const now = this.#init.context.now();
+    const copying = items.flatMap(({ fence }) => this.#pending.get(fence) ?? []);
+    for (const pending of copying) pending.heldUntil ??= now + HAND_OVER_NOW_MS;
+    return copying.some(({ heldUntil = 0 }) => now < heldUntil);
+  }
+
+  /** Counts the checkpoints for which a leaving node has to stay. */
+  handOver(node: NodeId): number {
+    return [...this.#pending.values()].filter(
+      ({ from, heldUntil }) => from === node && heldUntil !== undefined,
+    ).length;
+  }
+
+  /**
    * Records the last checkpoints of executions that have ended. Call this before proposing their
    * results, because the reducer rejects later checkpoints.
    * @param leaves Whether their node is leaving and may be gone soon.
@@ -84,8 +106,19 @@ export class CheckpointIntake {
       this.#close(fence, pending);
       const newest = pending.newer ?? pending.copied;
       if (!leaves || this.#earlier(newest) === undefined) this.#record(newest);
+      else this.#reportDropped(pending.from, newest);
     }
     this.#askNext();
+  }
+
+  #reportDropped(from: NodeId, { claim }: Checkpointed): void {
+    const { context, state } = this.#init;
+    const module = moduleAt(state(), claim.run, claim.module)!;
+    context.note(
+      'warn',
+      'checkpoint-not-kept',
+      `${moduleName(module)} in run ${module.run.shortId} continues from an earlier checkpoint, because its last one could not be copied before ${context.nameOf(from)} left`,
+    );
   }
 
   /**
@@ -146,11 +179,11 @@ export class CheckpointIntake {
   }
 
   #copied(fence: Fence, pending: Pending, isKept: boolean): void {
-    const { from, copied, newer } = pending;
+    const { copied, newer } = pending;
     this.#close(fence, pending);
     if (isKept) this.#record(copied);
     if (newer !== undefined)
-      this.#pending.set(fence, { from, copied: newer, newer: undefined, giveUp: undefined });
+      this.#pending.set(fence, { ...pending, copied: newer, newer: undefined, giveUp: undefined });
   }
 
   #close(fence: Fence, pending: Pending): void {

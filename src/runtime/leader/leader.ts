@@ -354,6 +354,7 @@ export class Leader {
             `dropped a result from ${this.#context.nameOf(from)} for a module that is assigned to another node`,
             { from },
           );
+        if (this.#copies.checkpoints.holds(message.items)) return;
         this.#copies.checkpoints.ended(message.items, this.sessions.ofNode(from)?.slots === 0);
         const items = message.items.map((item) => attributeExhaustion(this.#state, item));
         this.#results.add(items, (verdicts) => {
@@ -615,7 +616,11 @@ export class Leader {
    * @returns How many modules still have their files only on that node.
    */
   handOver(node: NodeId): number {
-    return Math.max(this.#copies.handOver(node), this.#repair.handOver(node));
+    return Math.max(
+      this.#copies.handOver(node),
+      this.#copies.checkpoints.handOver(node),
+      this.#repair.handOver(node),
+    );
   }
 
   /** Ends the session of a leaving node. */

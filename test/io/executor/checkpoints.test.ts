@@ -3,7 +3,7 @@
  * its next execution.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
@@ -202,3 +202,40 @@ test('checkpoints do not begin when the execution has ended while its inputs wer
   await assert.rejects(checkpoints.start(AbortSignal.abort()), { name: 'AbortError' });
   assert.deepEqual(readdirSync(work), []);
 });
+
+for (const code of ['NODE_STOPPING', 'MODULE_TIMEOUT'] as const)
+  test(`a checkpoint written on ${code} is saved, unless its module was killed [full]`, async (t) => {
+    const one = lab(t);
+    const options = { spec: { checkpoint: { folder: 'state', everyMs: 3_600_000 } } };
+    const write = 'printf last > state/n';
+    const idle = `: > ${one.gate}; while :; do sleep 0.05 & wait; done`;
+    const source = `
+      import { once } from 'node:events';
+      import { writeFileSync } from 'node:fs';
+      export async function work({ checkpointDir, signal }) {
+        writeFileSync(${JSON.stringify(one.gate)}, '');
+        await once(signal, 'abort');
+        writeFileSync(checkpointDir + '/n', 'last');
+      }`;
+    for (const [execution, expected] of [
+      [command(`trap '${write}; exit 0' TERM; ${idle}`, options), ['last']],
+      [command(`trap 'exit 143' TERM; ${write}; ${idle}`, options), []],
+      [bundled(source, 'work', options), ['last']],
+      [command(`${write}; ${idle}`, options), []],
+    ] as const) {
+      const ended = new Promise<Outcome>((resolve) =>
+        one.executor.start(execution, resolve, (ref) => one.kept.push(ref)),
+      );
+      assert.ok(await until(() => existsSync(one.gate)));
+      rmSync(one.gate);
+      one.executor.cancel(execution.fence, 'grace', code);
+      const { error, tail } = await ended;
+      const saved = await Promise.all(one.kept.splice(0).map(({ cid }) => one.node.files(cid)));
+      const texts = saved.flat().map(({ cid }) => readFileSync(pathOf(one, cid), 'utf8'));
+      assert.deepEqual([error?.code, texts], [code, expected]);
+      assert.match(
+        tail,
+        texts.length > 0 ? /saving the checkpoint/ : /not saved.*may be incomplete/,
+      );
+    }
+  });

@@ -13,6 +13,7 @@ import {
   removeExecutionDirectory,
   type ExecutionDirectory,
 } from '../workdir/working-directory.ts';
+import { isResumable } from '../shared/node-condition.ts';
 
 /** All executions share this abort reason, because capturing a stack trace is expensive. */
 const ENDED = new DOMException('the execution has ended', 'AbortError');
@@ -131,6 +132,19 @@ export class JobFiles {
     }
     this.#succeeded = true;
     return undefined;
+  }
+
+  /** Whether `afterStop` has work to do for an execution that was stopped with this code. */
+  hasAfterStop(code: string): boolean {
+    return isResumable(code) && this.#hooks.some((hook) => hook.afterStop !== undefined);
+  }
+
+  /** See `Hook.afterStop`. */
+  afterStop(isOrderly: boolean, log: Pick<OutputLog, 'append'>): Promise<void> {
+    const print = (line: string): void => void log.append(Buffer.from(`skein: ${line}\n`));
+    return this.#during(async () => {
+      for (const hook of this.#hooks) await hook.afterStop?.(isOrderly, print);
+    });
   }
 
   /** Returns the output files of a successful execution. Rejects if a hook throws. */

@@ -34,6 +34,10 @@ export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, 
       await checkpoints.start(over);
       return { [CHECKPOINT_VARIABLE]: checkpoints.folder };
     },
+    async afterStop(isOrderly, print) {
+      const line = await checkpoints?.finish(isOrderly);
+      if (line !== undefined) print(line);
+    },
     close: () => checkpoints?.stop(),
   };
 };
@@ -70,6 +74,9 @@ export class Checkpoints {
   readonly #init: CheckpointsInit;
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
+  /** Whether the module has exited, so that only the last copy remains to be made. */
+  #isFinishing = false;
+  #taking: Promise<void> | undefined;
   #count = 0;
   /** The fingerprint of the directory at the last checkpoint. */
   #seen = '';
@@ -100,8 +107,33 @@ export class Checkpoints {
     clearTimeout(this.#timer);
   }
 
+  /**
+   * Makes the last copy after the module was stopped. A killed module may have left a file half
+   * written, which must not replace a sound checkpoint.
+   * @returns A line for the module's log, unless there was nothing to save.
+   */
+  async finish(isOrderly: boolean): Promise<string | undefined> {
+    this.#isFinishing = true;
+    clearTimeout(this.#timer);
+    if (!isOrderly) this.stop();
+    const unsaved = 'warning: the latest changes to the checkpoint were not saved';
+    try {
+      await this.#taking;
+      if (isOrderly) {
+        await this.#copied();
+        return this.#last === '' ? undefined : 'saving the checkpoint';
+      }
+      if (stateOf(await list(this.folder)) === this.#seen) return undefined;
+      return `${unsaved}, because they may be incomplete. Handle SIGTERM and exit with code 0, or return from the function, within \`grace\`; in a script, start the program with \`exec\``;
+    } catch (error) {
+      const why = error instanceof Changed ? 'it was still changing' : (error as Error).message;
+      return `${unsaved}: ${why}`;
+    }
+  }
+
   #plan(delayMs: number): void {
-    if (!this.#stopped) this.#timer = setTimeout(() => void this.#take(), delayMs);
+    if (this.#stopped || this.#isFinishing) return;
+    this.#timer = setTimeout(() => void (this.#taking = this.#take()), delayMs);
   }
 
   async #take(): Promise<void> {
@@ -129,8 +161,8 @@ export class Checkpoints {
     const { folder } = this;
     const { copyFolder, taken } = this.#init;
     // If the previous copy still exists, the node has not picked it up yet. Skip this round, so
-    // that at most one copy is pending.
-    if (this.#last !== '' && (await exists(this.#last))) return 'busy';
+    // that at most one periodic copy is pending.
+    if (!this.#isFinishing && this.#last !== '' && (await exists(this.#last))) return 'busy';
     const found = await list(folder);
     const state = stateOf(found);
     if (state === this.#seen || !found.some(({ isFile }) => isFile)) return 'same';

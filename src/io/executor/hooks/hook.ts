@@ -43,6 +43,12 @@ export interface Hook {
     folder: ExecutionDirectory,
     succeeded: boolean,
   ): Promise<readonly StagedFile[] | undefined>;
+  /**
+   * Runs before `afterExit` if a timeout or the node's shutdown has stopped the module. It must not
+   * reject.
+   * @param isOrderly Whether the module exited without an error within its grace period.
+   */
+  afterStop?(isOrderly: boolean, print: (line: string) => void): Promise<void>;
   /** Abandons the optional work of `afterExit`, because the execution has been cancelled. */
   hurry?(): void;
   /** Releases timers and other resources. Runs however the execution ends, even during `beforeStart`. */

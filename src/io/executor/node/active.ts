@@ -59,8 +59,8 @@ export interface ActiveExecution {
    * 'output' for only its log. The value is '' until storing begins.
    */
   recording: 'files' | 'output' | '';
-  /** Whether one of the execution's checkpoints is being stored. */
-  checkpointing: boolean;
+  /** Resolves when the checkpoints that have arrived so far are stored. */
+  checkpointing: Promise<void> | undefined;
 }
 
 /**

@@ -132,7 +132,7 @@ class NodeExecutor implements ProcessExecutor {
       taken: [],
       cached: [],
       recording: '',
-      checkpointing: false,
+      checkpointing: undefined,
     };
     const { fence, spec } = execution;
     if (this.#stopped)

@@ -7,8 +7,6 @@ import type { Line } from '../shared/lines.ts';
 
 interface Checkpointed {
   readonly execution: Execution;
-  /** Whether a checkpoint is being stored. Others that arrive meanwhile are discarded. */
-  checkpointing: boolean;
 }
 
 interface CheckpointSink<T> {
@@ -26,11 +24,9 @@ export async function storeCheckpoint<T extends Checkpointed>(
   active: T | undefined,
   { shelf, kept, notify }: CheckpointSink<T>,
 ): Promise<void> {
-  const wanted = active?.checkpointing === false ? active : undefined;
-  if (wanted !== undefined) wanted.checkpointing = true;
   try {
-    const files = await recordCheckpoint(line, wanted && shelf);
-    if (files !== undefined && wanted !== undefined) kept(wanted, files);
+    const files = await recordCheckpoint(line, active && shelf);
+    if (files !== undefined && active !== undefined) kept(active, files);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     notify({
@@ -38,7 +34,5 @@ export async function storeCheckpoint<T extends Checkpointed>(
       event: 'checkpoint-not-kept',
       message: `could not store a checkpoint of ${active?.execution.spec.name ?? 'a module'}: ${message}`,
     });
-  } finally {
-    if (wanted !== undefined) wanted.checkpointing = false;
   }
 }

@@ -20,6 +20,7 @@ import { stopMessage } from '../drivers/job.ts';
 import { storeCheckpoint } from './store-checkpoint.ts';
 import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE, SUPERVISOR_IDLE_MS } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
+import { isResumable } from '../shared/node-condition.ts';
 import { RecentSources } from '../shared/recent-sources.ts';
 import { systemMonotonicMs } from '../shared/messages.ts';
 import type {
@@ -355,7 +356,8 @@ export class SupervisedExecutions {
     const { outputs } = filesOf(active.execution.spec);
     const { kept, cached, services } = active;
     const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
-    if (!hasFiles && (kept ?? services) === undefined && cached.length === 0)
+    const checkpoints = isResumable(outcome.error?.code) ? active.checkpointing : undefined;
+    if (!hasFiles && (kept ?? services ?? checkpoints) === undefined && cached.length === 0)
       return this.#finish(active, outcome);
     // The execution counts as running until its files are stored, so it can be cancelled and its
     // fence cannot be reused.
@@ -370,15 +372,21 @@ export class SupervisedExecutions {
       observer,
     );
     const all = services?.record(files, this.blobStore, observer) ?? files;
-    void Promise.all([all, caches]).then(([whole]) => {
+    void Promise.all([all, caches, checkpoints]).then(([whole]) => {
       if (!this.#told.has(active.id)) return;
       const { durationMs } = timesOf(active, clock);
       this.#finish(active, hasFiles ? { ...whole, durationMs } : whole);
     });
   }
 
+  /** Stores an execution's checkpoints one at a time, so that the newest is reported last. */
   #keep(line: Line, active: ActiveExecution | undefined): void {
-    void storeCheckpoint(line, active?.recording === '' ? active : undefined, {
+    const stored = active?.checkpointing?.then(() => this.#store(line)) ?? this.#store(line);
+    if (active !== undefined) active.checkpointing = stored;
+  }
+
+  #store(line: Line): Promise<void> {
+    return storeCheckpoint(line, this.#told.get(line.id), {
       shelf: this.#init.files,
       kept: (execution, files) =>
         void (this.#told.get(line.id) === execution && execution.checkpointed?.(files)),

@@ -53,3 +53,8 @@ export function messageOfError(error: unknown): string {
 export function tailAtEnd(printed: string, code: string, message: string, began: boolean): string {
   return printed === '' && began && code === 'NODE_EXHAUSTED' ? `${message}\n` : printed;
 }
+
+/** Whether an execution that was stopped with this code may leave a last checkpoint for the next. */
+export function isResumable(code: string | undefined): boolean {
+  return code === 'MODULE_TIMEOUT' || code === 'NODE_STOPPING';
+}

@@ -94,6 +94,8 @@ export class CommandJob implements Job {
   /** The timers of the current state. Every transition clears them. */
   #timers: NodeJS.Timeout[] = [];
   #timeout: NodeJS.Timeout | undefined;
+  /** Whether the command has handled SIGTERM, and all its processes have exited in time. */
+  #isOrderly = false;
 
   constructor(id: number, head: RunHead, tools: CommandTools, start: StartProcess = startShell) {
     this.id = id;
@@ -310,7 +312,11 @@ export class CommandJob implements Job {
    * the rest of the grace period.
    */
   #awaitGroup(process: CommandProcess, code: ErrorCode, pollMs: number): void {
-    if (!process.groupLives) return void this.#kill(process, code);
+    if (!process.groupLives) {
+      // Any other code may come from a wrapper whose child the signal has killed.
+      this.#isOrderly = process.exit.code === 0;
+      return void this.#kill(process, code);
+    }
     const nextMs = Math.min(2 * pollMs, GROUP_POLL_MAX_MS);
     this.#after(pollMs, () => this.#awaitGroup(process, code, nextMs));
   }
@@ -344,19 +350,21 @@ export class CommandJob implements Job {
       state.code === 'MODULE_TIMEOUT' && state.process.failedStep?.wasCancelled === false;
     if (state.code === '' && error !== undefined) this.#end(notStarted(error));
     else if (state.code === '' || failedFirst) void this.#settle(state.process);
-    else if (state.code === 'MODULE_TIMEOUT') void this.#settleLate(state.process);
+    else if (state.code === 'MODULE_TIMEOUT' || this.#files.hasAfterStop(state.code))
+      void this.#settleStopped(state.process, state.code);
     else this.#end(this.#stopped(state.code));
   }
 
   /**
-   * Ends a command that timed out. The `afterExit` hooks run first, as they do for any failed
-   * command.
+   * Ends a command that was stopped, once its hooks have run. After a timeout, those include the
+   * `afterExit` hooks, as for any failed command.
    */
-  async #settleLate(process: CommandProcess): Promise<void> {
+  async #settleStopped(process: CommandProcess, code: ErrorCode): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
     await this.#stopCompanions();
-    const taken = await this.#files.afterFailure();
-    this.#end({ ...this.#stopped('MODULE_TIMEOUT'), taken });
+    await this.#files.afterStop(this.#isOrderly, this.#log);
+    const taken = code === 'MODULE_TIMEOUT' ? await this.#files.afterFailure() : [];
+    this.#end({ ...this.#stopped(code), taken });
   }
 
   /** Ends a command that exited by itself, after determining its result. */

@@ -224,7 +224,7 @@ export class CallJob implements Job {
 
   /** Handles the function returning or throwing. `head` and `values` are untrusted JSON text. */
   returned(head: string, values: string): void {
-    if (this.#state.name === 'stopping') return this.#stopped(this.#state.code);
+    if (this.#state.name === 'stopping') return this.#stopped(this.#state.code, isSuccess(head));
     // The process may report the end more than once. Only the first report counts.
     if (this.#state.name !== 'running') return;
     // Looking for an excuse takes several system calls, and a success needs none.
@@ -285,7 +285,7 @@ export class CallJob implements Job {
   /** Enters the `taking` state, in which the `afterExit` hooks collect the job's files. */
   #take(): void {
     const startedAt = this.#startedAt!;
-    this.#become({ name: 'taking', startedAt }, 'running', 'stopping');
+    this.#become({ name: 'taking', startedAt }, 'running', 'stopping', 'taking');
   }
 
   /**
@@ -340,8 +340,12 @@ export class CallJob implements Job {
       : undefined;
   }
 
-  #stopped(code: ErrorCode): void {
-    this.#fail(code, stopMessage(code, this.head), null);
+  /** @param isOrderly Whether the function has returned within its grace period. */
+  #stopped(code: ErrorCode, isOrderly = false): void {
+    const fail = (): void => this.#fail(code, stopMessage(code, this.head), null);
+    if (this.#state.name !== 'stopping' || this.#files?.hasAfterStop(code) !== true) return fail();
+    this.#take();
+    void this.#files.afterStop(isOrderly, this.log).then(fail);
   }
 
   #headOf(code: ErrorCode | '', message: string, exitCode: number | null): EndHead {
