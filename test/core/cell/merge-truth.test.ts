@@ -9,6 +9,7 @@ import { ALL_STATUSES_MASK, SUMMARY_VALUES_BYTES_MAX } from '../../../src/core/c
 import { executionsOf } from '../../../src/core/cell/state/execution-history.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
+import { shownNote, warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import { cellId, nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
@@ -299,6 +300,24 @@ test('a result gathered from a list of another length does not stand in for the 
   for (const index of [4, 5]) execute(here, index);
   merge(there, here);
   assert.deepEqual(phasesOf(runOf(here)).slice(2, 4), ['ready', 'waiting']);
+});
+
+test('a run warns about the items of a list that a merge has discarded', () => {
+  const warning =
+    'each had another list on one side of a partition; the results of its items are not recorded (1 of 3 had started)';
+  for (const level of [5, LEVEL])
+    for (const endsFirst of [false, true]) {
+      const modules = [module('list'), module('each', [0], { foreach })];
+      const { there, here } = parted((cell) => cell.submit(modules, 'k'), level);
+      execute(there, 0, succeeded({ list: [1, 2, 3] }));
+      execute(there, 2);
+      execute(here, 0, succeeded({ list: [7] }));
+      if (endsFirst) execute(here, 2);
+      merge(there, here);
+      if (!endsFirst) execute(here, 2);
+      const warnings = runOf(here).modules.flatMap(({ note }) => warningIn(shownNote(note)) ?? []);
+      assert.deepEqual(warnings, level === 5 ? [] : [warning]);
+    }
 });
 
 function deployedApart(listHere: string[]) {

@@ -35,6 +35,7 @@ import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { isOutdated, keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { failIfOverruled, overrules } from './waits.ts';
+import { warnOfDiscardedItems } from './discarded-items.ts';
 
 /**
  * Adds a run that this cell does not have.
@@ -206,6 +207,7 @@ function keepResults(
       noteModuleRanTwice(state, module, theirs);
       if (isFinal(module.phase) || theirs.phase === 'succeeded') keepHistory(state, module, theirs);
     }
+    warnOfDiscardedItems(state, own.modules[template]!, other);
     same[template] = sameResults(state, own, other, template) ? 1 : 0;
   }
   for (const result of other.deferred?.values() ?? [])

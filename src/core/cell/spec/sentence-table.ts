@@ -109,6 +109,10 @@ export const notes = {
     stored: 'executed twice, also on {node}: the cluster was in two parts',
     shown: 'ran twice during a partition, also on {node}',
   },
+  itemsDiscarded: {
+    stored:
+      '{module} had another list on one side of a partition; the results of its items are not recorded ({count} of {total} had started)',
+  },
   succeededElsewhere: {
     stored: 'succeeded during a partition, while the other side recorded it as {phase}',
   },

@@ -164,8 +164,10 @@ export function shownError(error: ModuleError | null | undefined): ModuleError |
   return { ...error, message: translate(error.message, 'error') };
 }
 
-/** Returns the warning about failed values that the reducer has added to a module's note. */
+const warnings: readonly SentenceCode[] = ['failedValuesUnset', 'itemsDiscarded'];
+
+/** Returns the warning that Skein has added to a module's note. */
 export function warningIn(note: string): string | undefined {
   const warning = (valuesIn(note, 'warning') ?? valuesIn(note, 'withWarning'))?.['warning'] ?? '';
-  return valuesIn(warning, 'failedValuesUnset') === undefined ? undefined : warning;
+  return warnings.some((code) => valuesIn(warning, code) !== undefined) ? warning : undefined;
 }

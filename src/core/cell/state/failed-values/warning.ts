@@ -1,7 +1,7 @@
 /** Warns in a module's note when `failed-values` is not set although it makes a difference. */
 import { scriptOf } from '../../../../records/actions.ts';
 import { NOTE_LENGTH_MAX } from '../../spec/limits.ts';
-import { beginsAs, sentence, warningIn } from '../../spec/sentences.ts';
+import { beginsAs, sentence, valuesIn } from '../../spec/sentences.ts';
 import type { ModulePhase } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
 import { countingNeeds } from '../conditions.ts';
@@ -30,7 +30,7 @@ export function withFailedValuesWarning(
   if (!hasRead || spec.failedValues !== undefined) return note;
   const failed = countingNeeds(spec).filter((need) => hasFailed(module.run.modules[need]!));
   // A note that a merge brings may have the warning already.
-  if (failed.length === 0 || warningIn(note) !== undefined) return note;
+  if (failed.length === 0 || valuesIn(note, 'failedValuesUnset') !== undefined) return note;
   const reads = valueReaderOf(module, phase !== 'skipped');
   const differences = failed.filter(reads).flatMap((need) => differenceOf(module, need) ?? []);
   if (differences.length === 0) return note;
