@@ -41,6 +41,7 @@ import { nextTime } from '../../core/schedule/cron.ts';
 import { WaitKeeper } from '../waits/wait-keeper.ts';
 import { WorkerDesk } from '../http-workers/desk.ts';
 import { Scaler } from '../elastic/scaler.ts';
+import { orderWarning } from '../../core/cell/merge/group-order.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
 const IDLE_REPLIES_PER_CONTACTS = 10;
@@ -290,6 +291,11 @@ export class Leader {
           );
         else this.#copies.made(event.run, event.module);
         return;
+      case 'runAdopted': {
+        const warning = orderWarning(this.#state, this.#state.runs.get(event.run));
+        if (warning !== undefined) this.#context.note('warn', 'run-order-doubtful', warning);
+        return;
+      }
       case 'checkpointed':
         this.#copies.checkpointed(event.run, event.module);
         return;

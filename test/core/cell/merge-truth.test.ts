@@ -1,6 +1,7 @@
 /** Goal: after a merge, the record of a run tells what happened on both sides. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { orderWarning } from '../../../src/core/cell/merge/group-order.ts';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
@@ -189,6 +190,22 @@ test('a run that was replaced while it waited here cleans up what it did there',
   assert.equal(here.claim(runOf(here, 'last').number, 0, [...here.state.sessions.keys()][1]!), 0);
   execute(here, 2);
   start(here, 0, 'last');
+});
+
+test('an order of two runs that clock skew could have reversed is reported', () => {
+  for (const gapMs of [5000, 120_000])
+    for (const hasStarted of [false, true]) {
+      const { there, here } = parted();
+      submitTo(there, 'older');
+      there.now = here.now += gapMs;
+      there.open('c');
+      submitTo(here, 'newer');
+      if (hasStarted) execute(here, 0, succeeded(), 'newer');
+      merge(there, here);
+      const older = runOf(here, 'older');
+      const report = hasStarted ? older.reason : (orderWarning(here.state, older) ?? '');
+      assert.equal(report.includes('only the clocks'), gapMs === 5000, report);
+    }
 });
 
 test('of two runs of a group that have both made progress, the older one is cancelled', () => {

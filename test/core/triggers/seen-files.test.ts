@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { isOlder } from '../../../src/core/cell/merge/group-order.ts';
 import { stateHash } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
@@ -186,4 +187,15 @@ test('the revision changes with what a watcher must know, and not with each file
     [watchRevision(cell.state), cell.state.tables.triggerWatchers.rows.size],
     ['', 0],
   );
+});
+
+test('a merge orders the runs of one trigger as they were started', () => {
+  const { cell } = withTrigger();
+  cell.apply({ type: 'level', level: 6 });
+  for (const path of 'abcdefgh') fire(cell, path);
+  const runs = [...cell.state.runs.values()];
+  assert.equal(runs.length, 8);
+  for (const [at, run] of runs.entries())
+    for (const [otherAt, other] of runs.entries())
+      assert.equal(isOlder(cell.state, run, other), at < otherAt);
 });

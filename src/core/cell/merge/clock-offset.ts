@@ -2,7 +2,7 @@
 import type { ModuleRecord, RunRecord, Writable } from '../state/state.ts';
 
 /** Smaller offsets are transfer delay or normal clock skew, and are not corrected. */
-const CLOCKS_DIFFER_MS = 60_000;
+export const CLOCKS_DIFFER_MS = 60_000;
 
 /**
  * Shifts the timestamps of an imported run to this cell's clock, and clears its retry delays.

@@ -8,11 +8,15 @@ import { mutant } from '../../lib/mutants.ts';
 import { cancelledFor, hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { groupKeyOf, sortGroup } from '../state/groups.ts';
-import { originOf } from '../state/lineage.ts';
+import { originOf, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { CLOCKS_DIFFER_MS } from './clock-offset.ts';
+
+/** The level from which triggered runs are ordered by time, and a doubtful order is reported. */
+const CLOCK_ORDER_LEVEL = 6;
 
 /**
  * Moves an imported run from the end of its concurrency group's queue to its position by submission
@@ -56,7 +60,12 @@ function cancelIfOvertaken(
 ): void {
   if (isRunFinal(run.phase) || cancelledFor(run) !== undefined) return;
   if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(by)) return;
-  const reason = sentence('overtaken', { run: by.shortId, group: by.spec.concurrency!.group });
+  const names = { run: by.shortId, group: by.spec.concurrency!.group };
+  const seconds = Math.round((by.submittedAt - run.submittedAt) / 1000);
+  const reason =
+    state.level >= CLOCK_ORDER_LEVEL && isOrderDoubtful(state, run, by)
+      ? sentence('overtakenByClock', { ...names, seconds })
+      : sentence('overtaken', names);
   cancelRun(state, run, reason, events, run.startedAt !== 0);
 }
 
@@ -79,11 +88,44 @@ function holdsTurn(run: RunRecord): boolean {
  * all others by timestamp.
  */
 export function isOlder(state: CellState, run: RunRecord, other: RunRecord): boolean {
-  const later = run.number > other.number ? run : other;
-  if (!state.lineage.origins.has(later.number)) return later !== run;
+  const order = knownOrder(state, run, other) ?? run.submittedAt - other.submittedAt;
+  if (order !== 0) return order < 0;
+  // A trigger can start several runs within one millisecond, which must keep their order.
+  return hasTriggered(state, run, other) ? run.number < other.number : run.runId < other.runId;
+}
+
+/** Returns a negative number if `run` came first, or undefined if only clocks can tell. */
+function knownOrder(state: CellState, run: RunRecord, other: RunRecord): number | undefined {
+  if (!state.lineage.origins.has(Math.max(run.number, other.number)))
+    return run.number - other.number;
   const [home, otherHome] = [originOf(state, run.number), originOf(state, other.number)];
-  if (home.cell === otherHome.cell) return home.number < otherHome.number;
-  return run.submittedAt === other.submittedAt
-    ? run.runId < other.runId
-    : run.submittedAt < other.submittedAt;
+  if (home.cell !== otherHome.cell || hasTriggered(state, run, other)) return undefined;
+  return home.number - otherHome.number;
+}
+
+/** Whether any of the runs has the origin of a trigger, whose number is a hash and gives no order. */
+function hasTriggered(state: CellState, ...runs: readonly RunRecord[]): boolean {
+  if (state.level < CLOCK_ORDER_LEVEL) return false;
+  return runs.some(({ number }) => originOf(state, number).number >= TRIGGER_ORIGIN_MIN);
+}
+
+/** Whether a clock offset that a merge does not correct could have reversed two runs. */
+function isOrderDoubtful(state: CellState, run: RunRecord, other: RunRecord): boolean {
+  const isClose = Math.abs(run.submittedAt - other.submittedAt) < CLOCKS_DIFFER_MS;
+  return isClose && knownOrder(state, run, other) === undefined;
+}
+
+/** Returns a warning if an imported run's place in its group is doubtful and still matters. */
+export function orderWarning(state: CellState, run: RunRecord | undefined): string | undefined {
+  const group = run?.spec.concurrency?.group;
+  if (run === undefined || group === undefined) return undefined;
+  const key = groupKeyOf(group);
+  const others = isRunFinal(run.phase) ? (state.groups.get(key)?.runs ?? []) : state.runs.values();
+  for (const other of others) {
+    if (other.requestKey === run.requestKey || !isOrderDoubtful(state, run, other)) continue;
+    if (groupKeyOf(other.spec.concurrency?.group ?? '') !== key) continue;
+    const [older, newer] = isOlder(state, run, other) ? [run, other] : [other, run];
+    return `after a partition, only the clocks say that run ${newer.shortId} of group ${group} is newer than run ${older.shortId}, by less than a minute; check which run should be last`;
+  }
+  return undefined;
 }

@@ -137,6 +137,10 @@ export const reasons = {
     stored: 'the same request is run {run}',
     shown: 'duplicate of run {run}, which has the same request key',
   },
+  overtakenByClock: {
+    stored:
+      'replaced by run {run} of group {group} after a partition; only the clocks of the two sides say that it is newer, by {seconds} s, so check which run should be last',
+  },
   duplicateRemoved: {
     stored: 'the same request is run where the rest of the cluster was',
     shown: 'duplicate of a run on the other side of a partition',

@@ -11,6 +11,9 @@ import { runIdOf } from '../spec/run-id.ts';
 import type { CellState } from './state.ts';
 import type { Origin, DivergedCell } from './lineage-state.ts';
 
+/** The lowest number in a triggered run's origin. It is the first whose short ID has eight digits. */
+export const TRIGGER_ORIGIN_MIN = 2 ** 35;
+
 const FORMER_KEPT_MIN = 8;
 
 /** Returns the fence of the claim at `position` in log entry `index`. */

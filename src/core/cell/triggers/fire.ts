@@ -23,7 +23,7 @@ import { sentence } from '../spec/sentences.ts';
 import type { Command } from '../spec/types.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import type { Origin } from '../state/lineage-state.ts';
-import { numberOf, setOrigins } from '../state/lineage.ts';
+import { numberOf, setOrigins, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { clip } from '../state/mutate.ts';
 import { answerForKey } from '../state/requests.ts';
 import { newRun } from '../state/run-record.ts';
@@ -237,9 +237,6 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   return { reply, events };
 }
 
-/** The first run number whose short ID has eight digits. */
-const ORIGIN_NUMBER_MIN = 2 ** 35;
-
 /**
  * Derives the origin that every cell gives to the run of this occasion, so that a merge finds one
  * run. It covers everything that the spec is made from, because a merge pairs the modules of two
@@ -254,7 +251,7 @@ function sharedOrigin(state: CellState, command: Fire): Origin | undefined {
   const origin = {
     cell: new Hasher().text('trigger').text(row).hex() as CellId,
     number:
-      ORIGIN_NUMBER_MIN + Number.parseInt(hasher.number(timeOf(command)).hex().slice(0, 9), 16),
+      TRIGGER_ORIGIN_MIN + Number.parseInt(hasher.number(timeOf(command)).hex().slice(0, 9), 16),
   };
   return numberOf(state, origin) === undefined ? origin : undefined;
 }
