@@ -115,7 +115,12 @@ export class SimImageEngine implements ImageEngine {
     this.#later<NamedImage | undefined>(LOOKUP_MS, done, () => {
       if (this.#disk.unreadable.has(name)) return new ImageError('missing', 'content not found');
       if (image === undefined) return undefined;
-      const named = { id: image.id, architecture: image.architecture, changedAt: image.createdAt };
+      const named = {
+        id: image.id,
+        architecture: image.architecture,
+        changedAt: image.createdAt,
+        lacksTagTime: true,
+      };
       const others = this.#disk.platforms
         .get(name)
         ?.map(({ id, architecture }) => ({ id, architecture }));

@@ -9,6 +9,8 @@ export interface NamedImage {
   readonly architecture: string;
   /** When the image was built or, if the engine records that, last tagged, in wall-clock ms. */
   readonly changedAt: number;
+  /** Whether the engine does not record when an image was tagged. */
+  readonly lacksTagTime?: boolean;
   /** The images for other platforms that have the same name. */
   readonly others?: readonly Pick<NamedImage, 'id' | 'architecture'>[];
   /** Whether these images were given tags of Skein's own, so that they survive a rebuild. */

@@ -15,7 +15,10 @@ export interface ImageFailure {
   readonly reason: string;
 }
 
-export type ResolvedImage = { readonly type: 'resolved'; readonly id: ImageId } | ImageFailure;
+/** `warning` says why the user may have meant another image. */
+export type ResolvedImage =
+  | { readonly type: 'resolved'; readonly id: ImageId; readonly warning?: string }
+  | ImageFailure;
 
 /** `reference` names exactly the requested image in this node's engine. */
 export type LocalImage = { readonly type: 'ready'; readonly reference: string } | ImageFailure;

@@ -271,6 +271,8 @@ const listed = union({
     errorType: added(6, text(NAME_LENGTH_MAX)),
     /** `StoredImage.registryDigest` of the requested image. */
     registryDigest: added(6, digest),
+    /** How much more recently than `ageMs` says the image may have been tagged. */
+    ageDoubtMs: added(6, count),
   }),
   imageDone: struct({
     id: count,

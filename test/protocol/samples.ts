@@ -924,6 +924,7 @@ export const blobMessages: BlobMessage[] = [
     layers: ['sha256:2b'],
     errorType: '',
     registryDigest: 'sha256:4d',
+    ageDoubtMs: 7,
   },
   { type: 'imageDone', id: 15, error: '', parts: [{ digest: 'sha256:2b', cid, size: 7 }] },
   { type: 'caches', id: 11, name: 'anser', entries: [], removed: [] },

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import { warningIn } from '../../src/core/cell/spec/sentences.ts';
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import type { LocalImage, ResolvedImage } from '../../src/ports/images.ts';
 import { IMAGE_COPIES_MAX, IMAGE_RECENT_MS } from '../../src/runtime/images/limits.ts';
@@ -17,8 +18,8 @@ class Engines extends Scene {
   readonly a = this.cluster.nodes[0]!;
   readonly b = this.cluster.nodes[1]!;
 
-  constructor() {
-    super({ seed: 'images', mutants: new Set() }, { nodes: 2 });
+  constructor(nodes = 2) {
+    super({ seed: 'images', mutants: new Set() }, { nodes });
     this.form();
   }
 
@@ -70,6 +71,7 @@ test('a missing image is a failure of the module, and a dead engine one of the n
 test('an older image does not win while the engine that has the newer one is down [full]', () => {
   const lab = new Engines();
   lab.build(lab.b, ['old']);
+  lab.resolve(lab.b);
   const image = lab.build(lab.a, ['new']);
   lab.resolve(lab.b);
   lab.run(1000);
@@ -219,4 +221,21 @@ test('the tags that protect rebuilt images are removed, unless a run needs them 
   lab.run(1000);
   const removed = [pinned, ...later].filter(({ id }) => !lab.a.images.images.has(id));
   assert.deepEqual(removed, [later[0]]);
+});
+
+/** Runs a module in the image, and returns its warning or ''. */
+function warningOfRun(lab: Engines): string {
+  const key = lab.submit([inApp(100)]);
+  lab.demandSuccess(key, 60_000);
+  return warningIn(lab.runOf(key)!.modules[0]!.note) ?? '';
+}
+
+test('a run warns if an older image may have been tagged last [full]', () => {
+  const lab = new Engines();
+  lab.build(lab.b, ['old']);
+  lab.build(lab.a, ['new']);
+  lab.run(1000);
+  assert.match(warningOfRun(lab), new RegExp(`one on ${lab.a.name}.*when ${lab.b.name} tagged`));
+  lab.build(lab.a, ['newer']);
+  assert.equal(warningOfRun(lab), '');
 });

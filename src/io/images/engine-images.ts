@@ -83,7 +83,12 @@ export class EngineImages {
     const changedAt = Math.max(0, ...times.map((time) => Date.parse(time ?? '') || 0));
     const architecture = image.Architecture ?? '';
     if (!(await this.#isContainerd())) {
-      const found = { id: `sha256:${image.Id.replace('sha256:', '')}`, architecture, changedAt };
+      const found = {
+        id: `sha256:${image.Id.replace('sha256:', '')}`,
+        architecture,
+        changedAt,
+        ...(this.#engine.name === 'podman' && { lacksTagTime: true }),
+      };
       const matched = local === undefined ? name : built;
       const mayBeList =
         this.#engine.name === 'podman' && image.RepoTags?.includes(matched) !== true;

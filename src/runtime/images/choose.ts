@@ -30,6 +30,19 @@ export function newest(
     .toSorted((a, b) => b.changedAt - a.changedAt || (a.image < b.image ? -1 : 1))[0];
 }
 
+/** Returns a report of another image that may have been tagged after the chosen one. */
+export function possiblyNewer(
+  reports: readonly NodeReport[],
+  chosen: NodeReport,
+): NodeReport | undefined {
+  return reports.find(
+    ({ image, architecture, changedAt, ageDoubtMs = 0 }) =>
+      image !== chosen.image &&
+      architecture === chosen.architecture &&
+      changedAt + ageDoubtMs > chosen.changedAt,
+  );
+}
+
 /** Orders reports in the same way on every node, so that all send their request to one node. */
 export function ranked(reports: readonly NodeReport[], key: string): NodeReport[] {
   return reports

@@ -66,8 +66,16 @@ export class LocalImages {
     const since = last?.image?.id === found?.id ? last?.image?.changedAt : last?.at;
     const earliest = mutant(this.#context.init, 'image-rollback-unseen') ? 0 : (since ?? 0);
     const image = found && { ...found, changedAt: Math.max(found.changedAt, earliest) };
-    this.#table.setName(name, { image: image ?? null, at });
+    const isKnown = last !== undefined && (last.at === 0 || last.image?.id === found?.id);
+    const firstAt = isKnown ? (last.firstAt ?? last.at) : at;
+    this.#table.setName(name, { image: image ?? null, at, firstAt });
     return image;
+  }
+
+  /** Returns how long after its `changedAt` the last image found may have been given the name. */
+  ageDoubtMs(name: string): number {
+    const { image, firstAt = 0 } = this.#table.names.get(name) ?? {};
+    return image?.lacksTagTime === true ? Math.max(0, Math.round(firstAt - image.changedAt)) : 0;
   }
 
   /** Returns what the name referred to when the engine last answered. */

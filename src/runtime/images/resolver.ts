@@ -1,11 +1,12 @@
 /** Finds the image that a name refers to in the cluster, and has it pulled if no node has it. */
+import { sentence } from '../../core/cell/spec/sentences.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { ImageFailure, ImageId, ResolvedImage } from '../../ports/images.ts';
 import { IMAGES_LEVEL } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { all, type Flow } from '../flow.ts';
-import { imageArchitecture, newest, ranked, type NodeReport } from './choose.ts';
+import { imageArchitecture, newest, possiblyNewer, ranked, type NodeReport } from './choose.ts';
 import { IMAGE_PULLERS_MAX } from './limits.ts';
 import type { ImageRequests } from './requests.ts';
 
@@ -28,7 +29,7 @@ export class ImageResolver {
     const before = yield* this.survey(name, '');
     if ('reason' in before) return before;
     const known = this.#choose(before);
-    if (known !== undefined) return { type: 'resolved', id: known };
+    if (known !== undefined) return this.#resolved(name, known, this.#tagDoubt(before));
     const puller = yield* this.pull(name, before);
     if (typeof puller !== 'string') return puller;
     const after = yield* this.survey(name, '');
@@ -37,6 +38,21 @@ export class ImageResolver {
     if (id !== undefined && id !== '') return { type: 'resolved', id };
     const reason = `image ${name} was pulled by ${this.#context.nameOf(puller)}, which no longer reports it`;
     return { type: 'exhausted', reason };
+  }
+
+  #resolved(name: string, id: ImageId, why: string | undefined): ResolvedImage {
+    if (why === undefined) return { type: 'resolved', id };
+    const warning = sentence('imageDoubtful', { image: name, why });
+    this.#context.note('warn', 'image-doubtful', warning, { name, id });
+    return { type: 'resolved', id, warning };
+  }
+
+  #tagDoubt({ own, reports }: Survey): string | undefined {
+    const chosen = newest(reports, own.nodeArchitecture);
+    const other = chosen && possiblyNewer(reports, chosen);
+    if (chosen === undefined || other === undefined) return undefined;
+    const { nameOf } = this.#context;
+    return `the run uses the one on ${nameOf(chosen.node)}, but podman cannot tell when ${nameOf(other.node)} tagged another. Remove the tag that you do not want`;
   }
 
   /** An image for another architecture is a last resort, which this engine may be able to emulate. */

@@ -73,6 +73,7 @@ export class ImageServer {
       // An image of unknown architecture is still the one that this node would run.
       architecture: image === undefined ? '' : image.architecture || nodeArchitecture,
       ageMs: named === undefined ? 0 : Math.max(0, local.wall - named.changedAt),
+      ageDoubtMs: local.ageDoubtMs(name),
       hasWanted: stored !== undefined,
       layers: stored?.layers.slice(0, IMAGE_LAYERS_MAX) ?? [],
       errorType: result instanceof ImageError ? result.type : '',

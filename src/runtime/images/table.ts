@@ -11,6 +11,8 @@ export interface Sighting {
   readonly image: NamedImage | null;
   /** The time of the lookup, in wall-clock ms. */
   readonly at: number;
+  /** The time of the first lookup that found this image, or 0 if Skein pulled it. */
+  readonly firstAt?: number;
 }
 
 type Stored = readonly [

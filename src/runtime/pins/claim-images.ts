@@ -18,6 +18,8 @@ export interface PinnedImages {
   readonly type: 'pinned';
   readonly names: readonly ImageName[];
   readonly images: readonly ImagePin[];
+  /** The warnings about the images that this execution has chosen for the run. */
+  readonly warnings: readonly string[];
 }
 
 interface ReadyImages {
@@ -59,15 +61,17 @@ export class ClaimImages {
     const unique = [...new Set(names.map(({ name }) => name))].sort();
     const ask = (images: readonly ImagePin[]): Flow<PinReply> =>
       wait((done) => asking(this.#client.ask(execution.fence, images, done)));
+    const doubts = new Map<string, string>();
     let reply = yield* ask(unique.map((name) => ({ name, arch, id: '' })));
     while (reply.verdict === 'run' && reply.images.some(({ id }) => id === '')) {
-      const found = yield* all(reply.images.map((image) => this.#resolved(image)));
+      const found = yield* all(reply.images.map((image) => this.#resolved(image, doubts)));
       const failure = found.find((one) => 'type' in one);
       if (failure !== undefined) return failed(failure);
       reply = yield* ask(found as ImagePin[]);
     }
+    const warnings = reply.images.flatMap(({ id }) => doubts.get(id) ?? []);
     return reply.verdict === 'run'
-      ? { type: 'pinned', names, images: reply.images }
+      ? { type: 'pinned', names, images: reply.images, warnings }
       : refusal(reply);
   }
 
@@ -97,10 +101,13 @@ export class ClaimImages {
     }
   }
 
-  *#resolved(image: ImagePin): Flow<ImagePin | ImageFailure> {
+  /** @param doubts Receives the warning about the image, under its ID. */
+  *#resolved(image: ImagePin, doubts: Map<string, string>): Flow<ImagePin | ImageFailure> {
     if (image.id !== '') return image;
     const found = yield* wait<ResolvedImage>((done) => this.#images.resolve(image.name, done));
-    return found.type === 'resolved' ? { ...image, id: found.id } : found;
+    if (found.type !== 'resolved') return found;
+    if (found.warning !== undefined) doubts.set(found.id, found.warning);
+    return { ...image, id: found.id };
   }
 }
 

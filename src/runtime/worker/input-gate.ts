@@ -31,6 +31,7 @@ import {
 } from './claim-files.ts';
 import { namingItem } from './named-item.ts';
 import { RecentTrees } from './recent-trees.ts';
+import { sentence } from '../../core/cell/spec/sentences.ts';
 
 export interface ExecutionCallbacks {
   /**
@@ -256,9 +257,10 @@ export class InputGate {
       spec: { ...spec, timeoutMs },
       wholeTimeoutMs: spec.timeoutMs,
     };
+    const warnings = (pinned?.warnings ?? []).map((warning) => sentence('warning', { warning }));
     const done = (outcome: Outcome): void =>
       told.done({
-        ...(taken.caches.length === 0 ? outcome : withRemarks(outcome, taken.statusLines())),
+        ...withRemarks(outcome, warnings, taken.statusLines()),
         ...(pinned && outcome.ok && { images: pinned.images }),
       });
     this.#execute(ready, { ...told, done }, this.#context.now() - gathering.startedAt);
@@ -411,9 +413,14 @@ export class InputGate {
   }
 }
 
-function withRemarks(outcome: Outcome, remarks: readonly string[]): Outcome {
-  const { remark } = outcome;
-  return { ...outcome, remark: [...(remark === undefined ? [] : [remark]), ...remarks].join('; ') };
+/** Warnings come first, because the end of a long note is cut off. */
+function withRemarks(
+  outcome: Outcome,
+  warnings: readonly string[],
+  remarks: readonly string[],
+): Outcome {
+  const remark = [warnings, outcome.remark ?? [], remarks].flat().join('; ');
+  return remark === '' ? outcome : { ...outcome, remark };
 }
 
 function beginningOf(filesMs: number, beganMs: number): Pick<Outcome, 'beginning'> {

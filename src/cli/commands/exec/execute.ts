@@ -13,6 +13,7 @@ import { sendWrite, withAdvice } from '../../client/write.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { line, type CliIo, type StopSignal } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
+import { warningLines } from '../../output/module-warnings.ts';
 import { UploadMeter } from '../../output/upload-meter.ts';
 import { remoteBlobStore } from '../blob.ts';
 import { postRun } from '../run.ts';
@@ -206,6 +207,8 @@ async function run(
     // Files come first, so that they exist when a reader of standard output learns their names.
     const isComplete = await downloadChanges(delivery);
     await writeStdout(delivery);
+    for (const warning of warningLines(final, (_colour, text) => text))
+      line(io.stderr, `skein: ${warning}`);
     const code = reportFailures(delivery, invocation);
     return isComplete ? code : EXEC_FAILED;
   } catch (error) {

@@ -72,6 +72,7 @@ export const notes = {
   valuesIncluded: { stored: 'it got the values of {source}' },
   failedItemsOf: { stored: 'the failed items of {module} ({count} of {total})' },
   failedDependency: { stored: 'the failed module {module}' },
+  imageDoubtful: { stored: 'image {image} may be outdated: {why}' },
   listEmpty: { stored: 'its list is empty', shown: 'its `foreach` list is empty' },
   runCancelled: { stored: 'the run was cancelled' },
   runCancelledFor: { stored: 'the run was cancelled: {reason}' },
