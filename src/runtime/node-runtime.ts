@@ -36,7 +36,6 @@ import { memberEvents } from './client/events/cluster-events.ts';
 import { EventFeed } from './client/events/event-feed.ts';
 import { Gateway, type GatewayDone } from './client/gateway.ts';
 import { ClusterImages } from './images/cluster-images.ts';
-import { readPinnedImages } from './images/pinned.ts';
 import { Inbox } from './inbox.ts';
 import type { NodeRuntimeInit } from './init.ts';
 import { exitWhenIdle, type IdleExitParts } from './cluster/idle-exit.ts';
@@ -151,9 +150,7 @@ export class NodeRuntime {
         error,
         done,
       );
-    this.images = new ClusterImages(this.context, this.blobs, (done) =>
-      readPinnedImages(this, done),
-    );
+    this.images = new ClusterImages(this.context, this.blobs, this);
     this.caches = new Caches(this.context, this.blobs, init.cacheQuotaBytes ?? CACHE_QUOTA_BYTES);
     this.host = this.#newHost();
     this.housekeeper = this.#newHousekeeper(init);

@@ -239,3 +239,18 @@ test('a run warns if an older image may have been tagged last [full]', () => {
   lab.build(lab.a, ['newer']);
   assert.equal(warningOfRun(lab), '');
 });
+
+test('a run warns while the node with a newer image is offline [full]', () => {
+  const lab = new Engines(3);
+  const builder = lab.cluster.nodes[2]!;
+  lab.build(lab.b, ['old']);
+  assert.equal(warningOfRun(lab), '');
+  lab.build(builder, ['new']);
+  assert.equal(warningOfRun(lab), '');
+  lab.crash(builder);
+  lab.run(20_000);
+  for (let runs = 0; runs < 2; runs++)
+    assert.match(warningOfRun(lab), new RegExp(`used another one.*offline .${builder.name}`));
+  lab.build(lab.b, ['newer']);
+  assert.equal(warningOfRun(lab), '');
+});

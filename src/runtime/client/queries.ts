@@ -48,6 +48,7 @@ import { recordedAnswer } from '../waits/views.ts';
 import { listSecrets } from '../secrets/list-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
 import { sleeperOf } from '../../core/cell/tables/sleepers.ts';
+import { imageHistory } from '../images/history.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -103,6 +104,7 @@ export function* answerInSlices(
     return plain(yield* workLoss(state, argument as NodeId, slice));
   if (query === 'blobHolders' && typeof argument === 'string')
     return yield* blobHolders(state, argument as Cid, slice);
+  if (query === 'imageHistory') return imageHistory(state, argument);
   if (query === 'pinnedImages') return pinnedImages(state);
   return answerAtOnce(state, context, query, argument);
 }

@@ -9,7 +9,9 @@ import { IMAGE_NAME_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
-import { LocalImages, type ReadPinned } from './local-images.ts';
+import { historyReader } from './history.ts';
+import { LocalImages } from './local-images.ts';
+import { readPinnedImages, type StateReader } from './pinned.ts';
 import { ImageReceiver } from './receiver.ts';
 import { ImageRequests } from './requests.ts';
 import { ImageResolver } from './resolver.ts';
@@ -27,10 +29,10 @@ export class ClusterImages implements Images {
   readonly #resolving = new SharedWork<ResolvedImage>('repeat');
   readonly #ensuring = new SharedWork<LocalImage>('join');
 
-  constructor(context: NodeContext, blobs: Blobs, readPinned: ReadPinned) {
-    const local = new LocalImages(context, blobs, readPinned);
+  constructor(context: NodeContext, blobs: Blobs, node: StateReader) {
+    const local = new LocalImages(context, blobs, (done) => readPinnedImages(node, done));
     const requests = new ImageRequests(context);
-    const resolver = new ImageResolver(context, requests);
+    const resolver = new ImageResolver(context, requests, historyReader(node));
     this.#context = context;
     this.#local = local;
     this.#requests = requests;

@@ -19,7 +19,7 @@ import { SharedWork } from './shared-work.ts';
 import { ImageTable } from './table.ts';
 
 /** Reports the images that unfinished runs have pinned, or undefined if that is not known now. */
-export type ReadPinned = (done: (ids: readonly unknown[] | undefined) => void) => void;
+type ReadPinned = (done: (ids: readonly unknown[] | undefined) => void) => void;
 
 export class LocalImages {
   readonly #context: NodeContext;

@@ -3,7 +3,7 @@ import { pinnedImages } from '../../core/cell/images/pins.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 
-interface StateReader {
+export interface StateReader {
   readonly replica: { readonly state: CellState } | undefined;
   read(
     query: string,

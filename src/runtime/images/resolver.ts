@@ -5,8 +5,9 @@ import { mutant } from '../../core/lib/mutants.ts';
 import type { ImageFailure, ImageId, ResolvedImage } from '../../ports/images.ts';
 import { IMAGES_LEVEL } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
-import { all, type Flow } from '../flow.ts';
+import { all, wait, type Flow } from '../flow.ts';
 import { imageArchitecture, newest, possiblyNewer, ranked, type NodeReport } from './choose.ts';
+import type { ImageHistory, ReadHistory } from './history.ts';
 import { IMAGE_PULLERS_MAX } from './limits.ts';
 import type { ImageRequests } from './requests.ts';
 
@@ -19,8 +20,10 @@ export interface Survey {
 export class ImageResolver {
   readonly #context: NodeContext;
   readonly #requests: ImageRequests;
+  readonly #readHistory: ReadHistory;
 
-  constructor(context: NodeContext, requests: ImageRequests) {
+  constructor(context: NodeContext, requests: ImageRequests, readHistory: ReadHistory) {
+    this.#readHistory = readHistory;
     this.#context = context;
     this.#requests = requests;
   }
@@ -29,13 +32,17 @@ export class ImageResolver {
     const before = yield* this.survey(name, '');
     if ('reason' in before) return before;
     const known = this.#choose(before);
-    if (known !== undefined) return this.#resolved(name, known, this.#tagDoubt(before));
+    if (known !== undefined) {
+      const why = (yield* this.#offlineDoubt(name, known, before)) ?? this.#tagDoubt(before);
+      return this.#resolved(name, known, why);
+    }
     const puller = yield* this.pull(name, before);
     if (typeof puller !== 'string') return puller;
     const after = yield* this.survey(name, '');
     if ('reason' in after) return after;
     const id = this.#choose(after) ?? after.reports.find(({ node }) => node === puller)?.image;
-    if (id !== undefined && id !== '') return { type: 'resolved', id };
+    if (id !== undefined && id !== '')
+      return this.#resolved(name, id, yield* this.#offlineDoubt(name, id, before));
     const reason = `image ${name} was pulled by ${this.#context.nameOf(puller)}, which no longer reports it`;
     return { type: 'exhausted', reason };
   }
@@ -45,6 +52,25 @@ export class ImageResolver {
     const warning = sentence('imageDoubtful', { image: name, why });
     this.#context.note('warn', 'image-doubtful', warning, { name, id });
     return { type: 'resolved', id, warning };
+  }
+
+  /** Looks for an image that won against the chosen one in an earlier run, and is out of reach. */
+  *#offlineDoubt(
+    name: string,
+    chosen: ImageId,
+    { own, reports }: Survey,
+  ): Flow<string | undefined> {
+    const { capabilities, ports } = this.#context;
+    const ageMs = newest(reports, own.nodeArchitecture)?.ageMs ?? Infinity;
+    const changedAt = ports.clock.wall() - ageMs;
+    const query = { name, arch: capabilities.arch, answered: reports.map(({ node }) => node) };
+    const history = yield* wait<ImageHistory | undefined>((done) => this.#readHistory(query, done));
+    const lost = history?.uses.find(
+      ({ id, submittedAt }) =>
+        id !== chosen && submittedAt >= changedAt && reports.every(({ image }) => image !== id),
+    );
+    if (history === undefined || lost === undefined) return undefined;
+    return `run ${lost.run} used another one, which may be on a node that is offline (${history.absent.join(', ')}). Start that node, or build the image again`;
   }
 
   #tagDoubt({ own, reports }: Survey): string | undefined {
