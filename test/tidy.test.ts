@@ -113,9 +113,7 @@ test('no address of a package registry, no path of one machine', () => {
 test('the program avoids the functions that Node.js 22.0 lacks or gets wrong', () => {
   const newer =
     /\b(?:URL\.parse|Promise\.try|RegExp\.escape|Error\.isError|globSync)\(|\.(?:glob|matchesGlob)\(/;
-  const program = sources.filter(
-    ({ file }) => file.startsWith('src/') && file !== 'src/pipeline/files/glob.ts',
-  );
+  const program = sources.filter(({ file }) => file.startsWith('src/'));
   assert.deepEqual(linesWith(program, newer), []);
 });
 
@@ -282,6 +280,7 @@ const exceptions = new Set([
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
   'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
+  'src/web/new-run/source-directory.ts → src/core/patterns/selection.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/limits.ts',
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',

@@ -123,6 +123,8 @@ export interface ExecutionItem {
  * later runs.
  */
 export interface ExecutionCache {
+  /** Remarks about the execution's cache keys, for its result or its error. */
+  readonly remarks?: readonly string[];
   readonly paths: readonly string[];
   /**
    * The archive to unpack into the working directory before the module starts, or undefined on a

@@ -7,7 +7,8 @@ import { lstat, open, readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Hasher } from '../../core/lib/hash.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
-import { matchesGlob } from '../../pipeline/files/glob.ts';
+import type { PathMatcher } from '../../core/patterns/pattern.ts';
+import { globMatcher, globOf } from '../../pipeline/files/glob.ts';
 import type { FilesTrigger } from '../../records/automation/files.ts';
 import { READ_BYTES, WATCHED_ENTRIES_MAX } from './limits.ts';
 
@@ -48,10 +49,16 @@ const reasons: Readonly<Record<string, string>> = {
   EPERM: 'permission denied',
 };
 
+/** Compiles a pattern on first use, so that a fault in it is reported as a failed scan. */
+function lazyMatcher(pattern: string): PathMatcher {
+  let matches: PathMatcher | undefined;
+  return (path) => (matches ??= globMatcher(globOf(pattern)))(path);
+}
+
 export class DirectoryLister {
   readonly #root: string;
-  readonly #included: readonly string[];
-  readonly #excluded: readonly string[];
+  readonly #included: readonly PathMatcher[];
+  readonly #excluded: readonly PathMatcher[];
   readonly #depthMax: number;
   readonly #scope: string;
   /** Whether each path of the last listing matches. Matching costs more than listing. */
@@ -59,10 +66,13 @@ export class DirectoryLister {
 
   constructor({ path, glob }: FilesTrigger, node: string) {
     this.#root = path;
-    this.#included = glob.filter((pattern) => !pattern.startsWith('!'));
-    this.#excluded = glob.filter((pattern) => pattern.startsWith('!')).map((one) => one.slice(1));
+    const included = glob.filter((pattern) => !pattern.startsWith('!'));
+    this.#included = included.map(lazyMatcher);
+    this.#excluded = glob
+      .filter((pattern) => pattern.startsWith('!'))
+      .map((one) => lazyMatcher(one.slice(1)));
     this.#depthMax = Math.max(
-      ...this.#included.map((one) => (one.includes('**') ? Infinity : one.split('/').length)),
+      ...included.map((one) => (one.includes('**') ? Infinity : one.split('/').length)),
     );
     this.#scope = JSON.stringify([node, path, glob]);
   }
@@ -116,7 +126,7 @@ export class DirectoryLister {
   }
 
   #isMatch(path: string): boolean {
-    const matches = (pattern: string): boolean => matchesGlob(path, pattern);
+    const matches = (matcher: PathMatcher): boolean => matcher(path);
     return this.#included.some(matches) && !this.#excluded.some(matches);
   }
 

@@ -1,8 +1,14 @@
 /** Matches the name of a branch or tag against the patterns of `branches` or `tags`. */
+import { expandBraces, REF_EXPANSIONS_MAX } from '../../core/patterns/braces.ts';
 
 /** The last pattern that matches decides, and one that starts with `!` excludes. */
 export function isSelected(patterns: readonly string[], name: string): boolean {
-  const last = patterns.findLast((pattern) => matches(pattern.replace(/^!/, ''), name));
+  const last = patterns.findLast((pattern) => {
+    const text = pattern.replace(/^!/, '');
+    // git allows braces in a name, so they also stand for themselves.
+    const choices = new Set([text, ...expandBraces(text, REF_EXPANSIONS_MAX)]);
+    return [...choices].some((choice) => matches(choice, name));
+  });
   return last !== undefined && !last.startsWith('!');
 }
 

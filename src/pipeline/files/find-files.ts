@@ -10,7 +10,7 @@ import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import { isFileName, type FileParamType } from '../params/given-files.ts';
-import { globEntries } from './glob.ts';
+import { globOf, GlobSearch } from './glob.ts';
 import { quote } from '../text/problems.ts';
 import { isWithin, linkTarget } from './links.ts';
 import { listOfChanges } from './source-warnings.ts';
@@ -40,6 +40,8 @@ export interface FoundTree {
   readonly folders: readonly BlobFolder[];
   /** The system files, such as `.DS_Store`, that were skipped although the user has not chosen so. */
   readonly skipped?: readonly string[];
+  /** Warnings about hidden files that wildcards passed over, in the form of `skippedNotice`. */
+  readonly hiddenNotices?: readonly string[];
 }
 
 /** An error whose message continues a sentence that starts with "parameter NAME". */
@@ -59,6 +61,7 @@ export async function findFiles(
   type: FileParamType,
 ): Promise<FoundTree> {
   const found = new Collection();
+  const hiddenChecks: (() => Promise<string>)[] = [];
   for (const given of paths) {
     const isLiteral = (await statOf(path.resolve(directory, given))) !== undefined;
     const text = isLiteral ? given : expandHome(given, homedir());
@@ -81,7 +84,8 @@ export async function findFiles(
       throw new FilesProblem(
         `must be ${type === 'file' ? 'a file' : 'files'}, but ${quote(text)} is neither a file nor a directory; upload its content with \`skein blob put -\` and pass blob:CID`,
       );
-    else if (type === 'files' && hasPattern(text)) await match(text, directory, found);
+    else if (type === 'files' && hasPattern(text))
+      hiddenChecks.push(await match(text, directory, found));
     else
       throw new FilesMissing(
         `refers to ${quote(text)}, which does not exist${path.isAbsolute(text) ? '' : ` in ${directory}`}`,
@@ -92,7 +96,8 @@ export async function findFiles(
     throw new FilesProblem(
       `matches no files: ${paths.map(quote).join(', ')} ${paths.length === 1 ? 'has' : 'have'} none${skippedHint(tree)}`,
     );
-  return tree;
+  const notices = await Promise.all(hiddenChecks.map((check) => check()));
+  return { ...tree, hiddenNotices: notices.filter((notice) => notice !== '') };
 }
 
 class Collection {
@@ -107,6 +112,10 @@ class Collection {
   skipsSystemFile(where: string): boolean {
     if (this.#systemFiles === '') this.#skipped.add(where);
     return this.#systemFiles !== 'send';
+  }
+
+  has(where: string): boolean {
+    return this.#files.has(where);
   }
 
   /** @param real The file's location with all symlinks resolved. */
@@ -181,8 +190,13 @@ function hasPattern(text: string): boolean {
  * Adds the files that match a glob pattern. Their paths are relative to the last directory before
  * the first wildcard, so `src/*.c` adds `main.c` rather than `src/main.c`. No directory entries are
  * added.
+ * @returns A function that names the skipped hidden files, once other patterns could add them.
  */
-async function match(pattern: string, directory: string, found: Collection): Promise<void> {
+async function match(
+  pattern: string,
+  directory: string,
+  found: Collection,
+): Promise<() => Promise<string>> {
   const parts = pattern.split('/');
   const first = parts.findIndex(hasPattern);
   const root = path.resolve(
@@ -196,17 +210,22 @@ async function match(pattern: string, directory: string, found: Collection): Pro
   const isNamed = (name: string): boolean =>
     name.startsWith('.') || pattern.toLowerCase().includes(name.toLowerCase());
   let any = false;
-  for await (const [file, entry] of globEntries(parts.slice(first).join('/'), root)) {
-    const names = path.relative(root, file).split(path.sep);
+  const search = new GlobSearch(root);
+  const glob = globOf(parts.slice(first).join('/'));
+  for await (const [file, entry] of search.find(glob)) {
+    const names = path.relative(root, path.resolve(root, file)).split(path.sep);
     const where = names.join('/');
     const isSystem = names.some((name) => isSystemFile(name) && !isNamed(name));
     if (isSystem && (entry.isDirectory() || found.skipsSystemFile(where))) continue;
     any = (await walk.fits(where)) || any;
   }
-  if (!any)
-    throw new FilesMissing(
-      `refers to ${quote(pattern)}, which matches no files${path.isAbsolute(pattern) ? '' : ` in ${directory}`}${skippedHint(found.tree())}`,
-    );
+  const checkHidden = (): Promise<string> =>
+    search.hiddenNotice(glob, (where, kind) => !kind.isDirectory() && !found.has(where));
+  if (any) return checkHidden;
+  const hidden = await checkHidden();
+  throw new FilesMissing(
+    `refers to ${quote(pattern)}, which matches no files${path.isAbsolute(pattern) ? '' : ` in ${directory}`}${skippedHint(found.tree())}${hidden && `; it ${hidden}`}`,
+  );
 }
 
 function skippedHint(tree: FoundTree): string {

@@ -1,54 +1,158 @@
-/** Node.js's glob functions, with workarounds for their faults in Node.js 22. */
-// A named import of `globSync` would fail on Node.js 20 before the version check could explain it.
-import syncFs, { type Dirent } from 'node:fs';
-import fs from 'node:fs/promises';
+/**
+ * The patterns of outputs, caches, file parameters and watched directories, whose wildcards skip
+ * hidden files as a shell's do, and the search for their matches on disk.
+ */
+import type { Dirent } from 'node:fs';
+import { lstat, readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { SkeinError } from '../../errors.ts';
+import { isSystemFile } from '../../core/lib/paths/system-files.ts';
+import {
+  compilePattern,
+  GLOBSTAR,
+  matchesName,
+  parsePattern,
+  type Alternative,
+  type PathMatcher,
+} from '../../core/patterns/pattern.ts';
 
 export type FileKind = Pick<Dirent, 'isFile' | 'isDirectory' | 'isSymbolicLink'>;
 
-/** Early versions of Node.js 22 ignore `withFileTypes`, or report the wrong `parentPath`. */
-const HAS_FILE_TYPES = Number.parseInt(process.versions.node, 10) >= 24;
+/** A path that is relative to the searched directory, which itself is '', and what is there. */
+type Match = readonly [string, FileKind];
 
-/** Yields the paths that match, relative to `cwd`. */
-export async function* globPaths(pattern: string, cwd: string): AsyncGenerator<string> {
-  const seen = new Set<string>();
-  try {
-    for await (const name of fs.glob(pattern, { cwd })) {
-      seen.add(name);
-      yield name;
+/** Like git, ignore case on systems whose file systems usually do. */
+export const IGNORES_CASE = process.platform === 'darwin' || process.platform === 'win32';
+
+const OPTIONS = { style: 'shell', dot: false, ignoreCase: IGNORES_CASE } as const;
+const HIDDEN_NAMED_MAX = 3;
+
+/** Prepares a pattern that a user wrote, in which `\` is a separator and `${…}` is not a list. */
+export function globOf(written: string): string {
+  return written
+    .replaceAll('\\', '/')
+    .replaceAll(/\$\{([^{}]*)\}/g, (_all, inner: string) =>
+      `\${${inner}}`.replaceAll(/[{,}]/g, String.raw`\$&`),
+    );
+}
+
+export function globMatcher(glob: string): PathMatcher {
+  return compilePattern(glob, OPTIONS);
+}
+
+/** Searches below one directory. It reads each directory once, so it does not see later changes. */
+export class GlobSearch {
+  readonly #root: string;
+  readonly #listings = new Map<string, readonly Dirent[]>();
+  #hasSeenHidden = false;
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  /**
+   * Yields each matching file, directory and symlink once.
+   * @param dot Whether wildcards match hidden names, other than `.git` and system files.
+   */
+  async *find(glob: string, dot = false): AsyncGenerator<Match> {
+    const seen = new Set<string>();
+    for (const alternative of parsePattern(glob, { ...OPTIONS, dot }))
+      for await (const match of this.#walk(alternative, dot)) {
+        if (!seen.has(match[0])) yield match;
+        seen.add(match[0]);
+      }
+  }
+
+  /**
+   * Names what `find` has passed over only because it is hidden. Returns '' if there is nothing, or
+   * else a text that continues a sentence about the pattern.
+   * @param isMissing Whether the caller would take a match, and does not have it already.
+   */
+  async hiddenNotice(glob: string, isMissing: (...match: Match) => boolean): Promise<string> {
+    if (!this.#hasSeenHidden) return '';
+    const names: string[] = [];
+    for await (const [where, kind] of this.find(glob, true)) {
+      if (/(?:^|\/)\./.test(where) && isMissing(where, kind))
+        names.push(JSON.stringify(where.slice(0, 200)));
+      if (names.length > HIDDEN_NAMED_MAX) break;
     }
-  } catch (error) {
-    // In Node.js 22, only the synchronous form survives a symlink to a file below `**`.
-    if (!(error instanceof TypeError)) throw error;
-    yield* syncFs.globSync(pattern, { cwd }).filter((name) => !seen.has(name));
+    if (names.length === 0) return '';
+    const more = names.length > HIDDEN_NAMED_MAX ? ' and more' : '';
+    return `leaves out hidden files: ${names.slice(0, HIDDEN_NAMED_MAX).join(', ')}${more} (to include them, name their directory or write the dot, as in {*,.*})`;
+  }
+
+  async *#walk(alternative: Alternative, dot: boolean): AsyncGenerator<Match> {
+    const { text, segments, needsDirectory } = alternative;
+    const start = text.startsWith('/') ? '/' : '';
+    const top = text === '' ? undefined : await this.#kindOf(start);
+    if (top === undefined) return;
+    // Each place is a path, what is there, and the index of the segment for its entries.
+    const places = new Map<string, readonly [...Match, number]>();
+    const add = (where: string, kind: FileKind, at: number): void =>
+      void places.set(`${at} ${where}`, [where, kind, at]);
+    add(start, top, 0);
+    for (const [where, kind, at] of places.values()) {
+      const segment = segments[at];
+      const isEnd = segment === undefined || (segment === GLOBSTAR && at === segments.length - 1);
+      if (isEnd && !(needsDirectory && kind.isFile())) yield [where, kind];
+      if (segment === undefined || kind.isFile()) continue;
+      if (typeof segment === 'string') {
+        // The file system looks the name up, so it follows symlinks and has its own rule for case.
+        const inner = path.posix.join(where, segment);
+        const there = await this.#kindOf(inner);
+        if (there !== undefined) add(inner, there, at + 1);
+        continue;
+      }
+      if (segment === GLOBSTAR && segments[at + 1] === '..') add(where, kind, at + 1);
+      for (const entry of await this.#list(where)) {
+        if (dot && (entry.name === '.git' || isSystemFile(entry.name))) continue;
+        for (const next of positionsAfter(entry, alternative, at, dot))
+          add(path.posix.join(where, entry.name), entry, next);
+      }
+    }
+  }
+
+  #kindOf(where: string): Promise<FileKind | undefined> {
+    return lstat(path.resolve(this.#root, where)).catch(absent);
+  }
+
+  async #list(where: string): Promise<readonly Dirent[]> {
+    const known = this.#listings.get(where);
+    if (known !== undefined) return known;
+    const directory = path.resolve(this.#root, where);
+    const entries = (await readdir(directory, { withFileTypes: true }).catch(absent)) ?? [];
+    this.#hasSeenHidden ||= entries.some(({ name }) => name.startsWith('.'));
+    this.#listings.set(where, entries);
+    return entries;
   }
 }
 
-/** Yields the absolute path and the kind of each match. */
-export async function* globEntries(
-  pattern: string,
-  cwd: string,
-): AsyncGenerator<readonly [string, FileKind]> {
-  if (HAS_FILE_TYPES)
-    for await (const entry of fs.glob(pattern, { cwd, withFileTypes: true }))
-      yield [path.join(entry.parentPath, entry.name), entry];
-  else
-    for await (const name of globPaths(pattern, cwd)) {
-      const file = path.resolve(cwd, name);
-      yield [file, await fs.lstat(file)];
-    }
+/**
+ * Applies the wildcard segment `at` to an entry, and returns the indexes of the segments with which
+ * the search continues there. The rules for `**` are those of Node.js's `glob`, which released
+ * pipelines rely on.
+ */
+function positionsAfter(
+  entry: Dirent,
+  alternative: Alternative,
+  at: number,
+  dot: boolean,
+): number[] {
+  const { text, segments, needsDirectory } = alternative;
+  const past = (index: number): number[] =>
+    entry.isDirectory() || (index === segments.length - 1 && !needsDirectory) ? [index + 1] : [];
+  if (segments[at] !== GLOBSTAR) return matchesName(segments[at]!, entry.name) ? past(at) : [];
+  const next = segments[at + 1];
+  const isNamed = next !== undefined && matchesName(next, entry.name);
+  if (!dot && entry.name.startsWith('.') && !isNamed) return [];
+  if (next === undefined) return entry.isDirectory() ? [at] : past(at);
+  const positions = isNamed ? past(at + 1) : [];
+  if (entry.isDirectory()) positions.push(at);
+  // `**` may end in a symlink, but never continues through one, so a loop cannot trap it.
+  const endsHere = !entry.isFile() && (isNamed || text.startsWith('./'));
+  return endsHere ? [...positions, at + 1] : positions;
 }
 
-/**
- * Whether a path with `/` as its separator matches a pattern.
- * @throws SkeinError REQUEST_INVALID before Node.js 22.5, unless the pattern is a plain path.
- */
-export function matchesGlob(file: string, pattern: string): boolean {
-  if (typeof path.posix.matchesGlob === 'function') return path.posix.matchesGlob(file, pattern);
-  if (!/[*?[{(\\]/.test(pattern)) return file === path.posix.normalize(pattern);
-  throw new SkeinError(
-    'REQUEST_INVALID',
-    `matching the pattern ${JSON.stringify(pattern)} needs Node.js 22.5 or later, but this node has ${process.versions.node}; upgrade Node.js`,
-  );
+/** As in a shell, a path that cannot be read has no matches. A failing system is an error. */
+function absent(error: NodeJS.ErrnoException): undefined {
+  if (['EMFILE', 'ENFILE', 'ENOMEM', 'EIO'].includes(error.code ?? '')) throw error;
 }

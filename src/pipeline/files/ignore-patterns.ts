@@ -32,17 +32,3 @@ export function rebased(line: string, folder: string): string {
 export function literal(where: string): string {
   return where.replaceAll(/[\\*?[\]!# ]/g, String.raw`\$&`);
 }
-
-/** Expands braces: `*.{c,h}` becomes `*.c` and `*.h`. */
-export function withoutBraces(pattern: string): string[] {
-  const braces = /\{([^{}]*,[^{}]*)\}/.exec(pattern);
-  if (braces === null) return [pattern];
-  const [all, choices = ''] = braces;
-  return choices
-    .split(',')
-    .flatMap((choice) =>
-      withoutBraces(
-        pattern.slice(0, braces.index) + choice + pattern.slice(braces.index + all.length),
-      ),
-    );
-}

@@ -6,10 +6,11 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
-import { IGNORED_BY_DEFAULT, patternsIn, rebased, withoutBraces } from './ignore-patterns.ts';
+import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.ts';
+import { IGNORES_CASE } from './glob.ts';
+import { IGNORED_BY_DEFAULT, patternsIn, rebased } from './ignore-patterns.ts';
 
-/** Like Git, ignore case on systems whose file systems usually do. */
-const options = { ignorecase: process.platform === 'darwin' || process.platform === 'win32' };
+const options = { ignorecase: IGNORES_CASE };
 
 interface Rule {
   readonly pattern: string;
@@ -147,12 +148,9 @@ function rulesOf(file: string, folder: string, mark: string): Rule[] {
   return patternsIn(readFileSync(file, 'utf8'), folder).map((pattern) => ({ pattern, mark }));
 }
 
-/**
- * Returns a matcher for a `source` pattern. The syntax is that of ignore files plus `{a,b}`,
- * anchored to `folder`.
- */
+/** Returns a matcher for a `source` pattern that is relative to `folder`. */
 export function patternFrom(pattern: string, folder: string): (where: string) => boolean {
-  return matcherOf(withoutBraces(pattern).map((each) => rebased(`/${each}`, folder)));
+  return sourceMatcher({ pattern, directory: folder }, IGNORES_CASE);
 }
 
 /** Returns a matcher for patterns in the syntax of ignore files. */
@@ -181,15 +179,12 @@ export function exclusionsFrom(
   if (patterns.length === 0) return () => false;
   const fromRoot = (file: string): string =>
     file.slice(path.parse(file).root.length).replaceAll(path.sep, '/');
-  const matcher = ignore({ ...options, allowRelativePaths: true }).add(
-    patterns
-      .flatMap((pattern) => [pattern, ...withoutBraces(pattern)])
-      .map((pattern) => {
-        const { climb, rest } = splitClimb(pattern);
-        return rebased(`/${rest || '*'}`, fromRoot(path.resolve(directory, climb)));
-      }),
-  );
-  return (file, isFolder) => matcher.ignores(fromRoot(file) + (isFolder ? '/' : ''));
+  const excluded = patterns.map(splitClimb).map(({ climb, rest }) => ({
+    pattern: rest,
+    directory: fromRoot(path.resolve(directory, climb)),
+  }));
+  const matches = exclusionMatcher(excluded, IGNORES_CASE);
+  return (file, isFolder) => matches(fromRoot(file), isFolder);
 }
 
 /** Splits a pattern into its leading `../` parts and the rest. */

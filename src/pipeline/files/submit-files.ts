@@ -98,11 +98,13 @@ export async function findParamFiles(
   return wanted;
 }
 
-/** Returns warnings about files that earlier releases would have sent with these parameters. */
+/** Returns warnings about the system files and hidden files that these parameters leave out. */
 export function paramNotices(wanted: readonly ParamFiles[]): string[] {
   return wanted.flatMap(({ param, given }) => {
-    const notice = given.from === 'found' ? skippedNotice(given.found) : '';
-    return notice === '' ? [] : `parameter ${quote(param)} ${notice}`;
+    if (given.from !== 'found') return [];
+    return [skippedNotice(given.found), ...(given.found.hiddenNotices ?? [])]
+      .filter((notice) => notice !== '')
+      .map((notice) => `parameter ${quote(param)} ${notice}`);
   });
 }
 

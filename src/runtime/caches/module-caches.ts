@@ -38,8 +38,9 @@ export function* restoreCaches(
 ): Flow<RestoredCaches> {
   const { spec } = execution;
   const own = spec.caches ?? [];
+  const remarks = new Set<string>();
   const keys =
-    context.ports.evaluateCacheKeys?.(execution) ??
+    context.ports.evaluateCacheKeys?.(execution, (remark) => remarks.add(remark)) ??
     own.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
   // The module's own image comes first.
   const image = spec.container && context.ports.imageNames?.(execution)[0]?.name;
@@ -58,6 +59,7 @@ export function* restoreCaches(
     told.push(`cache ${foundText(key, cache, found, isHere)}`);
     taken.push({
       paths: cache.paths,
+      ...(at === 0 && remarks.size > 0 && { remarks: [...remarks] }),
       archive: isHere ? found.cache.cid : undefined,
       hit: isHere && found.hit,
       keep: cache.policy === 'pull' ? undefined : cache.when,

@@ -3,12 +3,8 @@
  * that directory. The rules are those of `skein run` outside a git checkout.
  */
 import ignore, { type Ignore } from 'ignore';
-import {
-  IGNORED_BY_DEFAULT,
-  patternsIn,
-  rebased,
-  withoutBraces,
-} from '../../pipeline/files/ignore-patterns.ts';
+import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.ts';
+import { IGNORED_BY_DEFAULT, patternsIn, rebased } from '../../pipeline/files/ignore-patterns.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../../pipeline/limits.ts';
 
 const PIPELINE_FILES = ['pipeline.yaml', 'pipeline.yml', 'pipeline.json', '.skein/pipeline.yaml'];
@@ -114,11 +110,11 @@ export class SourceDirectory<F extends Readable> {
    */
   select(base: string, patterns: readonly string[]): SelectedSource<F> {
     const wanted = patterns.filter((pattern) => !pattern.startsWith('!'));
-    const excluded = matcherOf(
+    const isExcluded = exclusionMatcher(
       patterns
         .filter((pattern) => pattern.startsWith('!'))
-        .flatMap((pattern) => [pattern.slice(1), ...withoutBraces(pattern.slice(1))])
-        .map((pattern) => this.#anchored(base, pattern)),
+        .map((pattern) => this.#anchored(base, pattern.slice(1))),
+      ignoresCase(),
     );
     // The highest directory that a pattern reaches becomes the working directory.
     const [root = base] = wanted
@@ -136,7 +132,7 @@ export class SourceDirectory<F extends Readable> {
         continue;
       }
       const { paths, rules } = this.#candidates(base, pattern, top);
-      const kept = paths.filter((path) => !rules.ignores(path) && !excluded.ignores(path));
+      const kept = paths.filter((path) => !rules.ignores(path) && !isExcluded(path));
       if (kept.length === 0)
         throw new Error(
           `\`source\` refers to ${pattern}, which matches no files in ${this.name}, or only ignored ones.`,
@@ -161,8 +157,8 @@ export class SourceDirectory<F extends Readable> {
     const paths = this.#below(place);
     const rules = this.#rulesFrom(top);
     if (paths.length === 0 && WILDCARD.test(pattern)) {
-      const fits = matcherOf(withoutBraces(pattern).map((each) => this.#anchored(base, each)));
-      return { paths: this.#below('').filter((path) => fits.ignores(path)), rules };
+      const fits = sourceMatcher(this.#anchored(base, pattern), ignoresCase());
+      return { paths: this.#below('').filter((path) => fits(path)), rules };
     }
     // Outer ignore files do not apply to an ignored directory that `source` names.
     const isOverride = place !== top && rules.ignores(`${place}/`);
@@ -182,9 +178,9 @@ export class SourceDirectory<F extends Readable> {
     return [...this.files.keys()].filter((path) => isBelow(directory, path));
   }
 
-  #anchored(base: string, pattern: string): string {
+  #anchored(base: string, pattern: string): { pattern: string; directory: string } {
     const { climb, rest } = splitClimb(pattern);
-    return rebased(`/${rest || '*'}`, this.#resolve(base, climb));
+    return { pattern: rest, directory: this.#resolve(base, climb) };
   }
 
   #resolve(base: string, relative: string): string {
@@ -197,10 +193,13 @@ export class SourceDirectory<F extends Readable> {
   }
 }
 
+/** Like git, ignore case on systems whose file systems usually do. */
+function ignoresCase(): boolean {
+  return /^(?:Mac|Win)/.test(navigator.platform);
+}
+
 function matcherOf(patterns: readonly string[]): Ignore {
-  // Like git, ignore case on systems whose file systems usually do.
-  const ignorecase = /^(?:Mac|Win)/.test(navigator.platform);
-  return ignore({ ignorecase, allowRelativePaths: true }).add([...patterns]);
+  return ignore({ ignorecase: ignoresCase(), allowRelativePaths: true }).add([...patterns]);
 }
 
 /** Normalises a relative path, and splits it into its leading `../` parts and the rest. */

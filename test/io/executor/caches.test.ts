@@ -206,6 +206,9 @@ test('keys are made of parameters, variables and files; what fits no file is not
     spec: { caches: [{ key, ...cache }] },
   });
   assert.deepEqual(cacheKeysWith(evaluateEnv, 'a')(execution), [['npm-3x-3-default', 'npm-']]);
+  const remarks = new Set<string>();
+  cacheKeysWith(evaluateEnv, 'a')(execution, (remark) => remarks.add(remark));
+  assert.deepEqual([...remarks], ["hashFiles('none') matched no source files"]);
   const ofItem = {
     ...execution,
     item: { index: 0, value: '{"n":7}', file: null },

@@ -114,6 +114,14 @@ test('output-values selects the values, and hashFiles sees what earlier steps wr
   assert.deepEqual(outcome.values, { digest: digest.digest('hex') });
 });
 
+test('an empty hashFiles is reported, except in a condition', async (t) => {
+  const { remark } = await scene(t).outcomeOf(`
+    steps:
+      - { if: "hashFiles('absent') == ''", run: touch b.lock }
+      - run: echo "\${{ hashFiles('{a,b}.lock') }} \${{ hashFiles('*.sum') }}"`);
+  assert.equal(remark, "hashFiles('*.sum') matched no files");
+});
+
 test('a module can do without output values', async (t) => {
   const { error, values } = await scene(t).outcomeOf(`
     steps: [{ run: echo a=1 >> $SKEIN_OUTPUT }]

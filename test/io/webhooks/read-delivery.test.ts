@@ -66,6 +66,14 @@ test('a push with an invalid ref or commit is refused', () => {
     assert.throws(() => read({}, { ref: 'refs/heads/a', after: commit }), /full commit ID/);
 });
 
+test('braces in a pattern list choices, and also stand for themselves', () => {
+  const names = ['wip/x', 'tmp/y', 'fix/z', '{wip,tmp}/x'];
+  assert.deepEqual(
+    names.filter((name) => isSelected(['**', '!{wip,tmp}/*'], name)),
+    ['fix/z'],
+  );
+});
+
 test('patterns match as in GitHub Actions, and quickly', () => {
   const names = ['main', 'release/1', 'release/1/fix', 'release/old', 'mainly', 'v1x0', 'v1.0'];
   const selected = (...patterns: string[]) => names.filter((name) => isSelected(patterns, name));

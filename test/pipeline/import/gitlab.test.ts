@@ -6,6 +6,7 @@ import type { Json } from '../../../src/core/cell/spec/types.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
+import { globMatcher } from '../../../src/pipeline/files/glob.ts';
 import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 
 type Keys = Readonly<Record<string, unknown>>;
@@ -22,6 +23,13 @@ function runs(module: Keys | undefined, params: Params): boolean {
   const condition = (module!['if'] ?? true) as string | boolean;
   return (compileCondition(String(condition), params).under & SUCCESS) !== 0;
 }
+
+test('a wildcard in an artifact matches hidden files, as in GitLab', () => {
+  const { modules } = imported('a: { script: make, artifacts: { paths: [out/*.json] } }');
+  const matches = globMatcher((modules['a']!['outputs'] as { files: { path: string } }).files.path);
+  for (const name of ['a.json', '.env.json', '.json']) assert.ok(matches(`out/${name}`), name);
+  assert.equal(matches('out/.env'), false);
+});
 
 test('conditions compare as in GitLab', () => {
   const cases: [string, Params, boolean][] = [

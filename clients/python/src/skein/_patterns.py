@@ -1,16 +1,37 @@
-"""Matches paths against patterns in the syntax of `.gitignore`."""
+"""Matches paths against the patterns of ignore files and of `source`."""
 
 from __future__ import annotations
 
+import posixpath
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from ._errors import LocalFileError
 
-_PATTERN_PART = re.compile(r"(?<![^/])\*\*(?:/|$)|\*+|\?|\[[!^]?\]?[^\]]*\]|\\?.", re.DOTALL)
+_PATTERN_PART = re.compile(
+    r"(?<![^/])\*\*(?:/|$)|\*+|\?|\[[!^]?\]?(?:\[:[a-z]+:\]|[^\]])*\]|\\?.", re.DOTALL
+)
+_RANGE = re.compile(
+    r"(?:(-?\d+)\.\.(-?\d+)|([a-zA-Z])\.\.([a-zA-Z]))(?:\.\.-?(\d+))?", flags=re.ASCII
+)
+_EXPANSIONS_MAX = 100_000
+_CLASSES = {
+    "alnum": "0-9A-Za-z",
+    "alpha": "A-Za-z",
+    "blank": r" \t",
+    "cntrl": r"\x00-\x1f\x7f",
+    "digit": "0-9",
+    "graph": "!-~",
+    "lower": "a-z",
+    "print": " -~",
+    "punct": r"!-/:-@\[-`{-~",
+    "space": r" \t-\r",
+    "upper": "A-Z",
+    "xdigit": "0-9A-Fa-f",
+}
 #: Like git, ignore case on systems whose file systems usually do.
 _PATTERN_FLAGS = re.DOTALL | (re.IGNORECASE if sys.platform in ("darwin", "win32") else 0)
 
@@ -19,6 +40,14 @@ class PathRule(NamedTuple):
     regex: re.Pattern[str]
     is_negated: bool
     needs_directory: bool
+
+
+def _member_regex(match: re.Match[str]) -> str:
+    if match[1] is None:
+        return re.escape(match[0])
+    if match[1] not in _CLASSES:
+        raise re.error(f"there is no character class {match[0]}")
+    return _CLASSES[match[1]]
 
 
 def _part_regex(match: re.Match[str]) -> str:
@@ -30,9 +59,8 @@ def _part_regex(match: re.Match[str]) -> str:
         return "[^/]*" if part[0] == "*" else "[^/]"
     if part[0] == "[" and len(part) > 2:
         negation, members = ("^", part[2:-1]) if part[1] in "!^" else ("", part[1:-1])
-        if "[:" in members:
-            raise re.error("character classes such as [:digit:] are not supported")
-        return f"(?!/)[{negation}{re.sub(r'[][&~|]', lambda each: re.escape(each[0]), members)}]"
+        members = re.sub(r"\[:([a-z]+):\]|[][&~|]", _member_regex, members)
+        return f"(?!/)[{negation}{members}]"
     return re.escape(part[-1])
 
 
@@ -70,10 +98,69 @@ def rules_match(rules: Sequence[PathRule], path: Path, is_directory: bool) -> bo
     return False
 
 
-def without_braces(pattern: str) -> list[str]:
-    """Expands `*.{c,h}` to `*.c` and `*.h`."""
-    found = re.search(r"\{([^{}]*,[^{}]*)\}", pattern)
+def source_rules(pattern: str, directory: Path, *, excludes: bool = False) -> list[PathRule]:
+    """Compiles a pattern of `source`, without its `!`, as the command line does."""
+    choices = _expand_braces(pattern or "*")
+    # In an exclusion, and around a range, braces also stand for themselves.
+    if excludes or ".." in pattern:
+        choices.add(pattern)
+    return [
+        path_rule(posixpath.normpath(f"/{each}") + ("/" if each[-1] == "/" else ""), directory)
+        for each in choices
+        if each
+    ]
+
+
+def _expand_braces(pattern: str) -> set[str]:
+    """Expands `*.{c,h}` and `{1..3}` as bash does."""
+    expanded: set[str] = set()
+    seen: set[str] = set()
+
+    def visit(text: str) -> None:
+        if text in seen:
+            return
+        seen.add(text)
+        choices = _expand_first(text)
+        if choices is None:
+            expanded.add(text)
+        if len(expanded) > _EXPANSIONS_MAX:
+            raise LocalFileError(
+                f"The braces in {pattern!r} stand for more than {_EXPANSIONS_MAX:,} patterns"
+            )
+        for choice in choices or ():
+            visit(choice)
+
+    visit(pattern)
+    return expanded
+
+
+def _expand_first(text: str) -> Iterable[str] | None:
+    """Expands the list or range that closes first, if there is one."""
+    # The positions of each open brace and of its commas.
+    opened: list[list[int]] = []
+    for at, sign in enumerate(text):
+        if sign == "{":
+            opened.append([at])
+        elif sign == "," and opened:
+            opened[-1].append(at)
+        elif sign == "}" and opened:
+            marks = [*opened.pop(), at]
+            parts = [text[marks[n] + 1 : marks[n + 1]] for n in range(len(marks) - 1)]
+            choices = parts if len(parts) > 1 else _range_of(parts[0])
+            if choices is not None:
+                return (text[: marks[0]] + each + text[at + 1 :] for each in choices)
+    return None
+
+
+def _range_of(text: str) -> Iterable[str] | None:
+    found = _RANGE.fullmatch(text)
     if found is None:
-        return [pattern]
-    before, after = pattern[: found.start()], pattern[found.end() :]
-    return [each for one in found[1].split(",") for each in without_braces(before + one + after)]
+        return None
+    first, last = (ord(found[3]), ord(found[4])) if found[3] else (int(found[1]), int(found[2]))
+    sign = 1 if first < last else -1
+    values = range(first, last + sign, sign * (int(found[5] or 1) or 1))
+    if found[3]:
+        return map(chr, values)
+    ends = (found[1], found[2])
+    width = max(map(len, ends)) if any(re.match(r"-?0\d", end) for end in ends) else 0
+    return (str(value).zfill(width) for value in values)

@@ -13,7 +13,7 @@ from typing import Any
 from ._blobs import upload_files
 from ._errors import LocalFileError
 from ._ignore import IgnoreState, checkout_around
-from ._patterns import PathRule, path_rule, rules_match, without_braces
+from ._patterns import PathRule, rules_match, source_rules
 from ._transport import Transport
 
 _SOURCE_FILES_MAX = 50_000
@@ -38,9 +38,7 @@ class SourceSearch:
         self._top = checkout_around(self.root) or self.root
         exclusions = [_split_climb(each[1:], directory) for each in patterns if each[0] == "!"]
         self._excluded = [
-            path_rule(f"/{each or '*'}", base)
-            for base, rest in exclusions
-            for each in {rest, *without_braces(rest)}
+            rule for base, rest in exclusions for rule in source_rules(rest, base, excludes=True)
         ]
         self._files: dict[Path, os.stat_result] = {}
         self._folders: dict[Path, os.stat_result] = {}
@@ -75,7 +73,7 @@ class SourceSearch:
         elif _WILDCARD.search(rest):
             before = len(self._files) + len(self._links)
             start = base / _WILDCARD.split(rest)[0].rpartition("/")[0]
-            rules = [path_rule(f"/{each}", base) for each in without_braces(rest)]
+            rules = source_rules(rest, base)
             if start.is_dir():
                 self._walk(start, self._state_above(start, is_named=False), rules)
             if len(self._files) + len(self._links) == before:

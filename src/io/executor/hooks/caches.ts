@@ -164,7 +164,9 @@ class CachesHook implements Hook {
         continue;
       files ??= await this.#built.describe();
       const archive = join(this.#tools.folder, `c${this.#id}-${cache}`);
-      const problem = await packCache(folder, paths, files, archive, this.#hurry.signal);
+      const problem = await packCache(folder, paths, files, archive, this.#hurry.signal, (remark) =>
+        this.#tools.onRemark?.(this.#id, { remark }),
+      );
       this.#tools.onCached(this.#id, {
         cache,
         archive: problem === '' ? archive : '',

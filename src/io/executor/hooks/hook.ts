@@ -4,7 +4,13 @@
  */
 import type { ErrorCode } from '../../../errors.ts';
 import type { KeptDirectories } from '../workdir/kept-directories.ts';
-import type { CachedHead, CheckpointTaken, JobHead, StagedFile } from '../shared/messages.ts';
+import type {
+  CachedHead,
+  CheckpointTaken,
+  JobHead,
+  RemarkHead,
+  StagedFile,
+} from '../shared/messages.ts';
 import type { SourcePool } from '../workdir/source-pool.ts';
 import type { StablePaths } from '../workdir/stable-paths.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
@@ -63,6 +69,8 @@ export interface HookTools {
   readonly kept?: KeptDirectories;
   /** The supervisor's directory, in which hooks stage files for the node. */
   readonly folder: string;
+  /** Adds a remark to the module's result. */
+  readonly onRemark?: (id: number, head: RemarkHead) => void;
   /** Without it, source files are always copied. */
   readonly sources?: SourcePool;
   /** Without it, every execution has a different path. */

@@ -20,7 +20,11 @@ import type { StagedFile } from '../shared/messages.ts';
 import type { HookFactory } from './hook.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
 
-export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { folder }) => {
+export const outputsHook: HookFactory = (
+  { outputs, outputsOnFailure },
+  id,
+  { folder, onRemark },
+) => {
   if (outputs.length === 0) return undefined;
   return {
     async afterExit({ work }, succeeded) {
@@ -28,7 +32,9 @@ export const outputsHook: HookFactory = ({ outputs, outputsOnFailure }, id, { fo
       if (outputs.every(({ optional }) => optional) && isEmptyDirectory(work)) return undefined;
       const taken = path.join(folder, `t${id}`);
       try {
-        return await collectOutputs(work, outputs, taken, succeeded);
+        return await collectOutputs(work, outputs, taken, succeeded, (remark) =>
+          onRemark?.(id, { remark }),
+        );
       } catch (error) {
         await rm(taken, { recursive: true, force: true }).catch(() => undefined);
         throw error;
@@ -69,6 +75,7 @@ const OTHER_USER_BITS = 0o6000;
  * Moves the outputs from the working directory `work` to `taken`.
  * @param taken A directory to create. The caller owns its content.
  * @param isWhole If false, outputs that are missing or invalid are skipped.
+ * @param report Receives a remark for each output whose wildcards passed over hidden files.
  * @returns The files and then the directories of each output.
  * @throws OutputProblem if a required output has no file or contains a special file. Also throws
  * file-system errors.
@@ -78,6 +85,7 @@ export async function collectOutputs(
   outputs: readonly ResolvedOutput[],
   taken: string,
   isWhole = true,
+  report?: (remark: string) => void,
 ): Promise<StagedFile[]> {
   await mkdir(taken, { recursive: true, mode: 0o700 });
   const finder = new OutputFinder(
@@ -102,6 +110,15 @@ export async function collectOutputs(
       },
     );
     list.add(name, found, sources);
+  }
+  const kept = new Set(list.files.map((file) => file.path));
+  let isFirst = true;
+  for (const { name } of outputs) {
+    const notice = await finder.hiddenNotice(name, kept);
+    if (notice === '') continue;
+    // A module's note has room for only one list of names.
+    report?.(isFirst ? `output "${name}" ${notice}` : `so does "${name}"`);
+    isFirst = false;
   }
   if (sources.size === 0) await rmdir(taken);
   await inParallel([...sources], ([real, source]) => move(real, source));

@@ -5,23 +5,23 @@
 import { createHash } from 'node:crypto';
 import { CACHE_KEY_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { SOURCE_VARIABLE } from '../../../core/cell/spec/source.ts';
+import { emptyHashRemark, hashFilesMatcher } from '../../../core/patterns/selection.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { EvaluateCacheKeys } from '../../../ports/cache-keys.ts';
 import type { Execution, ExecutionItem } from '../../../ports/executor.ts';
 import type { EvaluatedItem, EvaluateEnv } from '../shared/environment.ts';
-import { filePatternMatcher } from '../shared/file-patterns.ts';
 import { identityOf, needsOf, portableItem } from './execution-message.ts';
 import { withoutSecretVariables } from '../../../pipeline/expressions/secret-references.ts';
 
 export function cacheKeysWith(evaluate: EvaluateEnv, nodeName: string): EvaluateCacheKeys {
-  return (execution) => {
+  return (execution, report) => {
     const { spec } = execution;
     if (spec.caches === undefined) return [];
     const written = spec.caches.map(({ key, restoreKeys }) => [key, ...restoreKeys]);
     const named = written.flatMap((keys, cache) =>
       keys.map((text, at): [string, string] => [nameOf(cache, at), text]),
     );
-    const texts = evaluateTemplates(evaluate, execution, named, nodeName);
+    const texts = evaluateTemplates(evaluate, execution, named, nodeName, report);
     return written.map((keys, cache) =>
       keys.map((_text, at) => checkedKey(texts[nameOf(cache, at)]!)),
     );
@@ -38,6 +38,7 @@ export function evaluateTemplates(
   execution: Execution,
   named: ReadonlyArray<readonly [string, string]>,
   nodeName: string,
+  report?: (remark: string) => void,
 ): ReturnType<EvaluateEnv> {
   const { env, spec, params, runId, runName, item } = execution;
   return evaluate(
@@ -49,7 +50,11 @@ export function evaluateTemplates(
       ...(execution.trigger && { trigger: execution.trigger }),
       ...(item === undefined ? {} : { item: itemOf(item, spec) }),
       ...identityOf(execution, nodeName),
-      hashFiles: (patterns) => hashFiles(execution, patterns),
+      hashFiles: (patterns) => {
+        const hash = hashFiles(execution, patterns);
+        if (hash === '') report?.(emptyHashRemark(patterns, 'source files'));
+        return hash;
+      },
     },
     named.map(([name]) => name),
   );
@@ -82,7 +87,7 @@ function checkedKey(key: string): string {
  * @returns 64 hex digits, or '' if no file matches, as in GitHub Actions.
  */
 export function hashFiles({ inputs }: Execution, patterns: readonly string[]): string {
-  const matches = filePatternMatcher(patterns);
+  const matches = hashFilesMatcher(patterns);
   const files = inputs.find(({ variable }) => variable === SOURCE_VARIABLE)?.files ?? [];
   const found = files.filter(({ path }) => matches(path));
   if (found.length === 0) return '';

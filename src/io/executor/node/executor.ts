@@ -182,6 +182,7 @@ class NodeExecutor implements ProcessExecutor {
       active.outputs = outputsOf(execution, this.#init.evaluate, nodeName);
       active.remark = [
         ...lostFilesOf(execution),
+        ...(execution.caches ?? []).flatMap(({ remarks = [] }) => remarks),
         overriddenRemark(written, env),
         unexpandedRemark(execution.spec),
         this.#init.remarkOn?.(variablesOf(execution.spec), needsOf(execution)) ?? '',

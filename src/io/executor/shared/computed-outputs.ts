@@ -58,19 +58,3 @@ function pathFault(path: string): string | undefined {
     ? 'is outside the working directory'
     : undefined;
 }
-
-/**
- * Globs have no escape character, and braces are expanded even inside brackets, but not around a
- * newline. These classes match one such character each by excluding all others.
- */
-const braceClasses: Readonly<Record<string, string>> = {
-  '{': '[!\u0001-z|-\uffff]',
-  '}': '[!\u0001-|~-\uffff]',
-  '\n': '[!\u0001-\t\v-\uffff]',
-  ',': '[!\u0001-+.-\uffff-]',
-};
-
-/** Returns a glob that matches only this text. */
-export function literalGlob(text: string): string {
-  return text.replaceAll(/[*?[\]()|{},\n]/g, (sign) => braceClasses[sign] ?? `[${sign}]`);
-}

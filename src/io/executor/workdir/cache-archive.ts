@@ -12,7 +12,7 @@ import path from 'node:path';
 import { Transform, Writable, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
-import { globPaths } from '../../../pipeline/files/glob.ts';
+import { globOf, GlobSearch } from '../../../pipeline/files/glob.ts';
 import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
 import { TarNames } from './tar-names.ts';
@@ -34,6 +34,7 @@ const HUNG_UP = new Set(['ERR_STREAM_PREMATURE_CLOSE', 'EPIPE', 'ECONNRESET', 'E
  * Creates the archive and returns '', or returns the reason it could not and leaves no file. Never
  * rejects.
  * @param files The files from which the cache was built.
+ * @param report Receives a remark for each pattern that passed over hidden files.
  */
 export async function packCache(
   { path: directory, work }: Pick<ExecutionDirectory, 'path' | 'work'>,
@@ -41,9 +42,10 @@ export async function packCache(
   files: readonly OriginFile[],
   archive: string,
   over: AbortSignal,
+  report?: (remark: string) => void,
 ): Promise<string> {
   try {
-    const names = await namesOf(work, patterns);
+    const names = await namesOf(work, patterns, report);
     if (names.length === 0) return `no file matches ${patterns.join(', ')}`;
     if (names.join(' ').length > NAMES_LENGTH_MAX)
       return "too many files match the cache's paths: list their directory instead";
@@ -148,15 +150,30 @@ async function tar(
  * Expands the patterns to paths in the working directory. The `./` prefix stops tar from reading a
  * name as an option.
  */
-async function namesOf(work: string, patterns: readonly string[]): Promise<string[]> {
+async function namesOf(
+  work: string,
+  patterns: readonly string[],
+  report?: (remark: string) => void,
+): Promise<string[]> {
   const names = new Set<string>();
+  const search = new GlobSearch(work);
+  const searched: string[] = [];
   for (const pattern of patterns) {
     const named = namedPath(pattern);
-    const there = named !== undefined && (await isThere(path.join(work, named)));
-    if (there) names.add(`./${named}`);
-    else for await (const name of globPaths(pattern, work)) names.add(`./${name}`);
+    if (named !== undefined && (await isThere(path.join(work, named)))) names.add(named);
+    else {
+      searched.push(pattern);
+      for await (const [name] of search.find(globOf(pattern))) names.add(name);
+    }
   }
-  return [...names];
+  // tar packs a directory with everything in it.
+  const isMissing = (name: string): boolean =>
+    !names.has(name) && (name === '' || isMissing(name.replace(/\/?[^/]*$/, '')));
+  for (const pattern of searched) {
+    const notice = await search.hiddenNotice(globOf(pattern), isMissing);
+    if (notice !== '') report?.(`the cache of ${pattern} ${notice}`);
+  }
+  return Array.from(names, (name) => `./${name}`);
 }
 
 async function isThere(file: string): Promise<boolean> {

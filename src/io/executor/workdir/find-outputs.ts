@@ -7,12 +7,12 @@ import { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
-import { globEntries, type FileKind } from '../../../pipeline/files/glob.ts';
+import { escapePattern } from '../../../core/patterns/pattern.ts';
+import { globOf, GlobSearch, type FileKind } from '../../../pipeline/files/glob.ts';
 import { isWithin, linkTarget } from '../../../pipeline/files/links.ts';
 import { suggest } from '../../../pipeline/text/suggest.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import { readFileMetadata } from '../../file-metadata.ts';
-import { literalGlob } from '../shared/computed-outputs.ts';
 
 /** A problem with a module's outputs. The message becomes the module's error message. */
 export class OutputProblem extends Error {}
@@ -63,13 +63,18 @@ export function namedPath(
  * literally, as in `pages/[id]/a.js`.
  */
 export function globsOf(pieces: readonly string[]): string[] {
-  const globOf = (change: (text: string) => string): string =>
-    pieces.map((piece, at) => (at % 2 === 0 ? change(piece) : literalGlob(piece))).join('');
-  return [...new Set([globOf((text) => text.replaceAll(SIGNS, '[$&]')), globOf((text) => text)])];
+  const joined = (change: (text: string) => string): string =>
+    pieces
+      .map((piece, at) => (at % 2 === 0 ? change(globOf(piece)) : escapePattern(piece)))
+      .join('');
+  return [...new Set([joined((text) => text.replaceAll(SIGNS, '[$&]')), joined((text) => text)])];
 }
 
 export class OutputFinder {
   readonly #root: string;
+  readonly #search: GlobSearch;
+  /** The globs that were tried for each output, by its name. */
+  readonly #tried = new Map<string, readonly string[]>();
   /**
    * Caches the real path and metadata of each directory. A directory that resolves to a path
    * outside the working directory maps to undefined.
@@ -82,6 +87,7 @@ export class OutputFinder {
   /** @param root The working directory, with all symlinks resolved. */
   constructor(root: string) {
     this.#root = root;
+    this.#search = new GlobSearch(root);
   }
 
   /**
@@ -96,15 +102,28 @@ export class OutputFinder {
     const found = new Findings(output);
     const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : await this.#kindOf(named);
-    if (named === undefined || there === undefined) await this.#match(found, pieces);
+    if (named === undefined || there === undefined)
+      this.#tried.set(output, await this.#match(found, pieces));
     else if (there.isDirectory()) await this.#all(found, named);
     else await this.#add(found, named, there);
     const ended = found.end();
-    if (!found.hasFiles)
-      throw new NothingFound(
-        `output "${output}": no file matches ${JSON.stringify(pattern)}${await this.#nearest(pattern)}`,
-      );
-    return ended;
+    if (found.hasFiles) return ended;
+    const hidden = await this.hiddenNotice(output, new Set());
+    const hint = hidden === '' ? await this.#nearest(pattern) : `; it ${hidden}`;
+    throw new NothingFound(`output "${output}": no file matches ${JSON.stringify(pattern)}${hint}`);
+  }
+
+  /**
+   * Names the hidden files that `find` passed over for an output, or returns ''.
+   * @param kept The paths that some output has, which are not missing.
+   */
+  async hiddenNotice(output: string, kept: ReadonlySet<string>): Promise<string> {
+    const isMissing = (where: string, kind: FileKind): boolean =>
+      !kind.isDirectory() && !kept.has(where);
+    let notice = '';
+    for (const glob of this.#tried.get(output) ?? [])
+      notice ||= await this.#search.hiddenNotice(glob, isMissing);
+    return notice;
   }
 
   /** Returns a hint that names an existing file differing only in case or by a typo, or ''. */
@@ -134,18 +153,21 @@ export class OutputFinder {
     return behind?.isDirectory() === true ? behind : await lstat(file).catch(() => undefined);
   }
 
-  /** Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`. */
-  async #match(found: Findings, pieces: readonly string[]): Promise<void> {
+  /**
+   * Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`.
+   * @returns The globs that were tried.
+   */
+  async #match(found: Findings, pieces: readonly string[]): Promise<string[]> {
     const globs = globsOf(pieces);
     const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
     for (const tried of globs) {
-      for await (const [file, entry] of globEntries(tried, this.#root)) {
-        const where = path.relative(this.#root, file).split(path.sep).join('/');
+      for await (const [where, entry] of this.#search.find(tried)) {
         if (!entry.isDirectory()) await this.#add(found, where, entry);
         else if (isDeep && where !== '') await this.#addFolder(found, where);
       }
-      if (found.hasFiles) return;
+      if (found.hasFiles) return [tried];
     }
+    return globs;
   }
 
   /** Adds a directory recursively, including dotfiles such as `.htaccess`, which globs skip. */

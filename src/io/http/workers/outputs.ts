@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import type { FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import { matchesGlob } from '../../../pipeline/files/glob.ts';
+import { globMatcher } from '../../../pipeline/files/glob.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import type { ResolvedOutput } from '../../executor/shared/computed-outputs.ts';
@@ -29,10 +29,9 @@ function matchersOf({
   pieces = [pattern],
 }: ResolvedOutput): ((path: string) => boolean)[] {
   const named = namedPath(pattern, pieces);
-  const globs = globsOf(pieces).map((glob) => glob.replace(/^(?:\.\/)+/, ''));
   return [
     (path) => named !== undefined && (named === '' || `${path}/`.startsWith(`${named}/`)),
-    ...globs.map((glob) => (path: string) => matchesGlob(path, glob)),
+    ...globsOf(pieces).map(globMatcher),
   ];
 }
 
@@ -73,7 +72,7 @@ export async function storeOutputs(
   const byPath = new Map(uploads.map((upload) => [upload.path, upload]));
   const paths = [...byPath.keys()].filter(isSafePath);
   const found = outputs.map((output) => {
-    const lists = matchersOf(output).map((matches) => paths.filter(matches));
+    const lists = matchersOf(output).map((matches) => paths.filter((path) => matches(path)));
     return { output, own: lists.find((list) => list.length > 0) ?? [] };
   });
   const used = new Set(found.flatMap(({ own }) => own));

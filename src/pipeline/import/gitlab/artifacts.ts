@@ -60,13 +60,13 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
       const path = written === undefined ? undefined : relativePath(written, item, variables);
       const name = `${kind.replaceAll(/\W/g, '_')}${index === 0 ? '' : `-${index + 1}`}`;
       if (path !== undefined) {
-        const kept = asOutput(path);
+        const kept = withHiddenNames(asOutput(path));
         if (kind === 'files' && mayBeNestedFile(path)) nested.set(name, path);
-        if (kept.endsWith('**') || kept.endsWith('**}'))
+        if (/\*\*|(?:^|\/)(?:\?|\[[!^])/.test(kept.replaceAll(EXPRESSION, 'x')))
           read.notes.info(
             item,
-            `${quote(path)} leaves out files whose names start with a dot`,
-            'name the directory without a wildcard to keep them',
+            `${quote(path)} may leave out hidden files and directories`,
+            'a run names those that it leaves out; name the directory without a wildcard to keep them',
           );
         // A missing artifact is only a warning in GitLab.
         outputs[name] = { path: kept, optional: true };
@@ -184,6 +184,14 @@ function asOutput(written: string): string {
   const directory = path.replace(/(?:^|\/)(?:\*\*\/\*|\*\*?)$/, '');
   if (!isPattern(directory)) return directory === '' ? '.' : directory;
   return path.endsWith('**') || FILE_EXTENSION.test(path) ? path : `${path}{,/**}`;
+}
+
+/** In GitLab, a `*` at the start of a name also matches a dot, and `*.env` matches `.env`. */
+function withHiddenNames(pattern: string): string {
+  return pattern.replaceAll(/\$\{\{.*?\}\}|(?<=^|\/)\*(?![*(])\.?/g, (part) => {
+    if (part === '*') return '{*,.*}';
+    return part === '*.' ? '{*,.*,}.' : part;
+  });
 }
 
 export interface Received {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { filePatternMatcher } from '../../shared/file-patterns.ts';
+import { hashFilesMatcher } from '../../../../core/patterns/selection.ts';
 
 /**
  * Returns the same digest as GitHub Actions: the SHA-256 of the SHA-256 of each matching file, or ''
@@ -14,7 +14,7 @@ export async function hashWorkingFiles(
   patterns: readonly string[],
   signal: AbortSignal,
 ): Promise<string> {
-  const matches = filePatternMatcher(patterns);
+  const matches = hashFilesMatcher(patterns);
   const total = createHash('sha256');
   let count = 0;
   const visit = async (prefix: string): Promise<void> => {

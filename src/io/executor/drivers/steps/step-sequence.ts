@@ -165,7 +165,7 @@ export class StepSequence implements CommandProcess {
       const { values, problem } = action.dropsOutputs
         ? { values: {}, problem: '' }
         : state.outputValues(action.outputValues);
-      const remark = state.describeUnsetOutputs();
+      const remark = state.describeEmptyValues();
       if (remark !== '') this.#init.onRemark(remark);
       writeModuleOutput(folder, values);
       if (problem !== '') this.#failModule({ code: 'MODULE_OUTPUT', message: problem });

@@ -1,6 +1,7 @@
 /** What the steps of one execution have produced so far, and the settings that follow for the next. */
 import { delimiter } from 'node:path';
 import type { StepResult } from '../../../../core/lib/log-index.ts';
+import { emptyHashRemark } from '../../../../core/patterns/selection.ts';
 import { SkeinError } from '../../../../errors.ts';
 import { describeUnsetStepOutputs } from '../../../../pipeline/check/unset-values.ts';
 import {
@@ -19,6 +20,7 @@ import { hashWorkingFiles } from './hash-files.ts';
 import type { StepExports, Texts } from './step-files.ts';
 
 const MINUTE_MS = 60_000;
+const EMPTY_HASHES_NAMED_MAX = 3;
 
 /** The evaluated settings of a step that is about to run. */
 export interface StepSettings {
@@ -52,6 +54,8 @@ export class StepState {
   #valueBytes = 0;
   /** The results of `hashFiles()` for the current step, by its arguments as JSON text. */
   readonly #hashes = new Map<string, string>();
+  /** A remark for each `hashFiles()` that matched nothing. */
+  readonly #emptyHashes = new Set<string>();
 
   constructor(init: StepStateInit) {
     this.#init = init;
@@ -149,13 +153,15 @@ export class StepState {
     return { values: validValuesOf(Object.entries(values)), problem: checked.message + hint };
   }
 
-  /** Returns a remark about the outputs of steps that were used but not set, or ''. */
-  describeUnsetOutputs(): string {
+  /** Returns a remark about the unset outputs and empty hashes that steps have used, or ''. */
+  describeEmptyValues(): string {
     const steps = Array.from(
       this.#steps,
       ([id, { outputs, outcome }]) => [id, { outputs, result: outcome }] as const,
     );
-    return describeUnsetStepOutputs([...this.#used], Object.fromEntries(steps));
+    const unset = describeUnsetStepOutputs([...this.#used], Object.fromEntries(steps));
+    const hashes = [...this.#emptyHashes].slice(0, EMPTY_HASHES_NAMED_MAX);
+    return [unset, ...hashes].filter((remark) => remark !== '').join('; ');
   }
 
   /**
@@ -170,6 +176,9 @@ export class StepState {
         const hashFiles = (patterns: readonly string[]): string => {
           const hash = this.#hashes.get(JSON.stringify(patterns));
           if (hash === undefined) missing.push(patterns);
+          // In a condition, an empty hash is the usual test for a missing file.
+          if (hash === '' && key !== 'if')
+            this.#emptyHashes.add(emptyHashRemark(patterns, 'files'));
           return hash ?? '';
         };
         try {

@@ -202,7 +202,8 @@ export const STATUS_FUNCTIONS: readonly string[] = ['success', 'failure', 'alway
 
 /** @param name The function's name in its usual spelling. */
 export function call(name: string, ...args: readonly Term[]): Term {
-  const text = `${name}(${args.map((arg) => arg.text).join(', ')})`;
+  const written = name === 'hashFiles' ? args.map(withLiteralBraces) : args;
+  const text = `${name}(${written.map((arg) => arg.text).join(', ')})`;
   if (TESTS.includes(name)) return combined(text, PRIMARY, BOOLEAN, args.map(tested));
   const term = combined(text, PRIMARY, resultOf(name, args), args);
   if (STATUS_FUNCTIONS.includes(name)) return { ...term, reads: new Set(['status']) };
@@ -210,6 +211,14 @@ export function call(name: string, ...args: readonly Term[]): Term {
   if (name === 'format' && args.every((arg) => arg.isLiteral))
     return constant(term.values[0] as string);
   return { ...term, isText: name !== 'case' && name !== 'fromJSON' };
+}
+
+/** GitHub's `hashFiles` does not expand braces, but Skein's does. */
+function withLiteralBraces(pattern: Term): Term {
+  const [text] = pattern.values;
+  return pattern.isLiteral && typeof text === 'string' && /\{.*(?:,|\.\.)/.test(text)
+    ? constant(text.replaceAll(/(?<!\\)\{/g, '\\{'))
+    : pattern;
 }
 
 function resultOf(name: string, args: readonly Term[]): Known {

@@ -13,7 +13,7 @@ export function webhookComments(
 ): string[] {
   if (pushes === undefined || Object.keys(pathParams).length > 0) return [];
   const lists = Object.entries(pushes).filter(([, list]) => list.length > 0);
-  if (lists.some(([, list]) => /[?+[\\]/.test(list.join('')))) return [];
+  if (lists.some(([, list]) => /[?+[{\\]/.test(list.join('')))) return [];
   const keys = lists.map(([key, list]) => `, ${key}: ${JSON.stringify(list)}`).join('');
   const event = 'github_event_name' in params ? ' -p github_event_name=push' : '';
   return [

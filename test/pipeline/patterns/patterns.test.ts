@@ -1,0 +1,172 @@
+/** Runs one table of cases wherever a file pattern is accepted, and tests the defaults that differ. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { expandBraces } from '../../../src/core/patterns/braces.ts';
+import { hashFilesMatcher } from '../../../src/core/patterns/selection.ts';
+import { collectOutputs } from '../../../src/io/executor/hooks/outputs.ts';
+import { packCache } from '../../../src/io/executor/workdir/cache-archive.ts';
+import { NothingFound, OutputFinder } from '../../../src/io/executor/workdir/find-outputs.ts';
+import { findFiles } from '../../../src/pipeline/files/find-files.ts';
+import { globMatcher, globOf, GlobSearch } from '../../../src/pipeline/files/glob.ts';
+import { exclusionsFrom, patternFrom } from '../../../src/pipeline/files/ignore-rules.ts';
+import table from './cases.json' with { type: 'json' };
+
+function treeOf(t: TestContext, files: readonly string[]): string {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), 'skein-patterns-')));
+  t.after(() => rmSync(root, { recursive: true }));
+  for (const file of files) {
+    mkdirSync(dirname(join(root, file)), { recursive: true });
+    writeFileSync(join(root, file), file);
+  }
+  return root;
+}
+
+async function checkTable(
+  { dot }: { readonly dot: boolean },
+  select: (pattern: string) => string[] | Promise<string[]>,
+): Promise<void> {
+  for (const { pattern, matches, hidden = [] } of table.cases) {
+    const expected = dot ? [...matches, ...hidden] : matches;
+    assert.deepEqual((await select(pattern)).toSorted(), expected.toSorted(), pattern);
+  }
+}
+
+function selectedBy(matches: (path: string) => boolean): string[] {
+  return table.files.filter((file) => matches(file));
+}
+
+async function search(root: string, pattern: string): Promise<string[]> {
+  const found: string[] = [];
+  for await (const [where] of new GlobSearch(root).find(globOf(pattern))) found.push(where || '.');
+  return found.toSorted();
+}
+
+test('the table holds for source, its exclusions and hashFiles', async () => {
+  await checkTable({ dot: true }, (pattern) => selectedBy(patternFrom(pattern, '')));
+  await checkTable({ dot: true }, (pattern) => selectedBy(hashFilesMatcher([pattern])));
+  await checkTable({ dot: true }, (pattern) => {
+    const isExcluded = exclusionsFrom([pattern], '/app [1] {a,b}');
+    return selectedBy((file) => isExcluded(`/app [1] {a,b}/${file}`, false));
+  });
+});
+
+test('the table holds for outputs, with and without a disk', async (t) => {
+  const finder = new OutputFinder(treeOf(t, table.files));
+  await checkTable({ dot: false }, (pattern) => selectedBy(globMatcher(globOf(pattern))));
+  await checkTable({ dot: false }, async (pattern) => {
+    const found = await finder.find('o', pattern).catch((error: unknown) => {
+      assert.ok(error instanceof NothingFound);
+    });
+    return found === undefined ? [] : [...found.files.keys()];
+  });
+});
+
+test('the table holds for the Python client', async (t) => {
+  if (spawnSync('python3', ['-c', 'import graphlib']).status !== 0)
+    return t.skip('Python 3.9 or later is not installed');
+  const printed = execFileSync('python3', ['-B', join(import.meta.dirname, 'run_cases.py')], {
+    env: { ...process.env, PYTHONPATH: join(import.meta.dirname, '../../../clients/python/src') },
+  });
+  const selected = JSON.parse(String(printed)) as Record<string, string[]>;
+  await checkTable({ dot: true }, (pattern) => selected[pattern]!);
+});
+
+test('the table holds for bash', async (t) => {
+  const options = { cwd: treeOf(t, table.files), env: { ...process.env, LC_ALL: 'C.UTF-8' } };
+  const bash = (script: string) => spawnSync('bash', ['-O', 'globstar', '-c', script], options);
+  if (bash('[[ é == ? ]]').status !== 0) return t.skip('bash 4 with UTF-8 is not installed');
+  await checkTable({ dot: false }, (pattern) => {
+    const { stdout } = bash(`printf '%s\\n' ${pattern.replaceAll(/[()|"]/g, '\\$&')}`);
+    const lines = String(stdout).replaceAll(/^\.\//gm, '').split('\n');
+    return selectedBy((file) => lines.includes(file));
+  });
+});
+
+test("the search treats groups, directories and symlinks as Node.js's glob does", async (t) => {
+  if (Number.parseInt(process.versions.node, 10) !== 24)
+    return t.skip('the reference is Node.js 24');
+  const root = treeOf(t, [...table.files, '.cfg/in/.k', '${a,b}.x']);
+  symlinkSync('src', join(root, 'link'));
+  symlinkSync('..', join(root, 'src/up'));
+  const groups = '!(a).c !(n1)* @(a|.x).c n+([0-9]) a?(b).c *(a|b).? [[:alpha:]].md ${a,b}.*';
+  const paths = '** **/* **/*.c ./**/*.c */*.c link/* link/** */ **/lib **/.* s*/../*.h src\\*.c';
+  for (const pattern of `${groups} ${paths}`.split(' '))
+    assert.deepEqual(await search(root, pattern), globSync(pattern, { cwd: root }).sort(), pattern);
+});
+
+test('hashFiles takes whole directories, and reads parentheses as text', () => {
+  const hashed = (...patterns: string[]): string[] => selectedBy(hashFilesMatcher(patterns));
+  assert.deepEqual(hashed('s*/l*'), ['src/lib/u.c']);
+  assert.deepEqual(hashed('*(1).txt'), ['a(1).txt']);
+  assert.deepEqual(hashed('/\\[id].js', 'a.c/'), ['[id].js']);
+  assert.deepEqual(hashed('src/**/*.c', '!**/{m,.m}.c'), ['src/lib/u.c']);
+  assert.deepEqual(hashed('\\{a,ab}.c'), []);
+  assert.equal(hashFilesMatcher(['{a,b}/*'])('{a,b}/c'), true);
+});
+
+test('many wildcards match quickly, and huge expansions are refused', () => {
+  assert.equal(hashFilesMatcher([`${'*a'.repeat(50)}b`])('a'.repeat(255)), false);
+  assert.equal(globMatcher(`${'**/a/'.repeat(30)}b/*`)(`${'a/'.repeat(100)}c`), false);
+  for (const pattern of ['{1..99999999999}', '{a,b}'.repeat(40)])
+    assert.throws(() => expandBraces(pattern, 100), /stand for more than 100 patterns/);
+});
+
+const site = ['site/a.html', 'site/.htaccess', 'site/.DS_Store', 'site/.git/x', 'site/.k/b.txt'];
+
+test('an output reports the hidden files that no output has', async (t) => {
+  const remarksOf = async (...patterns: string[]): Promise<string> => {
+    const remarks: string[] = [];
+    const outputs = patterns.map((pattern, at) => ({ name: `o${at}`, pattern, optional: true }));
+    await collectOutputs(treeOf(t, site), outputs, join(treeOf(t, []), 'taken'), true, (remark) =>
+      remarks.push(remark),
+    );
+    return remarks.join('\n');
+  };
+  assert.match(
+    await remarksOf('site/*'),
+    /^output "o0" leaves out hidden files: "site\/.htaccess" \(/,
+  );
+  assert.match(await remarksOf('site/**'), /: "site\/.htaccess", "site\/.k\/b.txt" \(/);
+  assert.match(await remarksOf('**/*.txt'), /: "site\/.k\/b.txt" \(/);
+  assert.match(await remarksOf('site/*', '**/*.txt'), /\)\nso does "o1"$/);
+  for (const quiet of ['site', 'site/*.html', 'site/{*,.*}', 'site/[!.]*', 'site/* site/.h*'])
+    assert.equal(await remarksOf(...quiet.split(' ')), '', quiet);
+  await assert.rejects(new OutputFinder(treeOf(t, site)).find('o', '**/*.txt'), /hidden.*b\.txt/);
+});
+
+test('a file parameter reports the hidden files that it lacks', async (t) => {
+  const root = treeOf(t, site);
+  const noticesOf = async (...paths: string[]): Promise<string> =>
+    (await findFiles(paths, root, 'files')).hiddenNotices!.join('\n');
+  assert.match(await noticesOf('site/*'), /^leaves out hidden files: ".htaccess" \(/);
+  assert.equal(await noticesOf('site/*', 'site/.htaccess'), '');
+  await assert.rejects(noticesOf('**/*.txt'), /matches no files.*hidden.*b\.txt/);
+});
+
+test('a cache reports the hidden files that are in none of its directories', async (t) => {
+  const work = treeOf(t, site);
+  const remarks: string[] = [];
+  for (const pattern of ['site/*', 'site/**', 's*'])
+    await packCache(
+      { path: work, work },
+      [pattern],
+      [],
+      join(work, 'archive'),
+      t.signal,
+      (remark) => remarks.push(remark),
+    );
+  assert.equal(remarks.length, 1);
+  assert.match(remarks[0]!, /^the cache of site\/\* leaves out .*"site\/.htaccess", "site\/.k" \(/);
+});
