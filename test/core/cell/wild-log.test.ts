@@ -3,6 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { apply } from '../../../src/core/cell/cell.ts';
+import { withLookups } from '../../../src/core/cell/lookups/lookups.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
@@ -101,7 +102,7 @@ function follow(
   const log = new RandomLog(true, true, true, conditions);
   const invariants = new Invariants();
   for (const [i, step] of list.entries()) {
-    const command = log.next(state, step);
+    const command = withLookups(state, log.next(state, step));
     const answer = apply(state, i + 3, command);
     assert.equal(
       JSON.stringify(apply(other, i + 3, command)),
