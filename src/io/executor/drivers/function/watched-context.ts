@@ -30,7 +30,9 @@ export function watchContext(context: object, params: object, withheld: readonly
         read = (read ?? 0) | bits;
         return value;
       },
-      set: (next: unknown) => void (value = next),
+      set(next: unknown) {
+        value = next;
+      },
     });
   }
   Object.defineProperty(context, inspect.custom, { value: () => ({ ...context }) });
