@@ -142,7 +142,7 @@ for (const [conditions, level, title] of [
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(
       fc.property(steps(200), (list) => follow(list, count, conditions, level)),
-      { numRuns: 120, seed: 3 },
+      { numRuns: 120, seed: level === 0 ? 3 : 5 },
     );
     const rare = [
       'taken over by rerun',
