@@ -55,6 +55,7 @@ export type { NodeExit, RunningNode, StopMode } from './io/running-node.ts';
 export type { NodeOptions } from './options.ts';
 export type {
   ClusterStatus,
+  DryRun,
   Replication,
   ModuleExplanation,
   ModuleView,

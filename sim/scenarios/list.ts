@@ -31,6 +31,7 @@ import { imagesApart } from './images-apart.ts';
 import { joinAsWorker } from './join-as-worker.ts';
 import { joinBrokenOff } from './join-broken-off.ts';
 import { joinWithEmptyLog } from './join-with-empty-log.ts';
+import { replacedApart } from './replaced-apart.ts';
 import { resumeAfterFailure } from './resume-after-failure.ts';
 import { resumeApart } from './resume-apart.ts';
 import { nodesSleep } from './nodes-sleep.ts';
@@ -143,6 +144,7 @@ export const scenarios: readonly Scenario[] = [
   pinsApart,
   gpusApart,
   resumeAfterFailure,
+  replacedApart,
   rowsWithoutRuns,
   filesApart,
   imagesApart,

@@ -10,6 +10,7 @@ import { expandPipeline as expandComplete } from './load.ts';
 import type { Origin, Pipeline, PipelineModule } from './model.ts';
 import type { Params } from './params/spec.ts';
 import { NOWHERE } from './text/problems.ts';
+import { withCacheOverrides, type CacheOverrides } from './compile/cache-overrides.ts';
 
 const pipelineDefaults = { concurrency: null, outputs: {}, source: [] };
 const originDefaults = { doubts: [], isPartial: false, sourceSpan: NOWHERE };
@@ -68,9 +69,12 @@ function completed({ generate, ...given }: GivenPipeline): Pipeline {
 export async function compileRun(
   pipeline: GivenPipeline,
   params?: Params,
-  options?: CompileOptions,
+  options?: CompileOptions & CacheOverrides,
 ): Promise<RunSpec> {
-  return compileComplete(completed(pipeline), params, options);
+  return withCacheOverrides(
+    await compileComplete(completed(pipeline), params, options),
+    options ?? {},
+  );
 }
 
 /**

@@ -47,6 +47,8 @@ export interface Execution {
   readonly env: Readonly<Record<string, string>>;
   /** Whether to keep the working directory if the module fails. */
   readonly keepFailed?: boolean;
+  /** Whether the run replaces cached results, so that no process of an earlier run may serve it. */
+  readonly replacesResults?: boolean;
   /** For `cache: strict`: the parameters that `params` omits, and whether to hide `item.index`. */
   readonly withheld?: { readonly params: readonly string[]; readonly index: boolean };
   /** If the installed packages have one of these digests, a cached result is reused instead. */

@@ -143,6 +143,7 @@ const clientRequest = union({
     modules: added(0, values(count, LIST_LENGTH_MAX), []),
     by: added(5, actor),
     keepFailed: added(5, flag),
+    noCache: added(6, flag),
   }),
   removeRun: struct({ run: count, write }),
   /**

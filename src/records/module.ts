@@ -276,6 +276,8 @@ const foreachSource = union({
      * in this order, which the log would not otherwise preserve.
      */
     fields: added(3, names),
+    /** If only some items were selected, the index of each in the whole list. */
+    indexes: added(6, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
   }),
 });
 

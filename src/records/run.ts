@@ -121,6 +121,20 @@ const resumes = struct({
   stale: added(5, staleResults),
   /** Whether modules of the earlier run can be found only by their `legacyName`. */
   renamed: added(6, flag),
+  /** The unchanged modules that may continue from their checkpoints in the earlier run. */
+  checkpoints: added(
+    6,
+    list(struct({ module: position, earlier: position }), limits.MODULES_PER_RUN_MAX),
+  ),
+});
+
+const repeatedModule = struct({
+  module: position,
+  /**
+   * The indexes of the items.
+   * @default all
+   */
+  items: added(6, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
 });
 
 export const runRest = struct({
@@ -163,6 +177,12 @@ export const runRest = struct({
    * (`core/cell/state/failed-values/rule.ts`).
    */
   alignsValues: added(6, flag),
+  /** The parameters whose values were given, not taken from defaults. Absent if that is unknown. */
+  given: added(6, values(name, limits.ENTRIES_PER_RECORD_MAX)),
+  /** Whether every cached module executes, and replaces its cached result. */
+  noCache: added(6, flag),
+  /** The modules that execute and replace their cached results (`core/cell/cache/bypass.ts`). */
+  repeats: added(6, list(repeatedModule, limits.MODULES_PER_RUN_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

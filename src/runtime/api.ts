@@ -43,12 +43,14 @@ import type {
   Activity,
   CacheView,
 } from './api/cluster.ts';
+import type { DryRun } from './api/dry-run.ts';
 import type { LogEvent, LogOptions } from './api/logs.ts';
 import type { NotificationsApi } from './api/notifications.ts';
 import type { TriggerApi } from './api/triggers.ts';
 import type { AnswerRequest, AnswerResult } from './waits/api.ts';
 
 export type * from './api/cluster.ts';
+export type * from './api/dry-run.ts';
 export type * from './api/events.ts';
 export type * from './api/logs.ts';
 export type * from './api/notifications.ts';
@@ -82,11 +84,13 @@ export interface NodeApi {
    * create a second run.
    */
   submit(spec: RunSpec | EncodedSpec, options?: SubmitOptions): Promise<SubmitAnswer>;
+  /** Lists what a run would execute and what it would reuse, without starting it. */
+  dryRun?(spec: RunSpec | EncodedSpec, signal?: AbortSignal): Promise<DryRun>;
   /**
    * Starts a new run from a finished one.
    * @param options.failedOnly Reuses the results of successful modules and runs only the rest.
    * @param options.modules Implies `failedOnly`, but also reruns these modules and their
-   * dependents, even if they succeeded.
+   * dependents, even if they succeeded. The named ones replace their cached results.
    * @throws SkeinError RUN_LIVE, RUN_SUCCEEDED, RUN_SPEC_GONE
    */
   rerun(
@@ -95,6 +99,8 @@ export interface NodeApi {
       readonly failedOnly?: boolean;
       /** Keeps the working directories of failed modules, even if the earlier run did not. */
       readonly keepFailed?: boolean;
+      /** Executes cached modules too, and replaces their cached results. */
+      readonly noCache?: boolean;
       readonly modules?: readonly string[];
       readonly requestKey?: string;
       readonly signal?: AbortSignal;

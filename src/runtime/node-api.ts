@@ -13,7 +13,7 @@ import { isSkeinError, SkeinError, type ErrorCode } from '../errors.ts';
 import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';
 import type { WriteRequest } from '../protocol/messages.ts';
-import type { EncodedSpec } from '../protocol/spec-codec.ts';
+import { encodeSpec, type EncodedSpec } from '../protocol/spec-codec.ts';
 import type {
   Activity,
   CacheView,
@@ -73,9 +73,13 @@ import { checkedAnswer } from './waits/answer-request.ts';
 import type { AnswerRequest, AnswerResult, RecordedAnswer } from './waits/api.ts';
 import { requestWake } from './elastic/wake-request.ts';
 import type { WakeAddress } from '../records/automation/elastic.ts';
+import type { DryRun } from './api/dry-run.ts';
 
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
+
+/** The run of a dry run must fit into one message to the leader, at up to twice its size. */
+const DRY_RUN_BYTES_MAX = 1536 * 1024;
 
 const STRONG = { consistency: 'strong' } as const;
 
@@ -120,16 +124,28 @@ export class RuntimeNodeApi implements NodeApi {
     return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
   }
 
+  async dryRun(spec: RunSpec | EncodedSpec, signal?: AbortSignal): Promise<DryRun> {
+    const bytes = 'bytes' in spec ? spec.bytes : encodeSpec(spec);
+    if (bytes.length > DRY_RUN_BYTES_MAX)
+      throw new SkeinError(
+        'REQUEST_TOO_LARGE',
+        `the compiled run has ${bytes.length} bytes, and the limit for a dry run is ${DRY_RUN_BYTES_MAX}; select modules with --only`,
+      );
+    const argument = { bytes: Array.from(bytes, (byte) => String.fromCharCode(byte)).join('') };
+    return (await this.#explained('dryRun', argument, signal)).json as unknown as DryRun;
+  }
+
   async rerun(
     run: string,
     options: SubmitOptions & {
       readonly failedOnly?: boolean;
       readonly keepFailed?: boolean;
+      readonly noCache?: boolean;
       readonly modules?: readonly string[];
     } = {},
   ): Promise<SubmitAnswer> {
     const found = await this.#resolve(run);
-    const { failedOnly = false, modules: names = [], by, keepFailed } = options;
+    const { failedOnly = false, modules: names = [], by, keepFailed, noCache } = options;
     const modules = names.length === 0 ? [] : await this.#positions(found.runId, names);
     const requestKey = options.requestKey ?? this.#newKey();
     const answer = await this.#ofRun(found, (number) =>
@@ -142,6 +158,7 @@ export class RuntimeNodeApi implements NodeApi {
             requestKey,
             ...(by && { by }),
             ...(keepFailed === true && { keepFailed }),
+            ...(noCache === true && { noCache }),
           },
           done,
         ),

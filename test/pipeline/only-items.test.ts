@@ -16,6 +16,7 @@ import type { Params } from '../../src/pipeline/params/spec.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { TestCell } from '../core/cell/cells.ts';
 import { failure, folderWith, load } from './helpers.ts';
+import { indexOfItem } from '../../src/core/cell/spec/foreach-spec.ts';
 
 const text = `
 params: { nodes: { default: '[20, 22]' } }
@@ -144,14 +145,18 @@ modules: { use: { uses: ./part.yaml, foreach: "\${{ fromJSON(params.p) }}" } }`,
   assert.match(JSON.stringify(data), /available modules: `use \(7\)`, `use \(8\)`/);
 });
 
-test('a cached command that does not ask for its place is the same work as in a whole run', async () => {
+test('a selected item of a cached command keeps its text, and has its index in the spec', async () => {
   const pipeline = await load(`modules:
   plain: { foreach: [a, b], cache: true, run: 'echo \${{ item }}' }
   placed: { foreach: [a, b], cache: true, run: 'echo $SKEIN_ITEM_INDEX' }`);
   const whole = await compileRun(pipeline);
   const some = await compileRun(pipeline, {}, { only: ['plain (b)', 'placed (b)'] });
   assert.deepEqual(some.modules[0]!.action, whole.modules[0]!.action);
-  assert.notDeepEqual(some.modules[1]!.action, whole.modules[1]!.action);
+  assert.deepEqual(some.modules[1]!.action, whole.modules[1]!.action);
+  assert.deepEqual(
+    some.modules.map((module) => indexOfItem(module, 0)),
+    [1, 1],
+  );
 });
 
 test('items of which only some have a field `index` are not chosen together where it is read', async () => {

@@ -69,7 +69,10 @@ test('without its folder the same text makes the same run, with other parameters
   const { blobs, spec } = await submitted(t, { version: '3.10' });
   const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const text = files['pipeline.yaml'];
-  assert.deepEqual(await again(text, 'pipeline.yaml', paramsForRerun(spec), 'earlier'), spec);
+  assert.deepEqual(await again(text, 'pipeline.yaml', paramsForRerun(spec), 'earlier'), {
+    ...spec,
+    given: ['film', 'version', 'who'],
+  });
   const other = await again(
     text,
     'p.yaml',

@@ -10,6 +10,7 @@ import { evaluateJson } from '../../src/pipeline/expressions/json-templates.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 import { folderWith } from './helpers.ts';
+import { indexOfItem } from '../../src/core/cell/spec/foreach-spec.ts';
 
 function evaluated({ action, env }: ModuleSpec, context: Partial<ExpressionContext>): Json {
   assert.ok(action.type === 'worker');
@@ -48,7 +49,8 @@ modules:
 test('`--only` keeps the index of an item', async () => {
   const text = "modules: { a: { worker: w, foreach: [x, y, z], with: '${{ item.index }}' } }";
   const { modules } = await compileRun(await loadPipeline({ text }), {}, { only: ['a[2]'] });
-  assert.equal(evaluated(modules[0]!, { item: { index: 0, value: 'z' } }), 2);
+  const index = indexOfItem(modules[0]!, 0);
+  assert.equal(evaluated(modules[0]!, { item: { index, value: 'z' } }), 2);
 });
 
 test('a reusable pipeline passes outputs to `with`, but no secrets', async (t) => {

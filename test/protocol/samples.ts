@@ -366,6 +366,15 @@ export const commands: Command[] = [
     modules: [],
     keepFailed: true,
   },
+  {
+    type: 'rerun',
+    now: 3,
+    requestKey: 'k6',
+    run: 5,
+    failedOnly: false,
+    modules: [],
+    noCache: true,
+  },
   { type: 'audit', now: 3, changes: [change] },
   {
     type: 'trigger',

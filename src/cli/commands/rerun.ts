@@ -12,13 +12,15 @@ import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, type Format } from '../output/output.ts';
 import { givenParams, type ParamFlags } from '../params.ts';
-import { KEEP_FAILED_HELP, printDetached } from './run.ts';
+import { KEEP_FAILED_HELP, NO_CACHE_HELP, printDetached } from './run.ts';
 import { action, clientFor, collect, duration, withNode, type CommandContext } from '../command.ts';
 import { sendWrite } from '../client/write.ts';
 
 interface RerunFlags extends EndpointFlags, ParamFlags {
   readonly failed?: boolean;
   readonly module?: readonly string[];
+  /** It is false with `--no-cache`. */
+  readonly cache?: boolean;
   readonly detach?: boolean;
   readonly logs?: boolean;
   readonly out?: string;
@@ -35,7 +37,7 @@ export function addRerun(runs: DocumentedCommand, context: CommandContext): void
     .document({
       summary: 'Submit a finished run again and follow it',
       details: [
-        'The rerun is a new run with its own ID. By default all modules run again. `--failed` and `--module` reuse the results of the modules that succeeded.',
+        'The rerun is a new run with its own ID. By default all modules run again, unless they have a cached result. `--failed` and `--module` reuse the results of the modules that succeeded. A module that is named in `--module` always executes, and replaces its cached result.',
         'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
         'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
         'The exit code is 6 if the run has not finished, or if `--failed` is given and no module failed.',
@@ -59,10 +61,11 @@ export function addRerun(runs: DocumentedCommand, context: CommandContext): void
     .addOption(
       new Option(
         '-p, --param <name=value>',
-        'Override a parameter; the others keep their values (repeatable)',
+        'Override a parameter; given values are kept, and defaults are evaluated again (repeatable)',
       ).argParser(collect),
     )
     .option('--params-file <file>', 'Read parameter overrides from a YAML or JSON file')
+    .option('--no-cache', NO_CACHE_HELP)
     .option('-d, --detach', 'Print the run ID and exit without following the run')
     .option('--logs', 'Stream the output of the modules')
     .option('--out <dir>', 'Download the final artifacts to this directory')
@@ -102,6 +105,7 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
       body: {
         failedOnly: flags.failed === true,
         ...(flags.keepFailed === true && { keepFailed: true }),
+        ...(flags.cache === false && { noCache: true }),
         ...(flags.module === undefined ? {} : { modules: flags.module }),
         ...(params === undefined ? {} : { params }),
       },
@@ -114,7 +118,9 @@ async function rerun(io: CliIo, run: string, flags: RerunFlags): Promise<ExitCod
       `This rerun uses the original pipeline and files. To use the current ones: skein run FILE --resume RUN`,
     );
   if (flags.failed === true || flags.module !== undefined)
-    await (await import('./resume/stale.ts')).warnOfStaleResults(io, client, accepted.runId);
+    await (
+      await import('./resume/stale.ts')
+    ).warnOfStaleResults(io, client, accepted.runId, flags.module);
   if (flags.detach === true) return printDetached(io, accepted, flags.output);
   const ending = await followRun(client, io, accepted.runId, {
     format: flags.output,

@@ -36,6 +36,9 @@ import { repeatAdvice, withAdvice } from '../client/write.ts';
 import type { ResumeFlags, Resumption } from './resume/resume.ts';
 
 interface RunFlags extends ParamFlags, LocalFlags, PolicyOverrides, ResumeFlags {
+  /** It is false with `--no-cache`. */
+  readonly cache?: boolean;
+  readonly dryRun?: boolean;
   readonly detach?: boolean;
   readonly logs?: boolean;
   readonly out?: string;
@@ -51,6 +54,8 @@ export const PIPELINE_ARGUMENT =
 
 export const KEEP_FAILED_HELP =
   'Keep the working directories of failed modules on their nodes, and print where they are';
+
+export const NO_CACHE_HELP = 'Run cached modules too, and replace their cached results';
 
 export const addRun: AddCommand = (program, context) => {
   const command = program
@@ -74,6 +79,7 @@ export const addRun: AddCommand = (program, context) => {
         ['Run a pipeline on this host, without a cluster', 'skein run pipeline.yaml --local'],
         ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
         ['Run what failed again after fixing a file', 'skein run pipeline.yaml --resume 7f01'],
+        ['See what a change would run again', 'skein run pipeline.yaml --dry-run'],
         ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
       ],
     })
@@ -94,13 +100,20 @@ export const addRun: AddCommand = (program, context) => {
     .option('--resume <run>', 'Use the parameters and the successful results of a finished run')
     .option(
       '--rerun <module>',
-      'Run this module again with `--resume`, even if it succeeded (repeatable)',
+      'Run this module even if it has a result, and replace its cached result (repeatable)',
       collect,
     )
+    .option('--no-cache', NO_CACHE_HELP)
     .option(
       '--reuse <module>',
       'Keep the results of this module with `--resume`, even if it has changed (repeatable)',
       collect,
+    )
+    .addOption(
+      new Option(
+        '--dry-run',
+        'List what would run and what would be reused, and start nothing',
+      ).conflicts('local'),
     )
     .addOption(localOption(['detach', 'resume', 'keepFailed', 'requestKey']))
     .option('-d, --detach', 'Print the run ID and exit without following the run')
@@ -147,8 +160,10 @@ const SUBMITS_MAX = 3;
 
 async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
   checkLogs(flags);
-  if (flags.resume === undefined && (flags.rerun ?? flags.reuse) !== undefined)
-    throw new SkeinError('OPTION_INVALID', '--rerun and --reuse can only be used with --resume');
+  if (flags.resume === undefined && flags.reuse !== undefined)
+    throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');
+  if (flags.dryRun === true)
+    return withClient(io, flags, (client) => dryRun(client, io, file, flags));
   const folder = await outputDirectory(io, flags);
   return withClient(io, flags, (client) => submitAndFollow(client, io, file, flags, folder));
 }
@@ -190,26 +205,9 @@ async function submit(
 ): Promise<{ readonly accepted: AcceptedJson; readonly spec: RunSpec }> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
   const headers = { 'idempotency-key': requestKey };
-  // Standard input can be read only once, so read it outside the retry loop.
-  const source = await pipelineSource(io, file, flags);
-  const given = await givenParams(flags, io);
-  const resumption =
-    flags.resume === undefined
-      ? undefined
-      : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
+  const prepare = await preparer(client, io, file, flags);
   for (let left = SUBMITS_MAX - 1; ; left--) {
-    const meter = new UploadMeter(io);
-    const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
-    const onSource = meter.source.bind(meter);
-    const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
-    const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };
-    const compiled = withOverrides(
-      await compileSource(io, source, given, options, resumption).finally(() => meter.end()),
-      flags,
-    );
-    const placeable =
-      flags.skipUnplaceable === true ? await placeableOf(client, compiled) : compiled;
-    const spec = (await resumption?.link(placeable)) ?? placeable;
+    const spec = await prepare();
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     try {
       return { accepted: await postRun(client, spec, headers), spec };
@@ -222,6 +220,45 @@ async function submit(
         throw withAdvice(error, repeatAdvice(requestKey));
     }
   }
+}
+
+async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
+  const { dryRunOf, printDryRun } = await import('./resume/dry-run.ts');
+  const prepare = await preparer(client, io, file, flags);
+  const spec = await prepare();
+  for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
+  printDryRun(io, flags.output, await dryRunOf(client, spec));
+  return exitCodes.ok;
+}
+
+/** Returns a function that compiles the run and uploads its files. It may be called repeatedly. */
+async function preparer(
+  client: Client,
+  io: CliIo,
+  file: string,
+  flags: RunFlags,
+): Promise<() => Promise<RunSpec>> {
+  // Standard input can be read only once.
+  const source = await pipelineSource(io, file, flags);
+  const given = await givenParams(flags, io);
+  const resumption =
+    flags.resume === undefined
+      ? undefined
+      : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
+  return async () => {
+    const meter = new UploadMeter(io);
+    const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
+    const onSource = meter.source.bind(meter);
+    const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
+    const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };
+    const compiled = withOverrides(
+      await compileSource(io, source, given, options, resumption).finally(() => meter.end()),
+      { ...flags, noCache: flags.cache === false },
+    );
+    const placeable =
+      flags.skipUnplaceable === true ? await placeableOf(client, compiled) : compiled;
+    return (await resumption?.link(placeable)) ?? placeable;
+  };
 }
 
 async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
@@ -319,12 +356,14 @@ async function compileSource(
     { withOrigin },
     { runWarnings: doubtsOf },
     { withParamPaths },
+    { withGiven },
   ] = await Promise.all([
     import('../../pipeline/compile/compile.ts'),
     import('../../pipeline/compile/only.ts'),
     import('../../pipeline/compile/origin.ts'),
     import('../../pipeline/check/warnings.ts'),
     import('../../pipeline/compile/param-paths.ts'),
+    import('../../pipeline/params/given.ts'),
   ]);
   const pipeline = await loadSource(io, source);
   const given = (await resumption?.params(pipeline, typed)) ?? typed;
@@ -345,7 +384,7 @@ async function compileSource(
   if (spec.modules.some(({ cache }) => cache))
     (await import('../output/cache-advice.ts')).adviseOnce(io, pipeline, spec);
   const kept = keptPipeline(pipeline, options.only ?? []);
-  const whole = withParamPaths(spec, pipeline, given);
+  const whole = withParamPaths(withGiven(spec, given), pipeline, given);
   return kept === undefined ? whole : withOrigin(whole, kept, given, options.place);
 }
 

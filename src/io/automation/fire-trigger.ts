@@ -35,7 +35,7 @@ export async function fireTrigger(
     const { name, id, version, spec, placeholders = [] } = trigger;
     const isChanged = placeholders.length > 0 || Object.keys(changes.params ?? {}).length > 0;
     const { job } = changes;
-    const run = isChanged ? await recompile(spec, placeholders, changes, blobs) : spec;
+    const run = isChanged ? await recompile(trigger, changes, blobs) : spec;
     const answer = await triggers.fire({
       ...request,
       trigger: { name, id },

@@ -13,6 +13,8 @@ import type { Pipeline } from '../../pipeline/model.ts';
 import { withoutDefaults } from '../../pipeline/params/computed-default.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { textOfRun } from '../http/routes/run-origin.ts';
+import { keptParams, withGiven } from '../../pipeline/params/given.ts';
+import type { TriggerView } from '../../runtime/api.ts';
 
 /** What an occasion changes in the registered run. */
 export interface Changes {
@@ -28,26 +30,29 @@ export interface Changes {
   readonly fetch?: (remote: RemoteSource) => Promise<FetchOptions>;
 }
 
-/**
- * @param placeholders The parameters that have no real value in `spec`.
- * @throws SkeinError PARAM_INVALID, PIPELINE_INVALID, RUN_SPEC_GONE, BLOB_…
- */
+type Registered = Pick<TriggerView, 'spec' | 'placeholders' | 'given'>;
+
+/** @throws SkeinError PARAM_INVALID, PIPELINE_INVALID, RUN_SPEC_GONE, BLOB_… */
 export async function recompile(
-  spec: RunSpec,
-  placeholders: readonly string[] | undefined,
+  trigger: Registered,
   { params = {}, fetch }: Changes,
   blobs: NodeBlobs,
 ): Promise<RunSpec> {
-  const { pipeline, kept } = await loadRegistered(spec, placeholders, blobs);
+  const { pipeline, kept } = await loadRegistered(trigger, blobs);
+  const beside = attachedFilesOf({
+    ...trigger.spec,
+    ...(trigger.given && { given: trigger.given }),
+  });
   const given = { ...kept, ...params };
   const options: CompileOptions = {
     place: blobs,
     directory: null,
-    beside: attachedFilesOf(spec),
+    beside,
     trigger: 'deferred',
     ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
   };
-  return withOrigin(await compileRun(pipeline, given, options), pipeline, given, blobs);
+  const spec = withGiven(await compileRun(pipeline, given, options), given, beside.defaultFiles);
+  return withOrigin(spec, pipeline, given, blobs);
 }
 
 export interface RegisteredPipeline {
@@ -58,8 +63,7 @@ export interface RegisteredPipeline {
 
 /** @throws SkeinError PIPELINE_INVALID, RUN_SPEC_GONE, BLOB_… */
 export async function loadRegistered(
-  spec: RunSpec,
-  placeholders: readonly string[] | undefined,
+  { spec, placeholders, given }: Registered,
   blobs: NodeBlobs,
 ): Promise<RegisteredPipeline> {
   const text = await textOfRun(spec, blobs);
@@ -73,6 +77,7 @@ export async function loadRegistered(
   const file = spec.origin!.file;
   const pipeline = await loadPipeline({ text, file, directory: null, hasFiles: true });
   const registered = registeredParams(spec, placeholders);
+  if (given !== undefined) return { pipeline, kept: keptParams(registered, given) };
   // With a remote `source`, the computed defaults are among the placeholders.
   const kept = pipeline.remote
     ? registered

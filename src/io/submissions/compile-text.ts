@@ -11,6 +11,7 @@ import { withOrigin, type AttachedFiles } from '../../pipeline/compile/origin.ts
 import type { BlobPlace } from '../../pipeline/files/param-files.ts';
 import type { LocalFiles } from './local-files.ts';
 import { sentFilesOf } from './sent-files.ts';
+import { withGiven } from '../../pipeline/params/given.ts';
 
 /**
  * Compiles the text of a pipeline file into a run.
@@ -38,7 +39,12 @@ export function compileTextWith(place: SubmissionStore): CompileText {
     const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
     const sent = local && (await sentFilesOf(pipeline, params, local, place));
     const spec = await compileRun(pipeline, params, { ...options, ...(sent && { sent }) });
-    return withOrigin(spec, pipeline, params, place);
+    return withOrigin(
+      withGiven(spec, params, options.beside?.defaultFiles),
+      pipeline,
+      params,
+      place,
+    );
   };
 }
 

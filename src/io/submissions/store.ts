@@ -22,7 +22,7 @@ export function submissionStore(api: NodeApi, blobs: NodeBlobs): SubmissionStore
 async function filesOf(api: NodeApi, from: string): Promise<AttachedFiles> {
   const [, trigger] = /^triggers\/(.+)$/.exec(from) ?? [];
   if (trigger === undefined) return attachedFilesOf(await api.spec(from));
-  const { spec, placeholders = [] } = await triggersOf(api).get(trigger);
+  const { spec, placeholders = [], given } = await triggersOf(api).get(trigger);
   // A trigger has only stand-ins for a remote `source`, and they must never be run.
   if (placeholders.some((name) => isSourceParam(name)))
     throw new SkeinError(
@@ -32,5 +32,5 @@ async function filesOf(api: NodeApi, from: string): Promise<AttachedFiles> {
         hint: 'To change this trigger, run `skein trigger add` again.',
       },
     );
-  return attachedFilesOf(spec);
+  return attachedFilesOf({ ...spec, ...(given && { given }) });
 }

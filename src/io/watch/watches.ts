@@ -115,7 +115,7 @@ export class Watches {
         version,
         occasion: { kind: 'files', id: `${path.normalize()}#${digest}` },
         file: { digest, place },
-        spec: await recompile(view.spec, view.placeholders, { params }, this.#blobs),
+        spec: await recompile(view, { params }, this.#blobs),
       });
       if (answer.outcome !== 'skipped') return true;
       if (answer.reason === 'refused') throw new Error(answer.message);

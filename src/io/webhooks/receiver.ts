@@ -143,7 +143,7 @@ export class WebhookReceiver {
     { payload, params: mapped, push }: WantedDelivery,
   ): Promise<RunSpec | undefined> {
     const { blobs, secretOf } = this.#init;
-    const { spec, placeholders = [] } = trigger;
+    const { placeholders = [] } = trigger;
     const params = { ...mapped };
     if (settings.payload !== '')
       params[settings.payload] = { cid: (await blobs.putBytes(payload)).cid, name: 'payload.json' };
@@ -153,7 +153,7 @@ export class WebhookReceiver {
       credentials: secret === undefined ? undefined : await this.#retried(() => secretOf(secret)),
       signal: this.#closing.signal,
     });
-    return recompile(spec, placeholders, { params, fetch }, blobs);
+    return recompile(trigger, { params, fetch }, blobs);
   }
 
   #fire(

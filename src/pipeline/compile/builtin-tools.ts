@@ -1,10 +1,11 @@
 /** Adds requirements for built-in tools, which stand for features of Skein itself, to a module. */
-import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { needsIndexes, requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import { needsLevel3 } from '../../core/cell/spec/versioned-fields.ts';
 import { newerNamesOf } from '../../records/expression-names.ts';
 import {
   CONTEXTS_TOOL,
   ENGINE_TOOL,
+  ITEM_INDEXES_TOOL,
   ITEM_PATHS_TOOL,
   LEVEL_3_TOOL,
   PYTHON_TOOL,
@@ -35,6 +36,7 @@ export function withBuiltinTools(
   if (module.action.type === 'worker') return module;
   const { requires, foreach, files } = module;
   const own = {
+    ...(needsIndexes(module) ? { [ITEM_INDEXES_TOOL]: '*' } : {}),
     ...(usesItemPaths(module) ? { [ITEM_PATHS_TOOL]: '*' } : {}),
     ...(files?.inputs.some(({ variable }) => variable === SOURCE_VARIABLE) === true
       ? { [SOURCE_TOOL]: '*' }

@@ -34,6 +34,7 @@ import { resolveGit, type GitContextOptions } from './git-context.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { withWrittenNumbers, writtenNumbers } from '../params/number-params.ts';
+import { explicitParams } from '../params/given.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import type { Params } from '../params/spec.ts';
 import { resolveParams } from '../params/resolve.ts';
@@ -152,13 +153,13 @@ export function gitReaderOf(
 async function settleParams(
   whole: Pipeline,
   typed: Params,
-  { isOnlySeen = false, only = [], onDoubt }: CompileOptions,
+  { isOnlySeen = false, only = [], onDoubt, beside }: CompileOptions,
   reader: GitReader | undefined,
 ): Promise<{ readonly pipeline: Pipeline; readonly resolved: Params; readonly standIns: Params }> {
   const fill = async (pipeline: Pipeline, given: Params) =>
     reader === undefined
       ? { pipeline, given }
-      : withComputedDefaults(pipeline, given, reader, typed);
+      : withComputedDefaults(pipeline, given, reader, explicitParams(typed, beside?.defaultFiles));
   const outer = await fill(whole, typed);
   const standIns = isOnlySeen ? placeholdersFor(whole, outer.given) : {};
   const values = { ...outer.given, ...standIns };

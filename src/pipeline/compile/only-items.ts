@@ -2,14 +2,13 @@
  * Selects items of a list or combinations of a matrix, as in `skein run FILE --only 'test (linux,
  * 22)'`.
  */
-import { seesItsPlace } from '../../core/cell/cache/legacy-key.ts';
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
 import { legacyValueName, valueNames } from '../../core/cell/state/names/value-names.ts';
 import { SkeinError } from '../../errors.ts';
-import { mapStrings } from '../../records/http-workers.ts';
+import { scriptOf } from '../../records/actions.ts';
 import { withStepTemplates } from '../../records/steps.ts';
 import { itemIndexPrefix } from '../../records/stored-services.ts';
 import { renamed, renamedTemplate, type Rename } from '../expressions/renaming.ts';
@@ -54,8 +53,10 @@ export function withOnlyItems(
 export function withItems(module: ModuleSpec, source: List, places: readonly number[]): ModuleSpec {
   const { foreach, excusedItems, ...rest } = module;
   const chosen = <T>(all: readonly T[]): T[] => places.map((place) => all[place]!);
+  const indexes = source.indexes === undefined ? places : chosen(source.indexes);
   const list: List = {
     ...source,
+    ...(!isRewritable(module) && indexes.some((index, at) => index !== at) && { indexes }),
     values: chosen(source.values),
     ...(source.written === undefined ? {} : { written: chosen(source.written) }),
     ...(source.requires === undefined ? {} : { requires: chosen(source.requires) }),
@@ -108,6 +109,15 @@ function titlesOf(module: string, names: readonly string[]): string[] {
 }
 
 /**
+ * Whether rewriting a module's text gives its items their indexes, which works on nodes of every
+ * version. Any other module gets `indexes`. A cached one must keep the text that is in its key.
+ */
+function isRewritable({ action, cache, container, serviceContainers }: ModuleSpec): boolean {
+  const others = JSON.stringify([container, serviceContainers]);
+  return scriptOf(action) !== undefined && cache !== true && !/index/i.test(others);
+}
+
+/**
  * Rewrites the module so that `item.index` and `SKEIN_ITEM_INDEX` give each selected item's index
  * in the unfiltered list. Nodes would otherwise number the selected items from 0, which breaks
  * commands that pick a shard by index.
@@ -129,16 +139,18 @@ function withIndexes(
     if (own > 0) throw twoMeanings(module.name);
     return { text, parts: 1 };
   };
-  // The command text is part of the result cache key. Leave a cached module's command unchanged
-  // unless the module uses its item index.
-  const isPlaceless =
-    module.cache === true &&
-    !seesItsPlace(module) &&
-    module.cacheHints?.reads.includes('index') !== true;
+  // The leader evaluates a condition with the positions in the run's own list.
+  const decided = {
+    ...module,
+    ...(condition && {
+      condition: { written: condition.text, ...condition, text: renamed(condition.text, rename) },
+    }),
+  };
+  if (!isRewritable(module)) return decided;
   const inText = (template: string): string => renamedTemplate(template, rename);
   return {
-    ...module,
-    action: isPlaceless ? action : withPrefix(action, itemIndexPrefix(places), inText),
+    ...decided,
+    action: withPrefix(action, itemIndexPrefix(places), inText),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
     ...(files === undefined
       ? {}
@@ -149,15 +161,6 @@ function withIndexes(
           },
         }),
     ...(caches === undefined ? {} : { caches: caches.map((cache) => withKeys(cache, inText)) }),
-    ...(condition === undefined
-      ? {}
-      : {
-          condition: {
-            written: condition.text,
-            ...condition,
-            text: renamed(condition.text, rename),
-          },
-        }),
   };
 }
 
@@ -168,11 +171,6 @@ function withPrefix(
   rewrite: (template: string) => string,
 ): ModuleSpec['action'] {
   if (action.type === 'run') return { ...action, command: prefix + action.command };
-  if (action.type === 'worker')
-    return {
-      ...action,
-      with: JSON.stringify(mapStrings(JSON.parse(action.with) as Json, rewrite)),
-    };
   if (action.type !== 'steps') return action;
   const steps = action.steps.map((step) => ({ ...step, command: prefix + step.command }));
   const services = action.services === '' ? '' : prefix + action.services;

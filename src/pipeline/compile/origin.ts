@@ -15,6 +15,7 @@ import { pipelineToJson } from '../print/to-json.ts';
 import { writtenNumbers } from '../params/number-params.ts';
 import type { BlobPlace } from '../files/param-files.ts';
 import { putBundles, type AttachedBundle } from '../files/submit-bundles.ts';
+import { defaultFilesOf, type DefaultFiles } from '../params/given.ts';
 
 /** The bundles and source files from the pipeline's directory that were submitted with a run. */
 export interface AttachedFiles {
@@ -24,6 +25,8 @@ export interface AttachedFiles {
   readonly bundles: Readonly<Record<string, AttachedBundle>>;
   /** The source files, by parameter name. See `core/cell/spec/source.ts`. */
   readonly sources: Readonly<Record<string, Json>>;
+  /** The file parameters that had their defaults. Passing them again does not make them given. */
+  readonly defaultFiles?: DefaultFiles;
   /** The checkout that the files came from. */
   readonly git?: RunSpec['git'];
   /** The trigger that started the run. */
@@ -108,7 +111,9 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
   const legacyNames = modules.flatMap(({ name, legacyName }) =>
     legacyName === undefined ? [] : [[name, legacyName] as const],
   );
+  const defaultFiles = defaultFilesOf(spec);
   return {
+    ...(defaultFiles && { defaultFiles }),
     ...(legacyNames.length > 0 && { legacyNames }),
     ...(uvBundles.length > 0 && { uvBundles: [...new Set(uvBundles)] }),
     bundles: Object.fromEntries(used),

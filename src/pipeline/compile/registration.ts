@@ -9,7 +9,7 @@ import type { Pipeline } from '../model.ts';
 import { isFileType, type FileParamType } from '../params/given-files.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import { resolveParams } from '../params/resolve.ts';
-import { isGiven } from '../params/spec.ts';
+import { givenNames } from '../params/given.ts';
 import { withComputedDefaults } from './computed-defaults.ts';
 import { compileRun, gitReaderOf, type CompileOptions } from './compile.ts';
 import { withOrigin } from './origin.ts';
@@ -81,10 +81,7 @@ export async function compileRegistration(
     ...(on && { on }),
     placeholders,
     ...(sourceSecret && { sourceSecret }),
-    // The names are sorted, so that the order of the options does not make a new version.
-    given: Object.keys(given)
-      .filter((name) => isGiven(given, name))
-      .toSorted(),
+    given: givenNames(given, options.beside?.defaultFiles),
   };
 }
 

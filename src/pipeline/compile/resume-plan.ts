@@ -6,6 +6,8 @@ import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { ResumedModule, Resumes } from '../../records/run.ts';
 import { compareModules } from './resume-changes.ts';
+import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.ts';
+import { usesImages } from '../../core/cell/images/pins.ts';
 
 /** One of the two runs that are compared. */
 export interface ComparedRun {
@@ -117,7 +119,9 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const matched = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
     // An item that can read its index may do other work at another index.
     const keepsPlace = !forced && mayUseIndex(now.spec, position);
-    const items = matched?.map((item, at) => (keepsPlace && item !== at + 1 ? 0 : item));
+    const items = matched?.map((item, at) =>
+      keepsPlace && indexOfItem(old, item - 1) !== indexOfItem(module, at) ? 0 : item,
+    );
     const isEffectful = module.effectful || old.effectful;
     const compared = compareModules(now.spec, position, then.spec, earlier, changed);
     const hasMovedItems = items?.some((item, at) => item !== matched![at]) === true;
@@ -153,6 +157,53 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     const needs = entry === undefined || entry.forced ? [] : now.spec.modules[entry.module]!.needs;
     const need = needs.find((each) => unsettled.has(each));
     return need === undefined ? verdict : { ...verdict, dependsOn: now.spec.modules[need]!.name };
+  });
+}
+
+/** What happens to the checkpoints of a module that the earlier run left unfinished. */
+export interface CheckpointVerdict {
+  readonly name: string;
+  /** Why the module starts from the beginning, or '' if it may continue. */
+  readonly change: string;
+  /** Whether the module has images, which a checkpoint does not record. */
+  readonly hasImages: boolean;
+  readonly entry?: NonNullable<Resumes['checkpoints']>[number];
+}
+
+/** Unlike a result, a checkpoint is discarded after any change of source files or parameters. */
+export function planCheckpoints(
+  now: RunSpec,
+  then: EarlierRun,
+  { rerun }: Overrides,
+): CheckpointVerdict[] {
+  const positions = new Map(then.spec.modules.map(({ name }, position) => [name, position]));
+  const changed = changedParams(now, then.spec);
+  const param = valueParams(now).find((name) => changed.has(name));
+  const changeFor = (position: number, earlier: number): string => {
+    const [module, old] = [now.modules[position]!, then.spec.modules[earlier]!];
+    const { change, hasNewSource } = compareModules(now, position, then.spec, earlier, changed);
+    if (rerun.has(module.name)) return 'it is named in --rerun';
+    if (now.noCache === true && module.cache === true) return 'the run has --no-cache';
+    if (param !== undefined) return `parameter ${param} has changed`;
+    if (hasNewSource) return 'its source files have changed';
+    if (indexesOfItems(module.foreach)?.join() !== indexesOfItems(old.foreach)?.join())
+      return 'its items have other indexes';
+    return change;
+  };
+  return now.modules.flatMap((module, position) => {
+    const { name, checkpoint } = module;
+    const earlier = positions.get(name) ?? -1;
+    const old = then.spec.modules[earlier];
+    if (!checkpoint || !old?.checkpoint || then.finished.has(name)) return [];
+    const change = changeFor(position, earlier);
+    return [
+      {
+        name,
+        change,
+        hasImages: usesImages(module),
+        ...(change === '' && { entry: { module: position, earlier } }),
+      },
+    ];
   });
 }
 

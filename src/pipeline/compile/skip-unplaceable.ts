@@ -13,6 +13,7 @@ import { UNPLACEABLE_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../../records/limi
 import { functionsOf, parseCondition, referencesOf } from '../expressions/syntax.ts';
 import { dependentsOf, reachable } from './dependents.ts';
 import { itemTitles, withItems } from './only-items.ts';
+import { withBuiltinTools } from './builtin-tools.ts';
 
 export interface ListedNode {
   /** It is '' for an offline node of which only the platform and the slots are remembered. */
@@ -49,7 +50,7 @@ export function skipUnplaceable(spec: RunSpec, nodes: readonly ListedNode[]): Ru
     }
     for (const [at, title] of titles.entries())
       if (unmet[at] !== '') unplaceable.push({ name: clipped(title), lacks: unmet[at]! });
-    return withItems(module, list!, kept);
+    return withBuiltinTools(withItems(module, list!, kept));
   });
   const held = heldBack(placeable, causes);
   const modules = placeable.map((module, at) => {

@@ -80,7 +80,7 @@ export function computedDefault(
 
 /**
  * Drops those values of an earlier run that their defaults reproduce, so that the defaults are
- * evaluated again. A run does not record which of its values were given.
+ * evaluated again. It is only for runs that have not recorded which values were given.
  * @param git The facts of the earlier run.
  * @throws SkeinError PARAM_INVALID
  */

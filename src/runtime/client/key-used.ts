@@ -34,7 +34,10 @@ export function* matchesRequest(
   slice: Slice,
 ): Generator<undefined, boolean> {
   if (run === undefined) return true;
-  if (request.type === 'rerun') return run.rerunOf === request.run;
+  if (request.type === 'rerun')
+    return (
+      run.rerunOf === request.run && (run.spec.noCache === true) === (request.noCache === true)
+    );
   if (run.rerunOf !== 0) return false;
   if (run.source === null && run.summary) return true;
   const known = run.source ?? (yield* encodeSpecInSlices(run.spec, slice));

@@ -23,6 +23,8 @@ import { SkeinError } from '../../errors.ts';
 import { answerNeeds } from '../blobs/needs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
 import { queueExplanation } from './views/queue-groups.ts';
+import { dryRun } from './views/dry-run.ts';
+import type { EvaluateCondition } from '../../ports/conditions.ts';
 import { queueView } from './views/queue-view.ts';
 import { activity, type Leaders } from './views/activity.ts';
 import { startTimesOf, moduleExecutions } from './views/executions.ts';
@@ -65,6 +67,7 @@ export type QueryContext = () => Omit<ExplainInit, 'progress'> & {
   readonly leaders?: Leaders;
   /** How many milliseconds the log's clock has recently jumped ahead of real time. */
   readonly leaptMs?: number;
+  readonly evaluateCondition?: EvaluateCondition | undefined;
 };
 
 /** Answers a query. Queries that list all modules of a run yield between slices of work. */
@@ -91,6 +94,12 @@ export function* answerInSlices(
     return plain(
       yield* runExplanation(state, run, new Explainer(state, known), known.now ?? 0, slice),
     );
+  }
+  if (query === 'dryRun') {
+    const bytes = bytesOfArgument(argument);
+    const spec = yield* state.hooks.decodeSubmit(bytes, slice);
+    if (spec === undefined) return new SkeinError('REQUEST_INVALID', 'the run cannot be decoded');
+    return plain(yield* dryRun(state, spec, context().evaluateCondition, slice));
   }
   if (query === 'answer') return plain(recordedAnswer(state, argument));
   if (query === 'explainModule') return yield* explainModule(state, context, argument, slice);
@@ -131,6 +140,12 @@ function* explainModule(
   const whole = yield* keptSpec(state, module.run, slice);
   const spec = whole instanceof SkeinError ? undefined : whole.modules[module.template];
   return answer(new Explainer(state, { ...known, keptSpec: () => spec }));
+}
+
+/** Reads the argument `{ bytes }`, a text with one character per byte. Anything else has no bytes. */
+function bytesOfArgument(argument: Json): Uint8Array {
+  const { bytes } = (argument ?? {}) as { readonly bytes?: Json };
+  return Uint8Array.from(typeof bytes === 'string' ? bytes : '', (one) => one.charCodeAt(0));
 }
 
 /** Returns the specification that a run was submitted with, even if the run has finished. */

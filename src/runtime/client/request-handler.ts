@@ -22,6 +22,7 @@ import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
 import { storedRunAt } from '../../core/cell/triggers/stored-run.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
+import { REPEATS_LEVEL } from '../../core/cell/cache/bypass.ts';
 
 const encoder = new TextEncoder();
 
@@ -240,6 +241,7 @@ function levelOf(request: ClientRequest): number {
   if (request.type === 'answer') return TABLES_LEVEL;
   if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
     return TABLES_LEVEL;
+  if (request.type === 'rerun' && request.noCache === true) return REPEATS_LEVEL;
   if (request.type === 'rerun' && request.keepFailed === true) return TABLES_LEVEL;
   if (request.type === 'trigger' || request.type === 'fire') return TABLES_LEVEL;
   if (request.type === 'forgetFiles' || request.type === 'watcher') return TABLES_LEVEL;

@@ -138,7 +138,12 @@ export class Conditions {
       if (module !== undefined && awaitsStop(this.#init.state(), module)) this.#held.add(module);
       else if (module !== undefined && awaitsCondition(module)) {
         const evaluation =
-          started?.module === module ? started : { module, work: this.#decide(module) };
+          started?.module === module
+            ? started
+            : {
+                module,
+                work: decisionOf(this.#init.state(), module, this.#init.evaluate, this.#slice),
+              };
         const next = evaluation.work.next();
         if (next.done !== true) return void modules.set(index, evaluation);
         decisions.push(next.value);
@@ -146,50 +151,55 @@ export class Conditions {
       modules.delete(index);
     }
   }
+}
 
-  *#decide(module: ModuleRecord): Generator<undefined, Decision> {
-    const { run, index } = module;
-    const decision = {
-      run: run.number,
-      module: index,
-      inputsHash: inputsHashOfModule(this.#init.state(), module),
-      problem: '',
-    };
-    const { condition } = specOf(module);
-    const context = yield* this.#contextOf(module);
-    const items = (): readonly ConditionItem[] => itemsOf(module);
-    try {
-      return {
-        ...decision,
-        ...(yield* this.#init.evaluate(condition!.text, context, items, this.#slice)),
-      };
-    } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      const problem = clip(`\`if\`: ${message}`, ERROR_MESSAGE_LENGTH_MAX);
-      return { ...decision, under: 0, items: new Uint8Array(0), problem };
-    }
-  }
-
-  *#contextOf(module: ModuleRecord): Generator<undefined, ConditionContext> {
-    const { run, index } = module;
-    const needs: [string, ConditionContext['needs'][string]][] = [];
-    for (const need of specOf(module).needs) {
-      const { name } = run.spec.modules[need]!;
-      const start = neverStarted(run, need) ? { neverStarted: true } : {};
-      needs.push([
-        name,
-        { outputs: valuesFor(run, specOf(module), need), ...needEnd(run, need), ...start },
-      ]);
-      if (this.#slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0)))
-        yield undefined;
-    }
+/** Evaluates the condition of a module whose dependencies have ended. */
+export function* decisionOf(
+  state: CellState,
+  module: ModuleRecord,
+  evaluate: EvaluateCondition,
+  slice: Slice,
+): Generator<undefined, Decision> {
+  const { run, index } = module;
+  const decision = {
+    run: run.number,
+    module: index,
+    inputsHash: inputsHashOfModule(state, module),
+    problem: '',
+  };
+  const { condition } = specOf(module);
+  const context = yield* contextOf(module, slice);
+  const items = (): readonly ConditionItem[] => itemsOf(module);
+  try {
     return {
-      params: declaredParams(seenParams(run.spec, index)),
-      needs: Object.fromEntries(needs),
-      run: { id: run.runId, name: run.spec.name },
-      ...(run.spec.trigger && { trigger: run.spec.trigger }),
+      ...decision,
+      ...(yield* evaluate(condition!.text, context, items, slice)),
     };
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    const problem = clip(`\`if\`: ${message}`, ERROR_MESSAGE_LENGTH_MAX);
+    return { ...decision, under: 0, items: new Uint8Array(0), problem };
   }
+}
+
+function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, ConditionContext> {
+  const { run, index } = module;
+  const needs: [string, ConditionContext['needs'][string]][] = [];
+  for (const need of specOf(module).needs) {
+    const { name } = run.spec.modules[need]!;
+    const start = neverStarted(run, need) ? { neverStarted: true } : {};
+    needs.push([
+      name,
+      { outputs: valuesFor(run, specOf(module), need), ...needEnd(run, need), ...start },
+    ]);
+    if (slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0))) yield undefined;
+  }
+  return {
+    params: declaredParams(seenParams(run.spec, index)),
+    needs: Object.fromEntries(needs),
+    run: { id: run.runId, name: run.spec.name },
+    ...(run.spec.trigger && { trigger: run.spec.trigger }),
+  };
 }
 
 /** @throws Error if the items are files whose paths are not in the log. */

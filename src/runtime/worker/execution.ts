@@ -1,7 +1,7 @@
 /** Converts a claim from the leader into the `Execution` that the executor runs. */
 import { jsonText } from '../../core/lib/json-text.ts';
 import { own as entryOf } from '../../core/lib/own.ts';
-import { requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
+import { indexOfItem, requiresOfItems } from '../../core/cell/spec/foreach-spec.ts';
 import type {
   Json,
   ModuleSpec,
@@ -42,6 +42,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(template.strictCache === true && { withheld: withheldFrom(spec, templateOf(item)) }),
     ...(item.reusablePackages && { reusablePackages: item.reusablePackages }),
     ...(spec.keepFailed === true && { keepFailed: true }),
+    ...((spec.noCache === true || spec.repeats !== undefined) && { replacesResults: true }),
     needs,
     ...(item.needEnds === undefined
       ? {}
@@ -53,7 +54,7 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(own === null
       ? {}
       : {
-          item: { index: own.number, ...valueOf(own.source), file: null },
+          item: { index: indexOfItem(template, own.number), ...valueOf(own.source), file: null },
         }),
     inputs: [],
     checkpoint: [],

@@ -104,6 +104,14 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
               <a class="button quiet" href={`/api/v1/runs/${runId}/files`} download>
                 Download all artifacts
               </a>
+              <Button
+                class="quiet"
+                role="runner"
+                done="Started a new run"
+                onClick={act('rerun', { noCache: true })}
+              >
+                Re-run without cache
+              </Button>
             </>
           )}
           <Button class="quiet" to={`/simulator?run=${runId}`}>

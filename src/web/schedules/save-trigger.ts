@@ -24,18 +24,6 @@ export async function loadTrigger(key: string): Promise<{ trigger: TriggerJson; 
 }
 
 /**
- * Returns the parameters that an edit keeps. The others follow their defaults. Files are always
- * kept, because their default is a path on the author's host.
- */
-export function keptParams({ params, given }: TriggerJson): TriggerJson['params'] {
-  return Object.fromEntries(
-    Object.entries(params).filter(
-      ([name, value]) => given.includes(name) || typeof value === 'object',
-    ),
-  );
-}
-
-/**
  * @param edited The trigger as it was when the form opened, or undefined for a new one.
  * @throws Error if saving would overwrite a trigger or an update that the user has not seen.
  */

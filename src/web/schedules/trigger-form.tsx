@@ -11,6 +11,7 @@ import {
   check,
   fill,
   formValues,
+  keptParams,
   isStarting,
   openForm,
   setText,
@@ -29,7 +30,7 @@ import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { errorText, toast } from '../ui/toasts.tsx';
 import { cronText } from './cron-text.ts';
 import { folderKey, scheduleKey, WEBHOOK_KEY, withKey } from './on-key.ts';
-import { keptParams, loadTrigger, saveTrigger } from './save-trigger.ts';
+import { loadTrigger, saveTrigger } from './save-trigger.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;

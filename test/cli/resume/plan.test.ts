@@ -1,8 +1,12 @@
 /** Which changes since the earlier run make `--resume` repeat a success. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { planResume, type Verdict } from '../../../src/pipeline/compile/resume-plan.ts';
-import { checkEffects } from '../../../src/cli/commands/resume/report.ts';
+import {
+  planCheckpoints,
+  planResume,
+  type Verdict,
+} from '../../../src/pipeline/compile/resume-plan.ts';
+import { checkEffects, reportLines } from '../../../src/cli/commands/resume/report.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 
@@ -40,6 +44,37 @@ test('only what a module does or reads counts as a change', async () => {
   ];
   for (const [from, to, change] of cases)
     assert.equal((await plan(from, to))[0]!.change, change, to);
+});
+
+test('a module is reported as reused only if the cluster confirms it', async () => {
+  const verdicts = (await plan('1m', '2m')).slice(0, 1);
+  const report = (action: 'reuse' | 'unknown' | 'run'): string | undefined =>
+    reportLines(
+      verdicts,
+      'abcd',
+      [],
+      [{ name: 'build', module: 'build', action, reason: 'WHY' }],
+    )[1];
+  assert.equal(report('reuse'), '  Reusing: build');
+  assert.equal(report('unknown'), '  Not decided yet, because WHY: build');
+  assert.equal(report('run'), '  Not reused, because WHY: build');
+});
+
+test('a checkpoint is kept only if nothing that its module is given has changed', async () => {
+  const text = TEXT.replace('timeout:', 'checkpoint: state, timeout:');
+  const compile = async (from: string, to: string) =>
+    compileRun(await loadPipeline({ text: text.replace(from, to), directory: null }));
+  const then = {
+    spec: await compile('', ''),
+    files: new Map(),
+    successes: new Map(),
+    finished: new Set<string>(),
+  };
+  const isKept = async (from: string, to: string): Promise<boolean> =>
+    planCheckpoints(await compile(from, to), then, none)[0]!.entry !== undefined;
+  assert.equal(await isKept('1m', '2m'), true);
+  assert.equal(await isKept('make', 'gmake'), false);
+  assert.equal(await isKept('default: a', 'default: b'), false);
 });
 
 test('items are matched by value, and an earlier item is used once', async () => {

@@ -68,8 +68,9 @@ test('a hashed field makes another key, and the explanation names it', () => {
 });
 
 test('the sources of a `foreach` have no field that the key overlooks', () => {
-  // An item's value or file and `base` are hashed. The other fields only select or name the items.
-  const known = 'base fields loose matrix module names noted output param requires values written';
+  // An item's value or file, `base` and `indexes` are hashed. The others select or name the items.
+  const known =
+    'base fields indexes loose matrix module names noted output param requires values written';
   const { variants } = (moduleTemplate.fields.foreach.shape as StructShape).fields[
     'source'
   ] as UnionShape;

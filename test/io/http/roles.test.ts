@@ -41,7 +41,7 @@ const granted = {
   runner: `
     POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject
     POST ~/runs/{run}/events/{event}:signal
-    POST ~/runs ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
+    POST ~/runs ~/runs:preview ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
     POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
     POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
     POST /jobs /api/distributed/execute ~/triggers:compile

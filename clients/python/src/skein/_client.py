@@ -55,6 +55,8 @@ class Client:
         priority: int | None = None,
         max_parallel: int | None = None,
         keep_failed: bool = False,
+        no_cache: bool = False,
+        rerun: str | Sequence[str] = (),
         request_key: str | None = None,
     ) -> Run:
         """Starts a run exactly once, with the Python files and source files that it needs.
@@ -69,12 +71,16 @@ class Client:
             priority: Overrides the pipeline's priority.
             max_parallel: Overrides the pipeline's limit on modules that run at once.
             keep_failed: Keeps the working directories of failed modules on their nodes.
+            no_cache: Executes cached modules too, and replaces their cached results.
+            rerun: Does the same only for the modules with these names.
             request_key: Submitting again with the same key returns the first run.
         """
         options = {
             "priority": priority,
             "maxParallel": max_parallel,
             "keepFailed": keep_failed or None,
+            "noCache": no_cache or None,
+            "rerun": [rerun] if isinstance(rerun, str) else list(rerun) or None,
         }
         submission = Submission(self.transport, pipeline, params or {}, directory, root)
         given = {name: value for name, value in options.items() if value is not None}

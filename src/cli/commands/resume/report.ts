@@ -1,6 +1,12 @@
 /** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
 import { SkeinError } from '../../../errors.ts';
-import { isKept, type Overrides, type Verdict } from '../../../pipeline/compile/resume-plan.ts';
+import {
+  isKept,
+  type CheckpointVerdict,
+  type Overrides,
+  type Verdict,
+} from '../../../pipeline/compile/resume-plan.ts';
+import type { DryRunModuleJson } from '../../../io/http/views/dry-run.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;
@@ -40,11 +46,38 @@ export function checkEffects(
   );
 }
 
-/** @param params The changed parameters that are not files. */
+/**
+ * Returns the heading for a module that has not changed. Only the cluster knows whether its
+ * artifacts still exist, and only a node whether its images are the same.
+ * @param rows What the cluster predicts for the module or its items.
+ */
+function reuseLabel(
+  { entry, items }: Verdict,
+  rows: readonly DryRunModuleJson[] | undefined,
+): string {
+  if (rows === undefined)
+    return 'Reusing unless their images have changed or their artifacts are lost';
+  const expected = rows.filter(
+    (_, at) => rows.length !== entry!.items?.length || entry!.items[at] !== 0,
+  );
+  const other = expected.find(({ action }) => action !== 'reuse' && action !== 'skip');
+  const count = expected.filter(({ action }) => action === 'reuse').length;
+  if (count >= (items?.reused ?? 1)) return 'Reusing';
+  if (other === undefined) return count > 0 ? 'Reusing' : 'Skipping';
+  if (other.action === 'unknown')
+    return entry!.forced ? 'Reusing' : `Not decided yet, because ${other.reason}`;
+  return `${count > 0 ? 'Only partly reused' : 'Not reused'}, because ${other.reason}`;
+}
+
+/**
+ * @param params The changed parameters that are not files.
+ * @param predicted The dry run of the new run, if the cluster has provided it.
+ */
 export function reportLines(
   verdicts: readonly Verdict[],
   run: string,
   params: readonly string[],
+  predicted: readonly DryRunModuleJson[] = [],
 ): string[] {
   const kept = verdicts.filter(isKept);
   const certain = kept.filter(({ dependsOn }) => dependsOn === undefined);
@@ -66,7 +99,9 @@ export function reportLines(
     if (names.length > 0) lines.push(`  ${label}: ${listOf(names)}`);
   };
   if (kept.length === 0) lines.push('  Nothing can be reused.');
-  add('Reusing', certain.map(titleOf));
+  const rows = Map.groupBy(predicted, ({ module }) => module);
+  for (const [label, group] of Map.groupBy(certain, (one) => reuseLabel(one, rows.get(one.name))))
+    add(label, group.map(titleOf));
   add('Reusing unless their inputs change', possible.map(titleOf));
   for (const [change, group] of again)
     add(
@@ -85,6 +120,22 @@ export function reportLines(
     effects.map(({ name }) => name),
   );
   return [...lines, ...staleWarnings(stale, params, '--rerun')];
+}
+
+export function checkpointLines(verdicts: readonly CheckpointVerdict[]): string[] {
+  return Array.from(
+    Map.groupBy(verdicts, ({ change }) => change),
+    ([change, group]) => {
+      const label =
+        change === ''
+          ? 'Continuing from any checkpoint that has the same inputs'
+          : `Ignoring any checkpoint because ${change}`;
+      const names = group.map(({ name, hasImages }) =>
+        hasImages && change === '' ? `${name} (even if its images have changed)` : name,
+      );
+      return `  ${label}: ${listOf(names)}`;
+    },
+  );
 }
 
 /**

@@ -4,7 +4,7 @@ import { filesOfParam, specialMode } from '../../../core/cell/spec/files.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
-import { SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../io/http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
@@ -17,17 +17,22 @@ import { treeOf } from '../../download/download.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import {
+  planCheckpoints,
   planResume,
   staleRecord,
   type EarlierRun,
   type Overrides,
 } from '../../../pipeline/compile/resume-plan.ts';
-import { checkEffects, reportLines } from './report.ts';
+import { checkEffects, checkpointLines, reportLines } from './report.ts';
 import { staleResultsOf } from './stale.ts';
+import { withCacheOverrides } from '../../../pipeline/compile/cache-overrides.ts';
+import type { DryRunJson } from '../../../io/http/views/dry-run.ts';
+import { dryRunOf } from './dry-run.ts';
+import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
-  readonly rerun?: readonly string[];
+  readonly rerun?: readonly string[] | undefined;
   readonly reuse?: readonly string[];
 }
 
@@ -89,7 +94,7 @@ export class Resumption {
       const type = own(params, name)?.type;
       if (type === undefined || value === null || Object.hasOwn(given, name)) continue;
       if (!isFileType(type)) {
-        taken.push([name, value]);
+        if (this.#keeps(name, value, params[name]!)) taken.push([name, value]);
         continue;
       }
       const paths = own(this.#spec.paths, name)?.split('\n');
@@ -103,8 +108,19 @@ export class Resumption {
       );
       taken.push([name, !isHere ? value : type === 'file' ? paths[0]! : paths]);
     }
-    // A value that came from the earlier checkout is taken from the current one.
-    return { ...withoutDefaults(params, Object.fromEntries(taken), this.#spec.git), ...given };
+    const kept = Object.fromEntries(taken);
+    const isRecorded = this.#spec.given !== undefined;
+    return { ...(isRecorded ? kept : withoutDefaults(params, kept, this.#spec.git)), ...given };
+  }
+
+  /** Whether an earlier value is passed again. A computed default is evaluated again instead. */
+  #keeps(name: string, value: Json, spec: Pipeline['params'][string]): boolean {
+    if (this.#spec.given?.includes(name) !== false) return true;
+    if (spec.computed !== undefined || value === (spec.written ?? spec.default)) return false;
+    this.#print(
+      `warning: parameter ${name} keeps the value ${jsonText(value)} of run ${this.#view.shortId}, although its default has changed. Pass \`-p ${name}=VALUE\` to change it.`,
+    );
+    return true;
   }
 
   #exist(paths: readonly string[], type: 'file' | 'files'): Promise<boolean> {
@@ -135,15 +151,57 @@ export class Resumption {
     const verdicts = planResume(await this.#compared(spec), earlier, this.#overrides);
     checkEffects(verdicts, shortId, this.#overrides);
     const stale = staleRecord(spec, earlier, verdicts);
-    for (const text of reportLines(verdicts, shortId, stale?.params ?? [])) this.#print(text);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
     const renamed = modules.some(({ module }) =>
       [module, ...spec.modules[module]!.needs].some((at) =>
         this.#renamed.has(spec.modules[at]!.name),
       ),
     );
-    const resumes = { run: runId, modules, ...(stale && { stale }), ...(renamed && { renamed }) };
-    return { ...spec, resumes };
+    const continued = planCheckpoints(spec, earlier, this.#overrides);
+    const checkpoints = continued.flatMap(({ entry }) => entry ?? []);
+    const resumes = {
+      run: runId,
+      modules,
+      ...(stale && { stale }),
+      ...(renamed && { renamed }),
+      ...(checkpoints.length > 0 && { checkpoints }),
+    };
+    const rerun = [...this.#overrides.rerun, ...this.#unreplaced(spec)];
+    const linked = { ...withCacheOverrides(spec, { rerun }), resumes };
+    const predicted = modules.length === 0 ? [] : await this.#predict(linked);
+    for (const text of reportLines(verdicts, shortId, stale?.params ?? [], predicted))
+      this.#print(text);
+    for (const text of checkpointLines(continued)) this.#print(text);
+    return linked;
+  }
+
+  /** Asks the cluster what it would reuse. Returns undefined if it cannot tell, as older ones cannot. */
+  async #predict(spec: RunSpec): Promise<DryRunJson['modules'] | undefined> {
+    try {
+      return (await dryRunOf(this.#client, spec)).modules;
+    } catch (error) {
+      if (!isSkeinError(error)) throw error;
+      return undefined;
+    }
+  }
+
+  /** Returns the modules that should have replaced their cached results, and did not succeed. */
+  #unreplaced({ modules }: RunSpec): string[] {
+    const { noCache, repeats = [], modules: earlier } = this.#spec;
+    // Their dependents may have had to follow them.
+    const behind = reachable(
+      new Map(repeats.map(({ module }) => [module, true])),
+      dependentsOf(earlier, ({ needs }) => needs),
+    );
+    const named = new Set(Array.from(behind.keys(), (at) => earlier[at]!.name));
+    const unfinished = new Set(
+      this.#view.moduleList
+        .filter(({ phase }) => phase !== 'succeeded' && phase !== 'cached')
+        .map(({ name, item }) => item?.of ?? name),
+    );
+    return modules
+      .filter(({ name, cache }) => cache && unfinished.has(name) && (noCache ?? named.has(name)))
+      .map(({ name }) => name);
   }
 
   /**

@@ -13,8 +13,17 @@ export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleRes
   return staleResults(spec, new Set(reused.map(({ name, item }) => item?.of ?? name)));
 }
 
-/** Warns about the stale results that a rerun has taken over from a resumed run. */
-export async function warnOfStaleResults(io: CliIo, client: Client, rerun: string): Promise<void> {
+/**
+ * Warns about the stale results that a rerun has taken over from a resumed run or may take from the
+ * cache.
+ * @param named The values of `--module`.
+ */
+export async function warnOfStaleResults(
+  io: CliIo,
+  client: Client,
+  rerun: string,
+  named: readonly string[] = [],
+): Promise<void> {
   const path = `/api/v1/runs/${rerun}`;
   try {
     const view = await client.get<RunJson>(`${path}?consistency=strong`);
@@ -22,6 +31,11 @@ export async function warnOfStaleResults(io: CliIo, client: Client, rerun: strin
     const { oldSource, params } = staleResultsOf(view, spec);
     for (const text of staleWarnings([...oldSource], params, '--module'))
       line(io.stderr, oneLine(text));
+    if (named.length > 0 && spec.repeats === undefined && spec.modules.some(({ cache }) => cache))
+      line(
+        io.stderr,
+        'warning: until every node is upgraded, `--module` does not execute a module that has a cached result',
+      );
   } catch (error) {
     // The rerun has been accepted, so the command must still report it.
     if (!isSkeinError(error)) throw error;

@@ -6,7 +6,7 @@
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { filesOf, filesOfParam } from '../spec/files.ts';
-import { requiresOfItems } from '../spec/foreach-spec.ts';
+import { indexOfItem, requiresOfItems } from '../spec/foreach-spec.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { countingNeeds } from '../state/conditions.ts';
 import { needEnd } from '../state/dependency-results.ts';
@@ -47,7 +47,12 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   const resources = resourceParts(spec, requiresOfItems(spec.foreach)?.[module.item]);
   if (module.item === -1) return resources;
   const { namesIndex, hidesIndex, isFunction } = cacheScope(module.run.spec, module.template);
-  const index = part('index', '', String(module.item), namesIndex ? 0 : CONTEXT_BITS.index);
+  const index = part(
+    'index',
+    '',
+    String(indexOfItem(spec, module.item)),
+    namesIndex ? 0 : CONTEXT_BITS.index,
+  );
   return [
     part('item', '', itemTextOf(module)),
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
@@ -163,7 +168,7 @@ function pairedParts(state: CellState, item: ModuleRecord): CachePart[] {
 }
 
 /** Returns the dependencies without outputs that an item has to itself, or that a module has. */
-function silentNeeds(record: ModuleRecord): ModuleRecord[] {
+export function silentNeeds(record: ModuleRecord): ModuleRecord[] {
   const { run, template, item } = record;
   const needs =
     item === -1

@@ -64,6 +64,9 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'keepFailed',
   'job',
   'unplaceable',
+  'given',
+  'noCache',
+  'repeats',
   // The key has the values that a module gets instead.
   'alignsValues',
   // The compiler writes the facts that a module uses into its expressions.

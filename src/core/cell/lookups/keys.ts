@@ -1,6 +1,7 @@
 /**
  * Computes cache keys. A key is `k`, one hex digit for the members of its context that a function
- * never read, and the hash of all other parts. The digest of uv's packages may follow.
+ * never read, and the hash of all other parts. The digest of uv's packages may follow. It ends
+ * with its work and epoch (`state/cache/result-cache.ts`).
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
@@ -17,6 +18,8 @@ import { declaredParams } from '../spec/source.ts';
 import { specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
+import { indexOfItem } from '../spec/foreach-spec.ts';
+import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 
 /** The parts of a key that only the executing node knows. */
 export interface NodeFacts {
@@ -30,6 +33,8 @@ const PREFIX = 'k';
 /** The number of hex digits in a hash. A key of level 4 has no other characters. */
 const HASH_LENGTH = 32;
 const PACKAGES_START = PREFIX.length + 1 + HASH_LENGTH;
+/** The number of hex digits that identify a work. A collision only costs a cache miss. */
+const WORK_LENGTH = 12;
 const LOWEST_BIT = CONTEXT_BITS.params;
 
 /** Returns the `Outcome.unread` in a key, or undefined if it is not a key of this version. */
@@ -39,7 +44,7 @@ export function unreadOfKey(key: string): number | undefined {
 
 /** Returns the digest of the packages in a key, or ''. */
 export function packagesOfKey(key: string): string {
-  return key.slice(PACKAGES_START);
+  return splitKey(key).key.slice(PACKAGES_START);
 }
 
 interface Shared {
@@ -77,6 +82,7 @@ function optionalBits(parts: readonly CachePart[]): number {
 interface Keys {
   /** The bits of `Outcome.unread` that make a difference. */
   readonly optional: number;
+  readonly epoch: number;
   readonly without: (unread: number) => string;
 }
 
@@ -103,15 +109,22 @@ function keysOf(
     : [];
   const shared = sharedOf(state, module);
   const own = ownParts(state, module);
+  const optional = shared.optional | optionalBits(own);
+  const hashOf = (unread: number, ofNode: string): string => {
+    const counts = ({ kind, unless }: CachePart): boolean =>
+      (unless & unread) === 0 && !ignored.includes(kind);
+    const digest = shared.digests.get(unread) ?? hashParts(shared.parts.filter(counts));
+    shared.digests.set(unread, digest);
+    return hashParts(own.filter(counts), new Hasher().text(digest).text(ofNode));
+  };
+  const work = hashOf(optional, '').slice(0, WORK_LENGTH);
+  const epoch = state.cache.epochOf(work);
   return {
-    optional: shared.optional | optionalBits(own),
+    optional,
+    epoch,
     without(unread) {
-      const counts = ({ kind, unless }: CachePart): boolean =>
-        (unless & unread) === 0 && !ignored.includes(kind);
-      const digest = shared.digests.get(unread) ?? hashParts(shared.parts.filter(counts));
-      shared.digests.set(unread, digest);
-      const hash = hashParts(own.filter(counts), new Hasher().text(digest).text(nodeDigest));
-      return `${PREFIX}${(unread / LOWEST_BIT).toString(16)}${hash}${packages}`;
+      const key = `${PREFIX}${(unread / LOWEST_BIT).toString(16)}${hashOf(unread, nodeDigest)}${packages}`;
+      return keyInEpoch(key, work, epoch);
     },
   };
 }
@@ -147,6 +160,9 @@ export function hitsOf(
     const source = state.cache.get(key);
     if (source !== undefined) hits.push({ source, key });
   }
+  // A released key has no epoch, and has an item's position in its own run's list.
+  const hasOtherIndex = indexOfItem(specOf(module), module.item) !== module.item;
+  if (keys.epoch > 0 || hasOtherIndex) return hits;
   for (const { source } of released)
     if (gapInReleasedKey(state, module, source) === undefined)
       hits.push({ source, key: source.cacheKey });

@@ -28,6 +28,7 @@ import { REUSABLE_PACKAGES_MAX } from '../spec/limits.ts';
 import { filesOf } from '../spec/files.ts';
 import { isNeverRebuilt, presentHolders } from '../state/copies.ts';
 import { producersOf } from '../state/foreach.ts';
+import { keyToStore, mustExecute } from './replacing.ts';
 
 /** The number of claims that are looked up for one log entry. Later ones are planned again. */
 export const LOOKUPS_PER_ENTRY_MAX = 2048;
@@ -61,7 +62,7 @@ export function withLookups(state: CellState, command: Command): Command {
 }
 
 /** Returns the result that a module could take from the run that its run resumes. */
-function resumedResult(
+export function resumedResult(
   state: CellState,
   module: ModuleRecord,
   images?: readonly ImagePin[],
@@ -92,10 +93,11 @@ function lookUp(
   const basis = basisOf(state, module);
   if (basis === '') return undecided;
   // After a miss, a result of the same work may still be committed ahead of this entry.
-  const key = isCached(specOf(module))
-    ? (cachedKey(state, module, session, facts) ??
-      keyOf(state, module, session, facts, ALL_CONTEXT_BITS))
-    : '';
+  const key =
+    isCached(specOf(module)) && !mustExecute(module)
+      ? (cachedKey(state, module, session, facts) ??
+        keyOf(state, module, session, facts, ALL_CONTEXT_BITS))
+      : '';
   const earlier = resumedResult(state, module, facts.images);
   return typeof earlier === 'object'
     ? { ...undecided, basis, key, earlier: 'reusable', source: earlier.index }
@@ -118,7 +120,8 @@ function lookUpResult(
     return lookUp(state, module, session, { images, packages });
   if (!outcome.ok || !isCached(specOf(module)) || mayLackInputs(state, module)) return undefined;
   const facts = { images, packages, secretsVersion };
-  const key = keyOf(state, module, session, facts, unread);
+  const key = keyToStore(state, module, keyOf(state, module, session, facts, unread));
+  if (key === '') return undefined;
   const replaces = hitsOf(state, module, session, facts)
     .flatMap((hit) => (hit.key === key ? [] : hit.key))
     .slice(0, REPLACED_KEYS_MAX);
@@ -168,7 +171,7 @@ export function reusablePackages(state: CellState, module: ModuleRecord, fence: 
   const spec = specOf(module);
   if (state.level < LOOKUPS_LEVEL || !isCached(spec) || !usesPackages(spec)) return [];
   const session = sessionOfFence(state, module, fence);
-  if (session === undefined) return [];
+  if (session === undefined || mustExecute(module)) return [];
   return storedPackages(state, module)
     .filter((packages) => cachedKey(state, module, session, { packages }) !== undefined)
     .slice(-REUSABLE_PACKAGES_MAX);
@@ -195,7 +198,7 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
   const platforms = new Map<string, Map<string, SessionRecord>>();
   for (const module of modules) {
     const own = specOf(module);
-    if (!isCached(own) || module.phase !== 'ready') continue;
+    if (!isCached(own) || module.phase !== 'ready' || mustExecute(module)) continue;
     const { key } = module.requirement;
     let sessions = platforms.get(key);
     if (sessions === undefined) platforms.set(key, (sessions = platformsFor(state, module)));
@@ -206,6 +209,13 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
     }
   }
   return found;
+}
+
+/** Returns the cached results of a ready module on the platforms of all open sessions. */
+export function cachedResults(state: CellState, module: ModuleRecord): ModuleRecord[] {
+  if (!isCached(specOf(module)) || mustExecute(module)) return [];
+  const sessions = [...platformsFor(state, module).values()];
+  return sessions.flatMap((session) => hitsOf(state, module, session).map(({ source }) => source));
 }
 
 /** Returns one session that fits the module for each combination of OS, CPU type and tool versions. */

@@ -17,7 +17,7 @@ import {
   ITEM_KEYS_LEVEL,
 } from '../cache/released/scope.ts';
 import { usesImages } from '../images/pins.ts';
-import { systemText } from '../spec/builtin-tools.ts';
+import { ITEM_INDEXES_TOOL, systemText } from '../spec/builtin-tools.ts';
 import type { Requirement } from '../spec/matching.ts';
 import type { Capabilities, ModuleSpec, Outcome } from '../spec/types.ts';
 import { findRun, sessionOf, specOf } from '../state/accessors.ts';
@@ -54,6 +54,8 @@ export function platformText(
   const { os, arch, tools } = capabilities;
   const system = level < LIBC_LEVEL ? `${os}/${arch}` : systemText(capabilities);
   const versions = Object.keys(requires.tools)
+    // A selected item does the same work as in a whole run.
+    .filter((tool) => tool !== ITEM_INDEXES_TOOL)
     .sort()
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   // A program may divide its work by the number of devices.
@@ -209,11 +211,11 @@ export function storeResult(
   lookup: Lookup | undefined,
 ): void {
   if (lookup === undefined || !isCurrent(state, module, lookup)) return;
+  if (lookup.key !== '' && lookup.key.isWellFormed()) giveKey(state, module, lookup.key);
   for (const key of lookup.replaces) {
     const replaced = state.cache.get(key);
     if (replaced !== undefined) forgetResult(state, replaced);
   }
-  if (lookup.key !== '' && lookup.key.isWellFormed()) giveKey(state, module, lookup.key);
 }
 
 /** The number of hex digits in `Lookup.basis`. */
@@ -260,11 +262,17 @@ export function giveKey(state: CellState, module: ModuleRecord, key: string): vo
 /** Removes a module's result from the cache, because it was lost or truncated. */
 export function forgetResult(state: CellState, module: ModuleRecord): void {
   if (module.cacheKey === '') return;
-  state.cache.delete(module.cacheKey);
+  deleteKey(state, module.cacheKey);
   editModule(state, module).cacheKey = '';
 }
 
 /** Removes all results of a run from the cache, when the run is removed. */
 export function forgetResultsOf(state: CellState, { modules }: RunRecord): void {
-  for (const { cacheKey } of modules) if (cacheKey !== '') state.cache.delete(cacheKey);
+  for (const { cacheKey } of modules) if (cacheKey !== '') deleteKey(state, cacheKey);
+}
+
+/** Deletes a key, and the replaced results that would be found again without it. */
+function deleteKey(state: CellState, key: string): void {
+  for (const replaced of state.cache.replacedBefore(key)) forgetResult(state, replaced);
+  state.cache.delete(key);
 }

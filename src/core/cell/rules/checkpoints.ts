@@ -5,14 +5,21 @@
  */
 import { mutant } from '../../lib/mutants.ts';
 import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
-import { liveFences, specOf } from '../state/accessors.ts';
+import { findRun, liveFences, specOf } from '../state/accessors.ts';
 import { encodeFilesRef, isSound, decodeFilesRef } from '../spec/files.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { editModule } from '../state/mutate.ts';
 import { ok, type Applied } from '../spec/reply.ts';
-import { moduleAt, type CellState, type Checkpoint, type ModuleRecord } from '../state/state.ts';
+import {
+  moduleAt,
+  type CellState,
+  type Checkpoint,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
 import type { Command, FilesRef } from '../spec/types.ts';
+import { hasValues, producersOf } from '../state/foreach.ts';
 
 /**
  * Records a checkpoint. Checkpoints from superseded executions are ignored, because the current
@@ -45,6 +52,43 @@ export function checkpointFor(state: CellState, module: ModuleRecord): FilesRef 
     mutant(state.hooks, 'checkpoint-ignores-inputs')
     ? kept.files
     : null;
+}
+
+/**
+ * Gives a module of a resumed run the checkpoint that it left in the earlier run. Call it before the
+ * module's first claim. `checkpointFor` compares the inputs.
+ */
+export function inheritCheckpoint(state: CellState, module: ModuleRecord): void {
+  const { item, fence } = module;
+  let { run, template } = module;
+  if (fence !== 0 || specOf(module).checkpoint === undefined) return;
+  // The earlier run may itself have been resumed, and have ended before it claimed the module.
+  for (const seen = new Set<RunRecord>(); !seen.has(run);) {
+    seen.add(run);
+    const { resumes } = run.spec;
+    const entry = resumes?.checkpoints?.find((one) => one.module === template);
+    const before = entry && findRun(state, resumes!.run);
+    if (entry === undefined || before === undefined || followsSideEffects(run, template)) return;
+    [run, template] = [before, entry.earlier];
+    const { first = 0, count = 0 } = run.expansions.get(template) ?? {};
+    const old = item < count ? run.modules[item === -1 ? template : first + item] : undefined;
+    if (old === undefined || (old.fence === 0 && old.checkpoint === null)) continue;
+    editModule(state, module).checkpoint = old.checkpoint;
+    return;
+  }
+}
+
+/** Whether a dependency without outputs has run again. No inputs hash shows what it has changed. */
+function followsSideEffects(run: RunRecord, template: number): boolean {
+  return (run.spec.modules[template]?.needs ?? []).some((need) =>
+    producersOf(run, need).some(
+      (one) =>
+        one.fence !== 0 &&
+        one.reusedFrom === 0 &&
+        !hasValues(one) &&
+        one.outcome?.files === undefined,
+    ),
+  );
 }
 
 export function encodeCheckpoint(kept: Checkpoint | null): EncodedValue {

@@ -26,6 +26,7 @@ import type { CellEvent, Command, ModuleSpec, ReleaseReason } from '../spec/type
 import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
 import { workerTail } from '../state/execution-log.ts';
+import { inheritCheckpoint } from './checkpoints.ts';
 
 /** Why a module cannot be claimed by this session now, or '' if it can. The reducer and the planner share this rule. */
 export function claimProblem(
@@ -99,6 +100,7 @@ export function grant(
   events: CellEvent[],
   holder = session.nodeId,
 ): void {
+  inheritCheckpoint(state, module);
   setClaim(state, module, session, fence, '', holder);
   const writable = editModule(state, module);
   writable.attempt = module.failures + 1;

@@ -31,13 +31,13 @@ export function decide(state: CellState, { items }: Extract<Command, { type: 'de
       item.inputsHash !== inputsHashOfModule(state, module)
     )
       continue;
-    answer(state, module, item, events);
+    applyDecision(state, module, item, events);
     maybeEndRun(state, module.run, events);
   }
   return { reply: ok, events };
 }
 
-function answer(
+export function applyDecision(
   state: CellState,
   module: ModuleRecord,
   { under, items, problem }: Decision,

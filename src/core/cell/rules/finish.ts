@@ -45,6 +45,7 @@ import {
   type Waves,
 } from '../state/state.ts';
 import { summarise, valuesBytes } from './summary.ts';
+import { REPEATS_LEVEL } from '../cache/bypass.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -112,7 +113,8 @@ function closeModule(
   writable.finishedAt = state.now;
   writable.notBefore = 0;
   if (module.earlier.length > 0) writable.earlier = [];
-  if (phase !== 'failed') writable.checkpoint = null;
+  const mayContinue = phase === 'failed' || (phase === 'cancelled' && state.level >= REPEATS_LEVEL);
+  if (!mayContinue) writable.checkpoint = null;
   if (phase !== 'succeeded') dropKeptEvent(state, module);
   events.push(moduleEvent(state, module));
   if (module.item !== -1) return;

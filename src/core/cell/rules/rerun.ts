@@ -31,6 +31,9 @@ import type { Command, ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts
 import { beginsAs } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
+import { REPEATS_LEVEL } from '../cache/bypass.ts';
+import { withGuardedEffects } from './rerun/effects.ts';
+import { withRepeats } from './rerun/repeats.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
 
@@ -77,7 +80,10 @@ export function* prepareRerun(
   run.rerunOf = before.number;
   run.rerunOfId = before.runId;
   const again = new Set(command.modules);
-  if (!command.failedOnly && again.size === 0) return run;
+  if (!command.failedOnly && again.size === 0) {
+    run.spec = withRepeats(run, before, again);
+    return run;
+  }
   const unknown = [...again].find((position) => before.modules[position] === undefined);
   if (unknown !== undefined)
     return { code: 'MODULE_NOT_FOUND', message: `run ${before.shortId} has no module ${unknown}` };
@@ -93,6 +99,17 @@ export function* prepareRerun(
       code: 'RUN_SUCCEEDED',
       message: `run ${before.shortId} has no failed modules to rerun`,
     };
+  if (state.level < REPEATS_LEVEL) return run;
+  run.spec = withRepeats(run, before, again);
+  // A new cached result must not build on work from before the request.
+  for (const module of run.modules as readonly Writable<ModuleRecord>[]) {
+    if (module.checkpoint === null || specOf(module).cache !== true) continue;
+    const isNamed = again.has(module.template) || again.has(oldOf(before, module)!.index);
+    if (isNamed || command.noCache === true) module.checkpoint = null;
+  }
+  const guarded = yield* withGuardedEffects(run, before, again, slice);
+  if ('code' in guarded) return guarded;
+  run.spec = guarded;
   return run;
 }
 
@@ -101,7 +118,12 @@ export function* prepareRerun(
  * the record of which results are out of date.
  */
 function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec {
-  const { resumes, ...rest } = command.keepFailed === true ? { ...spec, keepFailed: true } : spec;
+  const { resumes, noCache: _noCache, repeats: _repeats, ...same } = spec;
+  const rest = {
+    ...same,
+    ...(command.keepFailed === true && { keepFailed: true }),
+    ...(command.noCache === true && { noCache: true }),
+  };
   if (resumes?.stale === undefined || (!command.failedOnly && command.modules.length === 0))
     return rest;
   const wasReused = (position: number): boolean =>

@@ -21,6 +21,7 @@ import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isOutdated } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
 import { LOOKUPS_LEVEL } from './cache.ts';
+import { isRepeated } from '../cache/bypass.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -77,6 +78,9 @@ export function earlierResult(
   if (item === -1 || item >= (producers?.count ?? 1)) return undefined;
   const source = before.modules[(producers?.first ?? entry.earlier) + item]!;
   if (source.phase !== 'succeeded') return undefined;
+  // A rerun may name single items of an effectful module.
+  if (specOf(module).effectful && isRepeated(module.run.spec, module.template, item))
+    return undefined;
   const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
   const hasMoved = entry.items === undefined && module.item !== -1 && item !== module.item;
   const readsIndex = (spec: ModuleSpec): boolean =>

@@ -154,7 +154,7 @@ function needsFiles(module: ModuleRecord, { outcome }: ModuleRecord): boolean {
 }
 
 /** Returns the outcome that `module` would take from `source`, or undefined if it cannot. */
-function reusedOutcome(
+export function reusedOutcome(
   state: CellState,
   module: ModuleRecord,
   source: ModuleRecord,

@@ -19,6 +19,9 @@ export const ITEM_PATHS_TOOL = 'skein:item-paths';
  */
 export const LEVEL_3_TOOL = 'skein:level-3';
 
+/** The tool that a node advertises if it gives selected items their `indexes` in the whole list. */
+export const ITEM_INDEXES_TOOL = 'skein:item-indexes';
+
 /** The tool that a node advertises if it can run a module with `steps`. */
 export const STEPS_TOOL = 'skein:steps';
 
@@ -65,6 +68,7 @@ export function systemText({ os, arch, tools }: Capabilities): string {
 export const ownTools: Readonly<Record<string, string>> = {
   [SOURCE_TOOL]: '',
   [ITEM_PATHS_TOOL]: '',
+  [ITEM_INDEXES_TOOL]: '',
   [LEVEL_3_TOOL]: '',
   [STEPS_TOOL]: '',
   [STRICT_CACHE_TOOL]: '',

@@ -287,6 +287,8 @@ export function commandShape(parts: CommandParts) {
       by,
       /** Sets `keepFailed` in the spec of the new run. */
       keepFailed: added(5, flag),
+      /** Sets `noCache` in the spec of the new run. */
+      noCache: added(6, flag),
     }),
     /** Records copies of files that were created or lost after their result was recorded. */
     holders: struct({ now: time, items: list(holderItem, ITEMS_PER_ENTRY_MAX) }),

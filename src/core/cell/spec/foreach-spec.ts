@@ -51,6 +51,31 @@ export function requiresOfItems(foreach: ForeachSpec | undefined): readonly Requ
   return foreach?.source.type === 'list' ? foreach.source.requires : undefined;
 }
 
+/** Returns the indexes that selected items have in the whole list, if the spec records them. */
+export function indexesOfItems(foreach: ForeachSpec | undefined): readonly number[] | undefined {
+  return foreach?.source.type === 'list' ? foreach.source.indexes : undefined;
+}
+
+/** Whether a module has such indexes and may read them, so that an older node must not run it. */
+export function needsIndexes(module: ModuleSpec): boolean {
+  const { foreach, action, env, files, container, serviceContainers, cacheHints } = module;
+  if (indexesOfItems(foreach) === undefined) return false;
+  const text = JSON.stringify([
+    action,
+    env,
+    files,
+    container,
+    serviceContainers,
+    cacheHints?.reads,
+  ]);
+  return kindOf(action).script === undefined || /index/i.test(text);
+}
+
+/** Returns the index that the item at a position of the run's list is given. */
+export function indexOfItem({ foreach }: Pick<ModuleSpec, 'foreach'>, item: number): number {
+  return indexesOfItems(foreach)?.[item] ?? item;
+}
+
 /**
  * Returns the field names of the items in the order written. It is empty unless the spec has a
  * literal list of maps.

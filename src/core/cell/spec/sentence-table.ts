@@ -315,6 +315,8 @@ export const errors = {
   effectNotRepeated: {
     stored:
       'its result from run {run} cannot be reused, and it is effectful; name it in `--rerun` to repeat it',
+    shown:
+      'its result from run {run} cannot be reused, and it is effectful; name it in `--rerun` to repeat it, or in `--module` of `skein runs rerun`',
   },
   unanswered: { stored: 'nobody answered within the timeout of {timeoutMs} ms' },
   workerReleased: { stored: 'requeued because worker {worker} did not receive it or was removed' },

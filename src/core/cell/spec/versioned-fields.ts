@@ -8,7 +8,7 @@ import { specAtLevel } from '../../../records/run.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { newerNamesIn, newerNamesOf } from '../../../records/expression-names.ts';
 import { bareParams } from './files.ts';
-import { requiresOf, requiresOfItems } from './foreach-spec.ts';
+import { indexesOfItems, needsIndexes, requiresOf, requiresOfItems } from './foreach-spec.ts';
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';
@@ -162,6 +162,20 @@ const features: readonly VersionedFeature[] = [
     since: 6,
     name: '`--resume` of a run whose modules an earlier version named differently',
     usage: ({ resumes }) => (resumes?.renamed === true ? true : undefined),
+  },
+  { since: 6, name: '`--no-cache`', usage: ({ noCache }) => (noCache === true ? true : undefined) },
+  {
+    since: 6,
+    name: '`--rerun` of a cached module',
+    usage: ({ repeats, modules }) =>
+      repeats?.some(({ module }) => modules[module]?.cache === true) === true ? repeats : undefined,
+  },
+  {
+    since: 6,
+    name: 'selecting items of a function, a worker or a cached module',
+    usage: ofModules((module) =>
+      needsIndexes(module) ? indexesOfItems(module.foreach) : undefined,
+    ),
   },
 ];
 

@@ -41,6 +41,7 @@ import type {
 import type { Table } from '../tables/table.ts';
 import type { Reply } from '../spec/reply.ts';
 import { holderOf, WORKER_SESSION } from '../../lib/worker-ids.ts';
+import { ResultCache } from './cache/result-cache.ts';
 
 /** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {
@@ -256,8 +257,8 @@ export interface ModuleRecord {
   /** Why the module is in this phase, or ''. Pass it through `shownNote` for display. */
   readonly note: string;
   /**
-   * The checkpoint that the next execution resumes from, or null. A failed module keeps it for a
-   * rerun.
+   * The checkpoint that the next execution resumes from, or null. A failed or cancelled module keeps
+   * it for a rerun.
    */
   readonly checkpoint: Checkpoint | null;
   /**
@@ -573,7 +574,7 @@ export interface CellState {
   /** Derived: the finished runs, in the order in which they ended. */
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
-  readonly cache: Map<string, ModuleRecord>;
+  readonly cache: ResultCache<ModuleRecord>;
   /** Derived: the finished runs whose full spec is kept, in the order in which they ended. */
   readonly sources: Map<RunNumber, RunRecord>;
   /** Derived: the total size of the specs in `sources`. */
@@ -718,7 +719,7 @@ export function createCell(hooks: CellHooks): CellState {
     nodeNames: new Map(),
     runs: new Map(),
     finished: new Map(),
-    cache: new Map(),
+    cache: new ResultCache(),
     sources: new Map(),
     sourceBytes: 0,
     requests: new Map(),

@@ -35,6 +35,7 @@ import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
+import { REPEATS_LEVEL } from '../cache/bypass.ts';
 
 const isSeenFile = fitOf(seenFile);
 
@@ -186,7 +187,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   const { name, kind, occasion, legacyKeys, by } = command;
   const withheld = mutant(state.hooks, 'withheld-delivery-fires') ? undefined : command.withheld;
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
-  const { on, spec: stored } = triggerValueOf(row.versions[0]);
+  const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
   const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
   const live = liveRunsOf(state, row.id);
   if (overlap === 'skip' && live.length > 0 && !mutant(state.hooks, 'overlap-ignored'))
@@ -207,7 +208,12 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'queue' || overlap === 'replace';
-  const spec = { ...given, trigger: { name, kind, time: timeOf(command), queued } };
+  const hasNames = state.level >= REPEATS_LEVEL && !command.spec && names !== undefined;
+  const spec = {
+    ...given,
+    ...(hasNames && { given: names }),
+    trigger: { name, kind, time: timeOf(command), queued },
+  };
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
 

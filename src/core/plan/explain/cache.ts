@@ -17,6 +17,7 @@ import { itemName, moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
+import { mustExecute } from '../../cell/lookups/replacing.ts';
 
 export const cacheVerdicts = [
   'hit',
@@ -97,6 +98,11 @@ function* explainOne(
     const which = origin === undefined ? 'an earlier run' : `run ${origin.shortId}`;
     return verdict('hit', `reused the result of ${which}`, origin);
   }
+  if (mustExecute(module))
+    return verdict(
+      'off',
+      'bypassed by `--no-cache`, or because it or a dependency was named to run again',
+    );
   let newest: RunRecord | undefined;
   for (const candidate of earlierRuns(state, module)) {
     const run = yield* withFullSpec(state, candidate, slice);

@@ -141,10 +141,10 @@ export class RunBuilder {
 
   /** Loads a pipeline as if it were in a directory with its trigger's name, with its own files. */
   async #load(trigger: TriggerView): Promise<RegisteredPipeline> {
-    const { id, name, spec, placeholders } = trigger;
+    const { id, name, spec } = trigger;
     const known = this.#registered.get(id);
     if (known !== undefined) return known;
-    const registered = await loadRegistered(spec, placeholders, this.#init.blobs);
+    const registered = await loadRegistered(trigger, this.#init.blobs);
     const { pipeline } = registered;
     refuseRunSettings(trigger, pipeline);
     const inside = (folder: string): string => (folder === '' ? name : `${name}/${folder}`);

@@ -6,6 +6,7 @@ import { paramsForRerun, textOf } from '../../../pipeline/compile/origin.ts';
 import { isFinalPhase } from '../../../runtime/node-api.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
+import { keptParams } from '../../../pipeline/params/given.ts';
 
 /** Returns the pipeline file of a run, or undefined if a program created the run. */
 export async function textOfRun(
@@ -22,6 +23,21 @@ export async function textOfRun(
 }
 
 /**
+ * Returns the names of the parameters that a run was given. For a run that has not recorded them,
+ * these are the ones that differ from their defaults.
+ * @param text The run's pipeline file.
+ */
+export async function givenOfRun(spec: RunSpec, text: string): Promise<readonly string[]> {
+  if (spec.given !== undefined) return spec.given;
+  const values = paramsForRerun(spec);
+  if (Object.keys(values).length === 0) return [];
+  const { loadPipeline } = await import('../../../pipeline/load.ts');
+  const { withoutDefaults } = await import('../../../pipeline/params/computed-default.ts');
+  const { params } = await loadPipeline({ text, directory: null, hasFiles: true });
+  return Object.keys(withoutDefaults(params, values, spec.git));
+}
+
+/**
  * Returns the request body that resubmits a run with different parameters.
  * @throws SkeinError RUN_LIVE, RUN_SPEC_GONE
  */
@@ -30,7 +46,7 @@ export async function rerunSubmission(
   blobs: NodeBlobs,
   run: string,
   params: Readonly<Record<string, Json>>,
-  keepFailed = false,
+  { keepFailed = false, noCache = false }: Pick<RunSpec, 'keepFailed' | 'noCache'> = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { runId, shortId, phase } = await api.summary(run);
   if (!isFinalPhase(phase))
@@ -49,11 +65,12 @@ export async function rerunSubmission(
   const body = {
     pipeline,
     file: spec.origin?.file,
-    params: { ...paramsForRerun(spec), ...params },
+    params: { ...keptParams(paramsForRerun(spec), await givenOfRun(spec, pipeline)), ...params },
     from: runId,
     priority,
     maxParallel: parallelMax,
     keepFailed: keepFailed || spec.keepFailed === true,
+    noCache,
   };
   return new Uint8Array(Buffer.from(JSON.stringify(body)));
 }

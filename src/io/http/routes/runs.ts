@@ -45,7 +45,7 @@ interface RunRoutesInit {
   readonly again: (
     run: string,
     params: Readonly<Record<string, Json>>,
-    keepFailed?: boolean,
+    options: Pick<RunSpec, 'keepFailed' | 'noCache'>,
   ) => Promise<RunSpec | EncodedSpec>;
   /** The open event streams, which are ended when the server closes. */
   readonly streams: Set<EventStream>;
@@ -160,7 +160,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
           'REQUEST_INVALID',
           '`params` cannot be combined with `failedOnly` or `modules`, because no results can be reused with different parameters',
         );
-      return accepted(reply, await api.submit(await again(run, params, options.keepFailed), write));
+      return accepted(reply, await api.submit(await again(run, params, options), write));
     },
   );
 }

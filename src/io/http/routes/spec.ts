@@ -13,7 +13,7 @@ import type { NodeBlobs } from '../../blobs/node-blobs.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { sendLarge } from '../server/large-json.ts';
 import { route } from '../server/route.ts';
-import { textOfRun } from './run-origin.ts';
+import { givenOfRun, textOfRun } from './run-origin.ts';
 import { runSpecSchema } from '../server/schemas.ts';
 import {
   moduleDefinitionSchema,
@@ -52,12 +52,15 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       const { runId } = await api.summary(run);
       const spec = await api.spec(runId);
       const text = await textOfRun(spec, blobs, abortOf(reply));
+      // A stored text that this version refuses must still be readable.
+      const given = await givenOfRun(spec, text ?? '').catch(() => undefined);
       return {
         runId,
         name: spec.name,
         file: spec.origin?.file ?? null,
         text: text ?? null,
         params: { ...paramsForRerun(spec) },
+        ...(given && text !== undefined && { given: [...given] }),
       };
     },
   );

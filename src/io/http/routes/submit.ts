@@ -19,6 +19,8 @@ import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../
 import { acceptedSchema } from '../views/runs.ts';
 import { SubmissionBodies } from '../server/submission-bodies.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
+import { SkeinError } from '../../../errors.ts';
+import { dryRunSchema } from '../views/dry-run.ts';
 
 /** @param body May be transferred to another thread, so the caller must not use it afterwards. */
 export type CheckPipeline = (
@@ -82,6 +84,29 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     },
   );
   // In fastify paths, `::` is a literal colon.
+  route(
+    scope,
+    'POST',
+    '/api/v1/runs::preview',
+    {
+      summary: 'List what a run would execute and reuse, without starting it',
+      isAudited: false,
+      role: 'runner',
+      description: 'Takes the same body as `POST /api/v1/runs`.',
+      body: submitBodySchema,
+      readsBody: true,
+      answer: dryRunSchema,
+    },
+    ({ request }) =>
+      read(request, async (bytes) => {
+        if (init.api.dryRun === undefined)
+          throw new SkeinError('REQUEST_INVALID', 'This node does not provide dry runs', {
+            status: 501,
+          });
+        const { name, modules } = await init.api.dryRun(await readSubmission(bytes, init));
+        return { name, modules: [...modules] };
+      }),
+  );
   route(
     scope,
     'POST',

@@ -214,6 +214,11 @@ const keepFailedSchema = z
   .exactOptional()
   .meta({ description: 'Keep the working directories of failed modules on their nodes' });
 
+const noCacheSchema = z
+  .boolean()
+  .exactOptional()
+  .meta({ description: 'Execute cached modules too, and replace their cached results' });
+
 /** A submission that consists only of the text of a pipeline file. */
 export const pipelineBodySchema = z
   .strictObject({
@@ -241,6 +246,10 @@ export const pipelineBodySchema = z
       .optional()
       .meta({ description: 'Overrides the limit in the pipeline file; 0 means no limit' }),
     keepFailed: keepFailedSchema,
+    noCache: noCacheSchema,
+    rerun: z.array(name).max(RERUN_MODULES_MAX).exactOptional().meta({
+      description: 'Execute these modules, and replace their cached results',
+    }),
   })
   .meta({ examples: [textExample] });
 
@@ -249,7 +258,7 @@ export const checkBodySchema = pipelineBodySchema
   .meta({ examples: [textExample] });
 
 export const compileTriggerBodySchema = checkBodySchema
-  .omit({ priority: true, maxParallel: true, keepFailed: true })
+  .omit({ priority: true, maxParallel: true, keepFailed: true, noCache: true, rerun: true })
   .meta({ examples: [textExample] });
 
 export const submitBodySchema = z
@@ -286,13 +295,14 @@ export const rerunBodySchema = z
       .meta({ description: 'Reuse the results of the modules that succeeded' }),
     modules: z.array(key).max(RERUN_MODULES_MAX).exactOptional().meta({
       description:
-        'Rerun these modules and their dependents, as well as the modules that did not succeed',
+        'Rerun these modules and their dependents, as well as the modules that did not succeed. The named ones replace their cached results',
     }),
     params: record(json, pipeline.PARAMS_MAX).exactOptional().meta({
       description:
         'Rerun everything with these parameter values. Cannot be combined with `failedOnly` or `modules`',
     }),
     keepFailed: keepFailedSchema,
+    noCache: noCacheSchema,
   })
   .nullish()
   .meta({ examples: [{ failedOnly: true }] });

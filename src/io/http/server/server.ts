@@ -213,8 +213,8 @@ export function buildServer(init: HttpInit): FastifyInstance {
     api: init.api,
     streams,
     httpUrl,
-    again: async (run, params, keepFailed) =>
-      readSubmission(await rerunSubmission(init.api, init.blobs, run, params, keepFailed), init),
+    again: async (run, params, options) =>
+      readSubmission(await rerunSubmission(init.api, init.blobs, run, params, options), init),
   });
   void app.register(async (scope) =>
     submitRoutes(scope, {

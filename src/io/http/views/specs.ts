@@ -18,6 +18,9 @@ export const runPipelineSchema = z
       description:
         'Parameter values in the form for resubmitting them. Numbers keep their spelling where it matters',
     }),
+    given: z.array(z.string()).exactOptional().meta({
+      description: 'The parameters whose values were given, not taken from defaults',
+    }),
   })
   .meta({ id: 'RunPipeline' });
 

@@ -16,7 +16,7 @@ export function cachedCallOf({ execution, needs }: Task): CachedCall {
     (values) => Object.keys(values).length === 0,
   );
   const given = [
-    isPerRun && execution.runId,
+    (isPerRun || execution.replacesResults === true) && execution.runId,
     params,
     needs(),
     runName,

@@ -1,0 +1,36 @@
+/** One side of a partition replaces a cached result, while the other side keeps using the old one. */
+import { modulesOf } from '../runner/stage.ts';
+import { merge, pairOf, partition, TWO_NODES } from './apart.ts';
+import type { Scenario } from './scenario.ts';
+
+export const replacedApart: Scenario = {
+  name: 'replaced-apart',
+  description:
+    'a cached result that either side of a partition replaces stays replaced after the merge',
+  proof: { argument: 'Without epochs in cache keys, the merge target keeps its own old result.' },
+  scenery: TWO_NODES,
+  play(scene) {
+    const sides = pairOf(scene);
+    const modules = modulesOf(2, { kind: 'ok', durationMs: 100 }, { cache: true }).map(
+      (module) => ({ ...module, env: { NAME: module.name } }),
+    );
+    const spec = { name: 'drill', params: {}, env: {}, bundles: {}, modules };
+    scene.demandSuccess(scene.submitRun(spec), 5000);
+    partition(scene, sides[1]);
+    const keys = sides.map((node, module) => {
+      const again = { ...spec, repeats: [{ module }] };
+      return scene.submitRun(again, { node, key: scene.submitRun(again, { node }) });
+    });
+    const hasEnded = (key: string, at: number): boolean =>
+      scene.runOf(key, sides[at])?.phase === 'succeeded';
+    scene.until('both replacements', () => keys.every(hasEnded), 60_000, 10);
+    merge(scene);
+    const last = scene.demandSuccess(scene.submitRun(spec), 5000);
+    for (const [at, key] of keys.entries()) {
+      const count = scene.executionsOf(key).length;
+      scene.demand('S18', count === 1, `a replacement had ${count} executions, not 1`);
+      const isNew = last.modules[at]!.reusedFrom === scene.runOf(key)!.number;
+      scene.demand('S18', isNew, `module ${at} did not reuse the result that replaced its old one`);
+    }
+  },
+};

@@ -1,0 +1,209 @@
+/**
+ * Predicts what a run would execute and reuse. It builds the run's record outside the state, and
+ * advances it with the leader's lookups and the reducer's rules until only real work is left.
+ */
+import { bypassesCache } from '../../../core/cell/cache/bypass.ts';
+import { usesPackages } from '../../../core/cell/cache/scope.ts';
+import { usesImages } from '../../../core/cell/images/pins.ts';
+import { cachedResults, resumedResult } from '../../../core/cell/lookups/lookups.ts';
+import { mustExecute } from '../../../core/cell/lookups/replacing.ts';
+import { isCached } from '../../../core/cell/rules/cache.ts';
+import { applyDecision } from '../../../core/cell/rules/decide.ts';
+import { begin, endModule, releaseBehind } from '../../../core/cell/rules/finish.ts';
+import { isResumed } from '../../../core/cell/rules/resume.ts';
+import { reused, reusedOutcome } from '../../../core/cell/rules/reuse.ts';
+import { secretsProblem } from '../../../core/cell/secrets/lookup.ts';
+import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
+import { sentence, shownNote } from '../../../core/cell/spec/sentences.ts';
+import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
+import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
+import { specOf } from '../../../core/cell/state/accessors.ts';
+import { SUCCESS } from '../../../core/cell/state/conditions.ts';
+import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
+import { producersOf } from '../../../core/cell/state/foreach.ts';
+import { moduleTitle } from '../../../core/cell/state/item-names.ts';
+import { setOutcome } from '../../../core/cell/state/mutate.ts';
+import { newRunInSlices } from '../../../core/cell/state/run-record.ts';
+import {
+  createCell,
+  isFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../../core/cell/state/state.ts';
+import { awaitsCondition } from '../../../core/cell/state/waves.ts';
+import { runOfEntry, type CellId } from '../../../core/lib/ids.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import { explainCache } from '../../../core/plan/explain/cache.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { EvaluateCondition } from '../../../ports/conditions.ts';
+import type { DryRun, DryRunModule } from '../../api/dry-run.ts';
+import { decisionOf } from '../../leader/conditions.ts';
+
+/** Looking up one module costs this many `Slice` steps. */
+const MODULE_STEPS = 200;
+/** Explaining a miss copies whole runs. Misses are explained until this many records were copied. */
+const EXPLAINED_RECORDS_MAX = 100_000;
+
+type Verdict = Pick<DryRunModule, 'action' | 'reason'>;
+
+export function* dryRun(
+  state: CellState,
+  given: RunSpec,
+  evaluate: EvaluateCondition | undefined,
+  slice: Slice,
+): Generator<undefined, DryRun | SkeinError> {
+  const checked = yield* checkInSlices(given, slice);
+  if ('code' in checked) return new SkeinError(checked.code, checked.message);
+  const feature = unknownAt(state.level, given);
+  if (feature !== undefined) return needsNewer(feature);
+  // A wave barrier would only hide what can be known about later waves.
+  const { policy: _policy, ...spec } = withAlignedValues(given, state.level);
+  const number = runOfEntry(state.appliedIndex + 1);
+  const home = { cell: state.cellId as CellId, number };
+  const init = { home, number, spec, requestKey: '', at: state.now, revision: 0 };
+  const run = yield* newRunInSlices(init, checked, slice);
+  const unusable = secretsProblem(state, run);
+  if (unusable !== undefined) return new SkeinError('SECRET_UNAVAILABLE', unusable);
+  const prediction = new Prediction(state, run, slice);
+  yield* prediction.advance(evaluate);
+  return { name: spec.name, modules: yield* prediction.list() };
+}
+
+class Prediction {
+  /** The cell's state, which is only read. */
+  readonly #state: CellState;
+  /** An empty cell, which is given to every rule that writes. */
+  readonly #scratch: CellState;
+  readonly #run: RunRecord;
+  readonly #slice: Slice;
+  readonly #events: CellEvent[] = [];
+  readonly #verdicts = new Map<ModuleRecord, Verdict>();
+  #explainedRecords = 0;
+
+  constructor(state: CellState, run: RunRecord, slice: Slice) {
+    this.#state = state;
+    this.#scratch = { ...createCell(state.hooks), level: state.level, now: state.now };
+    this.#run = run;
+    this.#slice = slice;
+  }
+
+  *advance(evaluate: EvaluateCondition | undefined): Generator<undefined, void> {
+    const { modules } = this.#run;
+    const queue = modules.filter(({ waitingOn }) => waitingOn === 0);
+    for (const module of queue)
+      if (module.phase === 'waiting' && begin(this.#scratch, module, this.#events))
+        releaseBehind(this.#scratch, module, this.#events);
+    for (const module of queue) {
+      if (awaitsCondition(module)) {
+        const decision =
+          evaluate && (yield* decisionOf(this.#scratch, module, evaluate, this.#slice));
+        if (decision) applyDecision(this.#scratch, module, decision, this.#events);
+      } else if (['ready', 'waiting'].includes(module.phase) && !this.#verdicts.has(module))
+        this.#verdicts.set(module, yield* this.#lookUp(module));
+      for (const event of this.#events.splice(0))
+        if (event.type === 'module') queue.push(modules[event.module]!);
+        else if (event.type === 'expanded') queue.push(...producersOf(this.#run, event.module));
+      if (this.#slice.spent(MODULE_STEPS)) yield undefined;
+    }
+  }
+
+  *list(): Generator<undefined, DryRunModule[]> {
+    const rows: DryRunModule[] = [];
+    for (const [position, { name }] of this.#run.spec.modules.entries()) {
+      const items = producersOf(this.#run, position);
+      for (const module of items.length === 0 ? [this.#run.modules[position]!] : items) {
+        const verdict =
+          isFinal(module.phase) && module.reusedFrom === 0
+            ? ended(module)
+            : (this.#verdicts.get(module) ?? blocked(module));
+        rows.push({ name: moduleTitle(module), module: name, ...verdict });
+        if (this.#slice.spent(MODULE_STEPS)) yield undefined;
+      }
+    }
+    return rows;
+  }
+
+  *#lookUp(module: ModuleRecord): Generator<undefined, Verdict> {
+    const spec = specOf(module);
+    const earlier = resumedResult(this.#state, module);
+    if (typeof earlier === 'object' && this.#take(module, earlier))
+      return { action: 'reuse', reason: `it succeeded in run ${earlier.run.shortId}` };
+    if (earlier !== undefined && spec.effectful) {
+      const note = sentence('effectNotRepeated', { run: this.#run.spec.resumes!.run });
+      endModule(this.#scratch, module, 'failed', note, this.#events);
+      return ended(module);
+    }
+    const hits = cachedResults(this.#state, module);
+    const hit = hits.find((source) => this.#take(module, source));
+    if (hit !== undefined) {
+      const { shortId } = this.#state.runs.get(hit.reusedFrom) ?? hit.run;
+      return { action: 'reuse', reason: `it has a cached result from run ${shortId}` };
+    }
+    const mayHit = isCached(spec) && !mustExecute(module);
+    const mayResume = isResumed(module) && earlier === undefined && !spec.effectful;
+    if (usesImages(spec) && (mayHit || mayResume))
+      return { action: 'unknown', reason: 'it depends on its images, which a node must resolve' };
+    if (usesPackages(spec) && mayHit)
+      return { action: 'unknown', reason: 'it depends on the packages that uv installs' };
+    if (hits.length > 0 || typeof earlier === 'object')
+      return { action: 'run', reason: 'the artifacts of its earlier result are not available' };
+    if (mayHit) return { action: 'run', reason: yield* this.#whyMissed(module) };
+    const reason = earlier === 'unusable' ? 'its inputs have changed' : whyExecuted(module);
+    return { action: 'run', reason };
+  }
+
+  /** Ends a module with the result of `source`, if the reducer would. */
+  #take(module: ModuleRecord, source: ModuleRecord): boolean {
+    const kept = reusedOutcome(this.#state, module, source);
+    if (kept === undefined) return false;
+    setOutcome(this.#scratch, module, kept.outcome, kept.valuesBytes);
+    Object.assign(module, reused(source, this.#scratch.now));
+    endModule(this.#scratch, module, 'succeeded', '', this.#events);
+    return true;
+  }
+
+  *#whyMissed(module: ModuleRecord): Generator<undefined, string> {
+    if (this.#explainedRecords >= EXPLAINED_RECORDS_MAX) return 'not cached';
+    this.#explainedRecords += this.#run.modules.length;
+    const found = yield* explainCache(this.#state, module, this.#slice);
+    const { text = 'not cached', changes = [] } = found ?? {};
+    if (found?.code === 'unknown') return `no connected node has a matching result; ${text}`;
+    return changes.length === 0 ? text : `${text}: ${changes.map((one) => one.text).join(', ')}`;
+  }
+}
+
+function ended({ phase, note }: ModuleRecord): Verdict {
+  return { action: phase === 'failed' ? 'fail' : 'skip', reason: shownNote(note) };
+}
+
+/** Says why a module executes without a look at the cache. */
+function whyExecuted(module: ModuleRecord): string {
+  const { noCache, resumes } = module.run.spec;
+  const spec = specOf(module);
+  if (spec.wait !== undefined) return 'it waits, and has no earlier answer';
+  if (!isCached(spec))
+    return resumes === undefined
+      ? 'it has no result cache'
+      : 'it has no reusable success in the resumed run';
+  if (noCache === true) return 'the run has --no-cache';
+  return bypassesCache(module)
+    ? 'it is named in --rerun'
+    : 'a dependency without outputs runs again';
+}
+
+/** Says what is known about a module while one of its dependencies has yet to run. */
+function blocked(module: ModuleRecord): Verdict {
+  const spec = specOf(module);
+  const { condition, needs } = spec;
+  if (condition?.under === 0) return { action: 'skip', reason: 'its condition is false' };
+  const need = needs.map((at) => module.run.modules[at]!).find(({ phase }) => !isFinal(phase));
+  if (need === undefined) return { action: 'unknown', reason: 'its condition was not evaluated' };
+  const name = moduleTitle(need);
+  if (condition !== undefined && (condition.open || (condition.under & SUCCESS) === 0))
+    return { action: 'unknown', reason: `its condition is decided once ${name} has finished` };
+  if (isResumed(module) || (isCached(spec) && !bypassesCache(module)))
+    return { action: 'unknown', reason: `it depends on what ${name} produces` };
+  const when = (condition?.under ?? SUCCESS) === SUCCESS ? `if ${name} succeeds` : `after ${name}`;
+  return { action: 'run', reason: `${whyExecuted(module)}; it starts ${when}` };
+}

@@ -1,0 +1,281 @@
+/** A module that is named to run again executes, and its old cached result never comes back. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { CONTEXT_BITS } from '../../../src/core/cell/cache/context-bits.ts';
+import { checkpointFor } from '../../../src/core/cell/rules/checkpoints.ts';
+import { stateHash } from '../../../src/core/cell/snapshot/snapshot.ts';
+import type { FilesRef, ModuleSpec, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { moduleName } from '../../../src/core/cell/state/accessors.ts';
+import { FAILURE, SUCCESS } from '../../../src/core/cell/state/conditions.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
+import { compileRun } from '../../../src/pipeline/library.ts';
+import { evaluateCondition } from '../../../src/pipeline/expressions/condition.ts';
+import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { dryRun } from '../../../src/runtime/client/views/dry-run.ts';
+import { failed, module, spec, succeeded, TestCell } from './cells.ts';
+import { cids, list, over, valueOf } from './foreach-cells.ts';
+import { copyOf, goOn, handOver, isWhole } from './halves.ts';
+
+function newCell(level = 6): TestCell {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level });
+  cell.open('a');
+  return cell;
+}
+
+function submit(
+  cell: TestCell,
+  modules: readonly ModuleSpec[],
+  more: Partial<RunSpec> = {},
+): number {
+  cell.now += 1000;
+  const requestKey = `${cell.state.cellId} ${cell.index}`;
+  const reply = cell.apply({ type: 'submit', requestKey, spec: { ...spec(modules), ...more } });
+  assert.ok(reply.type === 'run', JSON.stringify(reply));
+  return reply.run;
+}
+
+function rerun(cell: TestCell, run: number, ...modules: number[]): number {
+  cell.now += 1000;
+  const reply = cell.apply({
+    type: 'rerun',
+    requestKey: `k${cell.index}`,
+    run,
+    failedOnly: true,
+    modules,
+  });
+  assert.ok(reply.type === 'run', JSON.stringify(reply));
+  return reply.run;
+}
+
+const lastSession = ({ state }: TestCell): number => [...state.sessions.keys()].at(-1)!;
+
+/** Claims every module that becomes ready, and returns the names of those that executed. */
+function finish(
+  cell: TestCell,
+  run: number,
+  outcomes: Record<string, Outcome> = {},
+  session = lastSession(cell),
+): string[] {
+  const executed: string[] = [];
+  for (;;) {
+    const next = cell.state.runs.get(run)!.modules.find(({ phase }) => phase === 'ready');
+    if (next === undefined) break;
+    const [fence, name] = [cell.claim(run, next.index, session), moduleName(next)];
+    assert.notEqual(next.phase, 'ready');
+    if (fence === 0) continue;
+    executed.push(name);
+    cell.result(run, next.index, fence, outcomes[name] ?? succeeded({ v: name }));
+  }
+  isWhole(cell);
+  return executed;
+}
+
+const action = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
+const work = [module('w', [], { cache: true, action })];
+const cached = (name: string, needs: number[] = []): ModuleSpec =>
+  module(name, needs, { cache: true, env: { name } });
+
+/** Runs `work`, which returns `value` if it executes. Returns the value that the run ends with. */
+function answer(
+  cell: TestCell,
+  value: string,
+  { unread = 0, session = lastSession(cell), noCache = false } = {},
+): unknown {
+  const run = submit(cell, work, noCache ? { noCache } : {});
+  finish(cell, run, { w: { ...succeeded({ value }), unread } }, session);
+  return cell.module(run, 0).outcome?.values['value'];
+}
+
+test('a rerun executes the named item, but only from level 6 on', () => {
+  for (const level of [5, 6]) {
+    const cell = newCell(level);
+    const before = submit(cell, [module('m', [], { cache: true, ...over(list('a', 'b')) })]);
+    finish(cell, before);
+    assert.deepEqual(finish(cell, rerun(cell, before, 2)), level === 6 ? ['m[1]'] : []);
+  }
+});
+
+test('a replacement also holds for other platforms, and after its run is removed', () => {
+  const cell = newCell();
+  const session = lastSession(cell);
+  answer(cell, 'old');
+  cell.open('b', { capabilities: { arch: 'arm64' } });
+  assert.equal(answer(cell, 'new', { noCache: true }), 'new');
+  const removed = copyOf(cell);
+  assert.equal(answer(cell, 'fresh'), 'new');
+  assert.equal(answer(cell, 'fresh', { session }), 'fresh');
+  removed.apply({ type: 'retire', runs: [[...removed.state.runs.keys()].at(-1)!] });
+  assert.equal(answer(removed, 'fresh', { session }), 'fresh');
+});
+
+test('a replacement survives a merge in either direction, whatever the executions read', () => {
+  for (const replacing of [0, 1])
+    for (const unread of [0, CONTEXT_BITS.names]) {
+      const target = newCell();
+      answer(target, 'old', { unread });
+      const sides = [target, copyOf(target)];
+      goOn(sides[1]!, ['a']);
+      sides[1]!.open('b');
+      answer(sides[replacing]!, 'new', { noCache: true });
+      sides[1 - replacing]!.now += 5000;
+      assert.equal(answer(sides[1 - replacing]!, 'fresh'), 'old');
+      handOver(sides[1]!.state, target);
+      assert.equal(answer(target, 'fresh'), 'new');
+    }
+});
+
+test('an execution that began before a replacement does not overwrite it', () => {
+  const cell = newCell();
+  const slow = submit(cell, work);
+  const fence = cell.claim(slow, 0, lastSession(cell));
+  answer(cell, 'new', { noCache: true });
+  cell.result(slow, 0, fence, succeeded({ value: 'old' }));
+  assert.equal(answer(cell, 'fresh'), 'new');
+});
+
+test('a resumed run replaces the results of all items that end in one log entry', () => {
+  const cell = newCell();
+  const modules = [module('m', [], { cache: true, ...over(list('a', 'b')) })];
+  const before = submit(cell, modules);
+  finish(cell, before);
+  const resumes = { run: cell.state.runs.get(before)!.runId, modules: [] };
+  const run = submit(cell, modules, { resumes, repeats: [{ module: 0 }] });
+  const items = [1, 2].map((at) => ({
+    run,
+    module: at,
+    generation: 1,
+    fence: cell.claim(run, at, lastSession(cell)),
+    inputsHash: inputsHashOf(cell.state, run, at),
+    outcome: succeeded(),
+  }));
+  cell.apply({ type: 'results', jitter: 0, items });
+  const last = submit(cell, modules);
+  finish(cell, last);
+  for (const at of [1, 2]) assert.equal(cell.module(last, at).reusedFrom, run);
+});
+
+test('a rerun of a failed replacement does not take the old result', () => {
+  const cell = newCell();
+  answer(cell, 'old');
+  const run = submit(cell, work, { noCache: true });
+  finish(cell, run, { w: failed() });
+  assert.deepEqual(finish(cell, rerun(cell, run)), ['w']);
+});
+
+test('a cached module follows a named dependency only if that has no outputs', () => {
+  const cell = newCell();
+  const before = submit(cell, [module('sync'), cached('count', [0]), cached('plot', [1])]);
+  finish(cell, before, { sync: succeeded() });
+  assert.deepEqual(finish(cell, rerun(cell, before, 0), { sync: succeeded() }), ['sync', 'count']);
+  const broken = rerun(cell, before, 0);
+  finish(cell, broken, { sync: succeeded(), count: failed() });
+  assert.equal(finish(cell, rerun(cell, broken))[0], 'count');
+});
+
+test('a rerun of failures repeats no effectful item of a list that grows', () => {
+  const cell = newCell();
+  const before = submit(cell, [
+    module('make', [], { continueOnError: true, ...over(list(1, 2), { failFast: false }) }),
+    module('send', [0], { effectful: true, ...over(valueOf(0, 'v')) }),
+  ]);
+  assert.deepEqual(finish(cell, before, { 'make[0]': failed() }), [
+    'make[0]',
+    'make[1]',
+    'send[0]',
+  ]);
+  const run = rerun(cell, before);
+  assert.deepEqual(finish(cell, run), ['make[0]', 'send[0]']);
+  assert.equal(cell.phase(run), 'succeeded');
+  for (const named of [1, 4])
+    assert.deepEqual(finish(cell, rerun(cell, before, named)), ['make[0]', 'send[0]', 'send[1]']);
+});
+
+test('an effect behind a failure is repeated only on request, but a clean-up always is', () => {
+  const cell = newCell();
+  const condition = { text: 'always()', under: SUCCESS | FAILURE, open: false };
+  const before = submit(cell, [
+    module('lint', [], { continueOnError: true }),
+    module('deploy', [0], { effectful: true }),
+    module('tidy', [0], { effectful: true, condition }),
+  ]);
+  finish(cell, before, { lint: failed() });
+  const run = rerun(cell, before);
+  assert.deepEqual(finish(cell, run), ['lint', 'tidy']);
+  assert.equal(cell.phase(run), 'failed');
+  assert.throws(() => rerun(cell, run), /deploy is effectful and succeeded in run/);
+  assert.deepEqual(finish(cell, rerun(cell, run, 1)), ['deploy']);
+});
+
+test('a resumed module continues from its checkpoint if its inputs are the same', () => {
+  const files: FilesRef = { kind: 'tree', cid: cids[0]!, name: '', size: 1, count: 1 };
+  const modules = [
+    module('data'),
+    module('train', [0], { checkpoint: { folder: 's', everyMs: 1000 } }),
+  ];
+  for (const isCancelled of [false, true]) {
+    const cell = newCell();
+    const start = (v: number, more = {}) => {
+      const run = submit(cell, modules, more);
+      cell.result(run, 0, cell.claim(run, 0, lastSession(cell)), succeeded({ v }));
+      return { run, module: 1, fence: cell.claim(run, 1, lastSession(cell)) };
+    };
+    const claim = start(1);
+    cell.apply({
+      type: 'checkpoint',
+      claim,
+      inputsHash: inputsHashOf(cell.state, claim.run, 1),
+      files,
+    });
+    if (isCancelled) cell.apply({ type: 'cancel', run: claim.run, reason: '' });
+    else cell.result(claim.run, 1, claim.fence, failed());
+    const { runId } = cell.state.runs.get(claim.run)!;
+    const resumes = { run: runId, modules: [], checkpoints: [{ module: 1, earlier: 1 }] };
+    const found = (v: number) =>
+      checkpointFor(cell.state, cell.module(start(v, { resumes }).run, 1));
+    assert.deepEqual([found(1), found(2)], [files, null]);
+    const unstarted = submit(cell, modules, { resumes });
+    cell.apply({ type: 'cancel', run: unstarted, reason: '' });
+    const last = start(1, { resumes: { ...resumes, run: cell.state.runs.get(unstarted)!.runId } });
+    assert.deepEqual(checkpointFor(cell.state, cell.module(last.run, 1)), files);
+    isWhole(cell);
+  }
+});
+
+test('a dry run follows cached results as far as they go, and changes nothing', async () => {
+  const compile = async (more: string, rerunNames: string[] = []): Promise<RunSpec> => {
+    const text = `modules:
+  list: { cache: true, run: list }
+  each: { cache: true, needs: [list], foreach: '\${{ needs.list.outputs.all }}', run: each }
+${more}`;
+    return compileRun(await loadPipeline({ text, directory: null }), {}, { rerun: rerunNames });
+  };
+  const cell = newCell();
+  const first = await compile('  sum: { cache: true, needs: [each], run: old }');
+  finish(cell, submit(cell, [], first), { list: succeeded({ all: ['a', 'b'] }) });
+  const hash = stateHash(copyOf(cell).state);
+  const predict = (run: RunSpec): string => {
+    const found = runToCompletion((slice) => dryRun(cell.state, run, evaluateCondition, slice));
+    if (found instanceof Error) throw found;
+    return found.modules.map((one) => `${one.name}: ${one.action}: ${one.reason}`).join('\n');
+  };
+  const text = predict(
+    await compile(`  sum: { cache: true, needs: [each], run: new }
+  plot: { cache: true, needs: [sum], run: plot }
+  mail: { needs: [sum], run: mail }
+  never: { needs: [list], if: "needs.list.outputs.all == 'x'", run: never }
+  boxed: { cache: true, container: localhost/tool, run: tool }`),
+  );
+  for (const line of [
+    /^list: reuse.*\neach \(a\): reuse.*\neach \(b\): reuse/,
+    /^sum: run: .*the command or function changed$/m,
+    /^plot: unknown: it depends on what sum produces$/m,
+    /^mail: run: .*if sum succeeds$/m,
+    /^never: skip/m,
+    /^boxed: unknown: it depends on its images/m,
+  ])
+    assert.match(text, line);
+  assert.match(predict(await compile('', ['list'])), /^list: run: .*--rerun\neach: unknown/);
+  assert.equal(stateHash(copyOf(cell).state), hash);
+});
