@@ -79,7 +79,7 @@ export const errorCodes = {
   MODULE_THREW: 'The function threw an exception.',
   MODULE_TIMEOUT: 'The module exceeded its timeout.',
   MODULE_CANCELLED: 'The run was cancelled while the module was running.',
-  MODULE_OUTPUT: 'An output of the module is malformed or larger than 4 KB.',
+  MODULE_OUTPUT: 'An output of the module is malformed or larger than 1 MiB.',
   MODULE_CONDITION:
     'The `if` condition of a module cannot be evaluated with the outputs of its dependencies.',
   MODULE_REJECTED: 'The approval was rejected.',

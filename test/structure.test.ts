@@ -20,6 +20,7 @@ const layers = {
     'waits',
     'workers',
     'rules',
+    'packs',
     'answers',
     'triggers',
     'snapshot',

@@ -9,7 +9,7 @@ import { countFiles } from './count.ts';
 import { findLicence } from './licence.ts';
 import { formatReport, type PackageRow } from './report.ts';
 
-/** An output value holds at most 4 KiB of JSON, so the rows are split into smaller pieces. */
+/** Clusters before version 0.3 allow only 4 KiB per value, so the rows are split into pieces. */
 const ROWS_BYTES_MAX = 3800;
 
 type AuditOutputs = {

@@ -11,7 +11,7 @@ import { listPackages } from './packages.ts';
 
 /**
  * The number of packages per `collect` module. Their rows must fit its output values (4 KiB each,
- * 16 KiB in total).
+ * 16 KiB in total, before version 0.3).
  */
 const GROUP_MAX = 24;
 

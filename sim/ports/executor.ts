@@ -3,7 +3,7 @@
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
 import { ALL_UNREAD } from '../../src/core/cell/cache/released/scope.ts';
-import { LOG_INDEX_INLINE_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
+import { LOG_INDEX_INLINE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import { markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { isExclusive } from '../../src/core/cell/spec/policy.ts';
 import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
@@ -18,6 +18,8 @@ import {
   MEMORY_VARIABLE,
   sumOf,
   SERVICE_VARIABLE,
+  TEXT_VARIABLE,
+  textOutput,
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
 import type { BlobDisk } from './blob-store.ts';
@@ -412,7 +414,8 @@ export class SimExecutor implements Executor {
         memoryUsed: memory,
       });
     const sum = sumOf(running.execution);
-    const values = { sum, ...listOutput(spec.env, sum) };
+    const text = textOutput(Number(spec.env[TEXT_VARIABLE] ?? 0), sum);
+    const values = { sum, ...listOutput(spec.env, sum), ...(text !== '' && { text }) };
     const files = ok
       ? storeOutputFiles(this.#shelf, spec, sum, this.#process.wall(), this.#added)
       : {};
@@ -433,7 +436,7 @@ export class SimExecutor implements Executor {
       exitCode: ok ? 0 : 1,
       ...(Object.keys(files).length > 0 ? { files } : {}),
       ...(ok && spec.cache === true ? { unread: sum % (ALL_UNREAD + 1) } : {}),
-      ...this.#leaveLog(running),
+      ...(text === '' ? this.#leaveLog(running) : { tail: text.slice(-TAIL_LENGTH_MAX) }),
     });
   }
 

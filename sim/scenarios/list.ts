@@ -109,6 +109,8 @@ import { workerFailure } from './worker-failure.ts';
 import { longApproval } from './long-approval.ts';
 import { rejectedApart } from './rejected-apart.ts';
 import { skippedApart } from './skipped-apart.ts';
+import { largeResults } from './large-results.ts';
+import { largeResultsApart } from './large-results-apart.ts';
 
 export const scenarios: readonly Scenario[] = [
   powerLossAndPauses,
@@ -207,6 +209,8 @@ export const scenarios: readonly Scenario[] = [
   clonedDirectory,
   largeSnapshot,
   largeRun,
+  largeResults,
+  largeResultsApart,
   lopsidedLogs,
   nodeByNode,
   oldPackets,

@@ -120,6 +120,13 @@ export function itemsOfList(output: Json | undefined): readonly Json[] {
  */
 export const MEMORY_VARIABLE = 'MEMORY';
 
+/** Environment variable with the length of a further output, `text`, whose end is also the log. */
+export const TEXT_VARIABLE = 'TEXT';
+
+export function textOutput(length: number, sum: number): string {
+  return ''.padEnd(length, `${sum} `);
+}
+
 /** The environment variable that names a service whose log a module leaves beside its own. */
 export const SERVICE_VARIABLE = 'SERVICE';
 

@@ -87,6 +87,6 @@ export interface ModuleContext {
 /**
  * A module function. Its return value, or the value of its promise, becomes the module's outputs.
  * An object produces one output per key, any other JSON value produces the output `value`, and
- * undefined produces none. Each output is limited to 4 KB of JSON.
+ * undefined produces none. Each output is limited to 1 MiB of JSON.
  */
 export type ModuleFunction = (context: ModuleContext) => unknown;

@@ -11,7 +11,12 @@ import {
 import { HOLDERS_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import { readEntireList } from '../records/positional.ts';
-import { ENTRY_DATA_BYTES_MAX, LIST_LENGTH_MAX } from './limits.ts';
+import {
+  ENTRY_DATA_BYTES_MAX,
+  LIST_LENGTH_MAX,
+  BLOB_CHUNK_BYTES,
+  SUBMIT_PART_BYTES,
+} from './limits.ts';
 import { encodeWire } from './message-bytes.ts';
 import { decodeWire, invalid, type Reader } from './reader.ts';
 import { customCodec, codecOf } from './record-codec.ts';
@@ -49,6 +54,10 @@ const shape = commandShape({
     (reader) => reader.list(readResult),
   ),
   running: customCodec(runningFields, readRunning),
+  packText: customCodec(
+    (text: string) => text,
+    (reader) => reader.string(BLOB_CHUNK_BYTES),
+  ),
   spec: customCodec(encodeSpec, (reader) => decodeSpec(reader.bytes(ENTRY_DATA_BYTES_MAX))),
 });
 const codec = codecOf(shape);
@@ -130,4 +139,16 @@ export function readResult(reader: Reader): ResultItem {
     ...(holders.length > 0 ? { holders } : {}),
     ...(unable.length > 0 ? { unable } : {}),
   };
+}
+
+/** Splits bytes into parts that each fit into a log entry. */
+export function partsOf(
+  bytes: Uint8Array,
+): Array<{ readonly part: number; readonly parts: number; readonly bytes: Uint8Array }> {
+  const parts = Math.max(1, Math.ceil(bytes.length / SUBMIT_PART_BYTES));
+  return Array.from({ length: parts }, (_, part) => ({
+    part,
+    parts,
+    bytes: bytes.subarray(part * SUBMIT_PART_BYTES, (part + 1) * SUBMIT_PART_BYTES),
+  }));
 }

@@ -10,9 +10,13 @@ import { kindOf } from '../records/actions.ts';
 import { changed } from '../records/level.ts';
 import { specAtLevel } from '../records/run.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
+import { PACKS_LEVEL } from '../core/cell/spec/level.ts';
+import { LEGACY_VALUES_PER_MODULE_BYTES_MAX } from '../core/cell/spec/limits.ts';
+import { utf8Length } from '../core/lib/json-text.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
-export function commandAtLevel(command: Command, level: number): Command {
+export function commandAtLevel(given: Command, level: number): Command {
+  const command = level >= PACKS_LEVEL ? given : withoutLargeValues(given);
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
   const plain = level >= 6 ? recent : withoutPackages(recent);
   const known = level >= 3 ? plain : beforeLevel3(plain);
@@ -36,6 +40,26 @@ export function specForWorker(spec: RunSpec, level: number): RunSpec {
     (kindOf(module.action).since ?? 0) > level ? { ...module, action: UNKNOWN_ACTION } : module,
   );
   return specAtLevel(modules === spec.modules ? spec : { ...spec, modules }, level);
+}
+
+/** Fails the results whose values may not fit into a log entry below `PACKS_LEVEL`. */
+export function withoutLargeValues<M extends Command | WorkMessage>(message: M): M {
+  if (message.type !== 'results') return message;
+  const items = changed(message.items, resultWithoutLargeValues);
+  return items === message.items ? message : { ...message, items };
+}
+
+function resultWithoutLargeValues(item: ResultItem): ResultItem {
+  const { outcome } = item;
+  const bytes = utf8Length(JSON.stringify(outcome.values));
+  // The reducer applies the exact limits.
+  if (bytes <= 2 * LEGACY_VALUES_PER_MODULE_BYTES_MAX) return item;
+  const message = `the output values total ${bytes} bytes; the limit is ${LEGACY_VALUES_PER_MODULE_BYTES_MAX} until all nodes are upgraded`;
+  const error =
+    outcome.error === null
+      ? { code: 'MODULE_OUTPUT', message }
+      : { ...outcome.error, message: `${outcome.error.message}; ${message}` };
+  return { ...item, outcome: { ...outcome, ok: false, values: {}, error } };
 }
 
 function withoutWriteId(command: Command): Command {

@@ -1,5 +1,5 @@
 /** The codec for messages on the work channel. */
-import { LEVEL } from '../core/cell/spec/level.ts';
+import { LEVEL, PACKS_LEVEL } from '../core/cell/spec/level.ts';
 import { atLevel } from '../records/level.ts';
 import {
   messageAtLevel0,
@@ -8,6 +8,7 @@ import {
   withoutIdempotencyKeys,
   withoutLogDetails,
   withoutNeedEnds,
+  withoutLargeValues,
 } from './downgrade.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
@@ -26,7 +27,8 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  * Encodes a message without the fields that the recipient would reject.
  * @param level The recipient's protocol level (`Transport.levelOf`).
  */
-export function encodeWork(message: WorkMessage, level: number): Uint8Array {
+export function encodeWork(given: WorkMessage, level: number): Uint8Array {
+  const message = level >= PACKS_LEVEL ? given : withoutLargeValues(given);
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
   const plain = level >= 6 ? keyed : withoutPackages(keyed);
   const latest = level >= 3 ? plain : beforeLevel3(plain);

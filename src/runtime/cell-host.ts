@@ -37,7 +37,8 @@ function takeoverText(yields: boolean): string {
   return yields ? 'accepts new runs, but does not continue unfinished ones' : 'continues all runs';
 }
 
-export interface CellHostHooks extends Pick<LeaderHooks, 'requests' | 'inventory'>, AutopilotHooks {
+export interface CellHostHooks
+  extends Pick<LeaderHooks, 'requests' | 'inventory' | 'packs'>, AutopilotHooks {
   applied(index: LogIndex, events: readonly CellEvent[]): void;
   /**
    * Called when the state was replaced by a snapshot, from disk or from a leader, without any
@@ -592,6 +593,7 @@ export class CellHost {
       contacts: () => this.#contacts(),
       requests: this.#hooks.requests,
       inventory: this.#hooks.inventory,
+      packs: this.#hooks.packs,
       hint: () => this.#hint(),
     });
     this.#autopilot = new Autopilot(this.#context, replica, this.#leader, this.#hooks);

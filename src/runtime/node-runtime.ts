@@ -66,6 +66,7 @@ import { Resealer } from './secrets/resealer.ts';
 import { HttpWorkers } from './http-workers/http-workers.ts';
 import { Elastic } from './elastic/elastic.ts';
 import { otherMembers } from './member/other-members.ts';
+import { PackStore } from './packs/pack-store.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -92,6 +93,7 @@ export class NodeRuntime {
   readonly watches: WatchClient;
   readonly followers: RunFollowers;
   readonly blobs: Blobs;
+  readonly #packs: PackStore;
   readonly caches: Caches;
   readonly images: ClusterImages;
   readonly housekeeper: Housekeeper;
@@ -143,6 +145,7 @@ export class NodeRuntime {
     this.#finder = new CellFinder(this.context, () => this);
     this.discovery = this.#newDiscovery();
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
+    this.#packs = new PackStore(this.context, this.blobs);
     this.blobs.explain = (error, done) =>
       nameOfflineHolders(
         this.context,
@@ -175,6 +178,7 @@ export class NodeRuntime {
       newId: () => this.#gateway.newId(),
     });
     this.mergeSource = new MergeSource(this.context, {
+      packs: this.#packs,
       mergeClient,
       leader: () => this.host.leader,
       leaderOf,
@@ -257,6 +261,7 @@ export class NodeRuntime {
     return new CellHost(this.context, {
       requests: this.blobs.requests,
       inventory: this.blobs.inventories,
+      packs: this.#packs,
       applied: (index, events) => this.#applied(index, events),
       replaced: (state) => this.feed.reset(state),
       role: () => finder.followLeader(),
@@ -326,6 +331,7 @@ export class NodeRuntime {
       floor,
       queryContext: () =>
         queryContext(this.context, this.replica, this.host.leader, this.#progress, this.#leaders),
+      packs: () => this.#packs,
       gateway: () => this.#gateway,
       replica: () => this.replica,
       current: () => this.current,

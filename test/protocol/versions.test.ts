@@ -13,7 +13,7 @@ const kindsOf = (list: readonly { readonly type: string }[]): number =>
 
 test('a new log command or message comes with a new level, and nodes of all levels understand each other', () => {
   // When this fails: say in level.ts what is new, raise LEVEL if its version was released, then write here what there is.
-  assert.deepEqual([LEVEL, kindsOf(commands), kindsOf(workMessages)], [6, 44, 25]);
+  assert.deepEqual([LEVEL, kindsOf(commands), kindsOf(workMessages)], [6, 48, 25]);
   assert.equal(WIRE_VERSION, 6);
 });
 

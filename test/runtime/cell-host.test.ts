@@ -9,6 +9,7 @@ import { CellHost } from '../../src/runtime/cell-host.ts';
 import { recoverLog } from '../../src/runtime/storage/recover.ts';
 import { FakeContext } from './fake-context.ts';
 import { noInventory } from './no-inventory.ts';
+import { noPacks } from './no-packs.ts';
 
 class Fixture {
   readonly fake: FakeContext;
@@ -37,6 +38,7 @@ class Fixture {
       knownNode: () => undefined,
       checkSuspended: () => undefined,
       requests: { ask: () => () => undefined },
+      packs: noPacks,
       inventory: noInventory,
       worksFor: () => true,
     });

@@ -12,6 +12,7 @@ import type { Replica } from '../../src/runtime/member/replica.ts';
 import { cellName, module, TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 import { noInventory } from './no-inventory.ts';
+import { noPacks } from './no-packs.ts';
 
 const MODULES = 30_000;
 
@@ -42,6 +43,7 @@ test('a small run is claimed before a large one that came first is looked at to 
   const leader = new Leader(fake.context, replica as unknown as Replica, {
     contacts: () => [],
     requests: { ask: () => () => undefined },
+    packs: noPacks,
     inventory: noInventory,
     hint: () => ({ cell: cellName, node: '', addresses: [] }),
   });

@@ -23,6 +23,7 @@ import {
   type ModuleSketch,
 } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
+import { noPacks } from './no-packs.ts';
 
 const [one, two] = [nodeId('one'), nodeId('two')];
 type Message<T extends WorkMessage['type']> = Extract<WorkMessage, { type: T }>;
@@ -55,6 +56,7 @@ class Fixture {
     this.leader = new Leader(this.fake.context, replica as unknown as Replica, {
       contacts: () => [],
       requests: { ask: () => () => undefined },
+      packs: noPacks,
       inventory: new InventoryRequests(this.fake.context),
       hint: () => ({ cell: cellName, node: '', addresses: [] }),
     });

@@ -28,6 +28,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'added-while-down',
   'demoted-node',
   'gpus-apart',
+  'large-results',
   'large-run',
   'large-snapshot',
   'nodes-sleep',

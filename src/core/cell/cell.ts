@@ -41,6 +41,8 @@ import { writeTrigger } from './triggers/write.ts';
 import { advanceWaits } from './answers/advance.ts';
 import { answer } from './answers/answers.ts';
 import { workerClaim, workerLog, workerReturn } from './worker-claims.ts';
+import { pack, unpack, packLost } from './packs/commands.ts';
+import { commandPart } from './packs/parts.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -262,6 +264,14 @@ function applyFounded(
       return workerReturn(state, command);
     case 'workerLog':
       return workerLog(state, command);
+    case 'pack':
+      return pack(state, command);
+    case 'unpack':
+      return unpack(state, command);
+    case 'packLost':
+      return packLost(state, command);
+    case 'commandPart':
+      return commandPart(state, command, (whole) => applyFounded(state, index, whole, undefined));
     default:
       return unreachable(command);
   }

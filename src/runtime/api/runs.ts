@@ -263,6 +263,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
 export interface RunView extends RunSummary {
   /** The original text of numeric parameters that JavaScript prints differently, such as 3.10. */
   readonly spelledParams?: Readonly<Record<string, string>>;
+  /** Set if the run has many short logs, and no older version can have dropped any of them. */
+  readonly logsComplete?: true;
   /** The container images that the run has pinned so far, for each CPU architecture. */
   readonly images?: ReadonlyArray<{
     readonly name: string;

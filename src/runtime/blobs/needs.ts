@@ -11,9 +11,10 @@ import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './trigger-blobs.ts';
+import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 
 export interface Need {
-  /** Whether an unfinished run or a trigger refers to the blob. */
+  /** Whether an unfinished run or a trigger refers to the blob, or it is a run's result pack. */
   readonly live: boolean;
   /** The latest finish time among the runs that refer to the blob; 0 if none has finished. */
   readonly finishedAt: number;
@@ -117,6 +118,8 @@ interface IndexedRun {
   readonly revision: LogIndex;
   /** The blobs that the run refers to. The value is true for a file list. */
   readonly refs: ReadonlyMap<Cid, boolean>;
+  /** The result packs among them, which are part of the run's record and never expire before it. */
+  readonly packs: readonly Cid[];
 }
 
 /**
@@ -157,7 +160,7 @@ class NeedsIndex {
     let need: Need | undefined =
       tree === undefined ? undefined : { live: false, finishedAt: 0, tree, removed: true };
     for (const number of this.#byCid.get(cid) ?? []) {
-      const live = !this.#state.finished.has(number);
+      const live = !this.#state.finished.has(number) || this.#runs.get(number)!.packs.includes(cid);
       need = mergeNeeds(need, {
         live,
         finishedAt: this.#state.runs.get(number)!.finishedAt,
@@ -177,7 +180,11 @@ class NeedsIndex {
       if (runs === undefined) this.#byCid.set(cid, new Set([run.number]));
       else runs.add(run.number);
     }
-    this.#runs.set(run.number, { revision: run.revision, refs });
+    this.#runs.set(run.number, {
+      revision: run.revision,
+      refs,
+      packs: [...packsOfRun(run).keys()],
+    });
   }
 
   #forget(number: RunNumber): void {

@@ -8,6 +8,7 @@ import { isFinal, type RunRecord } from '../../core/cell/state/state.ts';
 import type { FilesRef, LogRef, RunSpec } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { isWorkerHolder } from '../../core/lib/worker-ids.ts';
+import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 
 /** The pseudo module index for the files that were submitted with a run. */
 export const SUBMITTED = -1;
@@ -21,16 +22,18 @@ export interface RetainedBlob extends BlobRef {
   readonly files: number;
   /** The nodes that have or had the blob, according to the log. */
   readonly holders: readonly NodeId[];
+  /** Set for a result pack, which is kept as long as its run, whatever the retention of files. */
+  readonly isPack?: true;
 }
 
 /**
  * Returns the blobs that must be kept for one part of a run.
  * @param index A module index or SUBMITTED. A module index selects that module's artifacts, logs
  * and checkpoint (from which a rerun resumes). SUBMITTED selects the run's source files, file
- * parameters and bundles.
+ * parameters, bundles and result packs.
  */
 export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
-  if (index === SUBMITTED) return submittedWith(run.spec);
+  if (index === SUBMITTED) return [...submittedWith(run.spec), ...ofPacks(run)];
   const module = run.modules[index];
   if (module === undefined) return [];
   const { outcome, executions, checkpoint, holders, nodeId, phase } = module;
@@ -49,6 +52,17 @@ export function retainedBy(run: RunRecord, index: number): RetainedBlob[] {
 
 export function submittedWith(spec: RunSpec): RetainedBlob[] {
   return [...submittedBlobs(spec)].flatMap((ref) => ofFiles(ref, []));
+}
+
+function ofPacks(run: RunRecord): RetainedBlob[] {
+  return Array.from(packsOfRun(run), ([cid, size]) => ({
+    cid,
+    tree: false,
+    size,
+    files: 1,
+    holders: [],
+    isPack: true,
+  }));
 }
 
 function ofFiles(ref: FilesRef, holders: readonly NodeId[]): RetainedBlob[] {

@@ -51,6 +51,8 @@ import { listSecrets } from '../secrets/list-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
 import { sleeperOf } from '../../core/cell/tables/sleepers.ts';
 import { imageHistory } from '../images/history.ts';
+import { wholeModule, wholeRun, withValuesOfRuns } from '../packs/filled.ts';
+import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
 
@@ -77,17 +79,23 @@ export function* answerInSlices(
   query: string,
   argument: Json,
   slice: Slice,
+  packs: LoadedPacks = new Map(),
 ): Generator<undefined, Json | SkeinError> {
   const run = typeof argument === 'string' ? findRun(state, argument) : undefined;
   if (query === 'run' && run !== undefined) {
+    const whole = wholeRun(run, packs);
+    if (whole instanceof SkeinError) return whole;
     const explainer = new Explainer(state, context());
-    return plain(yield* runViewInSlices(state, run, (module) => explainer.summary(module), slice));
+    const explain = ({ index }: ModuleRecord): string => explainer.summary(run.modules[index]!);
+    return plain(yield* runViewInSlices(state, whole, explain, slice));
   }
   if (query === 'spec' && run !== undefined) return plain(yield* keptSpec(state, run, slice));
   if (query === 'table' && run !== undefined) return plain(yield* runTable(state, run, slice));
   if (query === 'results' && run !== undefined) {
     const spec = yield* keptSpec(state, run, slice);
-    return plain(yield* runResults(run, spec instanceof SkeinError ? undefined : spec, slice));
+    const whole = wholeRun(run, packs, 'values');
+    if (whole instanceof SkeinError) return whole;
+    return plain(yield* runResults(whole, spec instanceof SkeinError ? undefined : spec, slice));
   }
   if (query === 'explainRun' && run !== undefined) {
     const known = context();
@@ -99,10 +107,15 @@ export function* answerInSlices(
     const bytes = bytesOfArgument(argument);
     const spec = yield* state.hooks.decodeSubmit(bytes, slice);
     if (spec === undefined) return new SkeinError('REQUEST_INVALID', 'the run cannot be decoded');
-    return plain(yield* dryRun(state, spec, context().evaluateCondition, slice));
+    return plain(
+      yield* withValuesOfRuns(packs, (fill) =>
+        dryRun(state, spec, context().evaluateCondition, slice, fill),
+      ),
+    );
   }
   if (query === 'answer') return plain(recordedAnswer(state, argument));
-  if (query === 'explainModule') return yield* explainModule(state, context, argument, slice);
+  if (query === 'explainModule')
+    return yield* explainModule(state, context, argument, slice, packs);
   if (query === 'explainQueue')
     return plain(yield* queueExplanation(state, new Explainer(state, context()), slice));
   if (query === 'activity') {
@@ -115,7 +128,7 @@ export function* answerInSlices(
     return yield* blobHolders(state, argument as Cid, slice);
   if (query === 'imageHistory') return imageHistory(state, argument);
   if (query === 'pinnedImages') return pinnedImages(state);
-  return answerAtOnce(state, context, query, argument);
+  return answerAtOnce(state, context, query, argument, packs);
 }
 
 /**
@@ -128,10 +141,12 @@ function* explainModule(
   context: QueryContext,
   argument: Json,
   slice: Slice,
+  packs: LoadedPacks,
 ): Generator<undefined, Json | SkeinError> {
   const module = withModule(state, argument, (found) => found);
   if (module instanceof SkeinError) return module;
-  const cache = yield* explainCache(state, module, slice);
+  const cache = yield* withValuesOfRuns(packs, (fill) => explainCache(state, module, slice, fill));
+  if (cache instanceof SkeinError) return cache;
   const answer = (by: Explainer): Json =>
     plain({ ...moduleExplanation(module, by), ...(cache && { cache }) });
   const known = context();
@@ -188,6 +203,7 @@ function answerAtOnce(
   context: QueryContext,
   query: string,
   argument: Json,
+  packs: LoadedPacks,
 ): Json | SkeinError {
   switch (query) {
     case 'runs':
@@ -202,8 +218,10 @@ function answerAtOnce(
       return modulePositions(state, argument);
     case 'module':
       return withModule(state, argument, (module, run) => {
+        const whole = wholeModule(module, packs);
+        if (whole instanceof SkeinError) return whole;
         const explainer = new Explainer(state, context());
-        return plain(moduleView(state, run, module, (one) => explainer.summary(one)));
+        return plain(moduleView(state, run, whole, () => explainer.summary(module)));
       });
     case 'executions':
       return withModule(state, argument, (module) => {
@@ -216,7 +234,10 @@ function answerAtOnce(
         return plain(runProgress(state, run, now, progress, startTimesOf(now, outlook)));
       });
     case 'moduleLogs':
-      return withModule(state, argument, (module) => plain(moduleLogs(state, module)));
+      return withModule(state, argument, (module) => {
+        const whole = wholeModule(module, packs, 'logs');
+        return whole instanceof SkeinError ? whole : plain(moduleLogs(state, whole));
+      });
     case 'nodeWork':
       return typeof argument === 'string'
         ? plain(nodeWork(state, argument))

@@ -14,6 +14,10 @@ import type { ReadFloor } from './read-floor.ts';
 import type { ReadAnswer } from './request-handler.ts';
 import { WORKER_QUERY } from '../http-workers/calls.ts';
 import type { WorkerDesk } from '../http-workers/desk.ts';
+import type { PackAccess } from '../packs/pack-store.ts';
+import { withPacks } from '../packs/filled.ts';
+import { run, wait, type Flow } from '../flow.ts';
+import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 
@@ -21,6 +25,7 @@ export interface ReadsInit {
   readonly context: NodeContext;
   readonly floor: ReadFloor;
   readonly queryContext: QueryContext;
+  packs(): PackAccess;
   gateway(): Gateway;
   replica(): Replica | undefined;
   /** Returns the replica if its state may be served, even if it is slightly stale. */
@@ -49,9 +54,11 @@ export class Reads {
     const replica = isOld ? undefined : copy;
     if (replica !== undefined && replica.appliedIndex >= floor.of(replica.cell)) {
       floor.raise(replica.cell, replica.appliedIndex);
-      this.#answerFrom(replica, query, argument, ({ value }) =>
-        context.defer(() => (value instanceof SkeinError ? done(value) : done(undefined, value))),
-      );
+      this.#answerFrom(replica, query, argument, ({ index, value }) => {
+        // A query that had to wait for packs saw a later state.
+        if (replica === this.#init.replica()) floor.raise(replica.cell, index);
+        context.defer(() => (value instanceof SkeinError ? done(value) : done(undefined, value)));
+      });
       return;
     }
     this.#init.gateway().read(query, argument, strong || isOld, READ_TIMEOUT_MS, done);
@@ -90,17 +97,23 @@ export class Reads {
 
   /** Answers a query from the replica, over as many event loop turns as needed. */
   #answerFrom(
-    { state, appliedIndex: index }: Replica,
+    replica: Replica,
     query: string,
     argument: Json,
     done: (answer: ReadAnswer) => void,
   ): void {
     const { context, queryContext } = this.#init;
-    inTurns(
-      context,
-      (slice) => answerInSlices(state, queryContext, query, argument, slice),
-      (value) => done({ index, value }),
-      () => done({ index, value: new SkeinError('NODE_STOPPING', 'the node is shutting down') }),
-    );
+    let index = replica.appliedIndex;
+    const ask = (packs: LoadedPacks): Flow<Json | SkeinError> =>
+      wait((answered) => {
+        index = replica.appliedIndex;
+        inTurns(
+          context,
+          (slice) => answerInSlices(replica.state, queryContext, query, argument, slice, packs),
+          answered,
+          () => answered(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
+        );
+      });
+    run(withPacks(this.#init.packs(), ask), { done: (value) => done({ index, value }) });
   }
 }

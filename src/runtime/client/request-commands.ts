@@ -1,10 +1,11 @@
 /** Turns a client's request into the log commands that record it. */
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
-import { SUBMIT_PART_BYTES, SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
+import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 import type { Leader } from '../leader/leader.ts';
+import { partsOf } from '../../protocol/command-codec.ts';
 
 /**
  * Returns the commands for a request. A large submission becomes several parts, and the last one
@@ -68,15 +69,4 @@ export function requestAtLevel(request: ClientRequest, level: number): ClientReq
  */
 function keyScheme(leader: Leader): { readonly legacyKeys?: true } {
   return leader.level >= TABLES_LEVEL && leader.hasOlderWorker ? { legacyKeys: true } : {};
-}
-
-function partsOf(
-  bytes: Uint8Array,
-): Array<{ readonly part: number; readonly parts: number; readonly bytes: Uint8Array }> {
-  const parts = Math.max(1, Math.ceil(bytes.length / SUBMIT_PART_BYTES));
-  return Array.from({ length: parts }, (_, part) => ({
-    part,
-    parts,
-    bytes: bytes.subarray(part * SUBMIT_PART_BYTES, (part + 1) * SUBMIT_PART_BYTES),
-  }));
 }

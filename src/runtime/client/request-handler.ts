@@ -146,6 +146,11 @@ export class RequestHandler {
     }
     const queue = request.type === 'adopt' ? this.#merges : this.#submits;
     queue.append(leader, commands, (reply) => {
+      if (request.type === 'rerun' && reply?.type === 'error' && reply.code === 'BLOB_NOT_FOUND')
+        return leader.unpacker.load(leader.run(request.run)?.modules ?? [], (error) => {
+          if (error === undefined) this.#command(request, bytes, done);
+          else done({ ...reply, message: `${reply.message}: ${error.message}` });
+        });
       if (reply?.type !== 'run' || !reply.duplicate || request.type === 'fire') return done(reply);
       const run = leader.run(reply.run);
       inTurns(

@@ -12,6 +12,7 @@ import {
   tablesChunk,
   type MergeHeader,
   type Sender,
+  WITH_VALUES,
 } from '../../core/cell/merge/import.ts';
 import { originOf } from '../../core/cell/state/lineage.ts';
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
@@ -31,6 +32,8 @@ import type { Replica } from '../member/replica.ts';
 import type { MergeClient } from './merge-client.ts';
 import { MERGE_RETRY_MS, MergeAttempts } from './merge-attempts.ts';
 import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
+import type { PackAccess } from '../packs/pack-store.ts';
+import { withReadableValues } from '../packs/filled.ts';
 
 /** The first protocol level that supports importing another cell. */
 export const MERGE_LEVEL = 3;
@@ -52,6 +55,7 @@ export interface MergeSourceHooks {
   replica(): Replica | undefined;
   leaderOf(cell: CellId): CellSighting | undefined;
   votersOf(cell: CellId): NodeId[];
+  readonly packs: PackAccess;
   readonly mergeClient: Pick<MergeClient, 'ask' | 'bytesLeft' | 'hasLargeRequest'>;
 }
 
@@ -237,13 +241,14 @@ export class MergeSource {
       let isEncoding = false;
       const leader = this.#leader;
       const leads = (): boolean => this.#hooks.leader() === leader;
-      const send = ({ number, shortId }: RunRecord, { key, revision, bytes }: RunChunk): void => {
+      const send = (record: RunRecord, chunk: RunChunk): void => {
+        const { revision, bytes } = chunk;
         bytesUnderWay += bytes.length;
-        this.#ask(replica.cell, to, key, `run ${shortId}`, bytes, (isTaken) => {
+        this.#sendRun(replica, to, record, chunk, (isTaken) => {
           underWay -= 1;
           bytesUnderWay -= bytes.length;
           if (isTaken) {
-            sent.set(number, revision);
+            sent.set(record.number, revision);
             return next();
           }
           if (!failed) done(false);
@@ -271,6 +276,24 @@ export class MergeSource {
     });
   }
 
+  /** Sends a run, and sends it again with its packed values if the merge target needs them. */
+  #sendRun(
+    replica: Replica,
+    to: CellId,
+    record: RunRecord,
+    chunk: RunChunk,
+    done: (isTaken: boolean) => void,
+  ): void {
+    const what = `run ${record.shortId}`;
+    const resend = (whole: RunRecord): void =>
+      encodeRunChunk(this.#context, replica, whole, ({ key, bytes }) =>
+        this.#ask(replica.cell, to, key + WITH_VALUES, what, bytes, done),
+      );
+    this.#ask(replica.cell, to, chunk.key, what, chunk.bytes, done, () =>
+      run(withReadableValues(this.#hooks.packs, record), { done: resend }),
+    );
+  }
+
   *#send(cell: CellId, to: CellId, key: string, bytes: Uint8Array): Flow<boolean> {
     return yield* wait<boolean>((done) =>
       this.#ask(cell, to, key, 'the state of the cluster', bytes, done),
@@ -284,8 +307,11 @@ export class MergeSource {
     what: string,
     bytes: Uint8Array,
     done: (isTaken: boolean) => void,
+    sendValues?: () => void,
   ): void {
     const answered = (reply: Reply | undefined): void => {
+      if (sendValues && reply?.type === 'error' && reply.code === 'BLOB_NOT_FOUND')
+        return sendValues();
       if (reply?.type !== 'ok') this.#attempts.failed(what, bytes.length, reply);
       done(reply?.type === 'ok');
     };

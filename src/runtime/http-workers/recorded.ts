@@ -8,6 +8,7 @@ import type { Fence } from '../../core/lib/ids.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { workerIdOf } from '../../core/lib/worker-ids.ts';
 import type { Recorded } from './calls.ts';
+import { entryKey, valuesKey } from '../../core/cell/state/packs/refs.ts';
 
 /** Error codes with which a completion, and not only a failure, can be recorded. */
 const rejections: ReadonlySet<string> = new Set(['MODULE_OUTPUT', 'OUTPUT_LOST', 'NODE_EXHAUSTED']);
@@ -24,9 +25,12 @@ const unreported: ReadonlySet<string> = new Set([
 
 /** Returns a digest of a result's values, followed by one of its files if it has any. */
 export function resultDigest({ values, files }: Pick<Outcome, 'values' | 'files'>): string {
+  return entryKey(values) + filesDigest(files);
+}
+
+function filesDigest(files: Outcome['files']): string {
   const cids = Object.entries(files ?? {}).map(([name, { cid }]) => [name, cid] as const);
-  const parts = cids.length === 0 ? [values] : [values, Object.fromEntries(cids)];
-  return parts.map((part) => new Hasher().text(jsonText(part)).hex()).join('');
+  return cids.length === 0 ? '' : new Hasher().text(jsonText(Object.fromEntries(cids))).hex();
 }
 
 /** Returns the worker that got the claim with this fence, if the module's history still shows it. */
@@ -47,7 +51,8 @@ export function recordedResult(
 ): Recorded | undefined {
   const { acceptedFence, outcome } = module;
   if (acceptedFence === fence && outcome?.ok === true) {
-    const digest = outcome.valuesCut === true ? '' : resultDigest(outcome);
+    const key = valuesKey(outcome);
+    const digest = key === '' ? '' : key + filesDigest(outcome.files);
     return ok ? { recorded: 'succeeded', digest } : undefined;
   }
   const code = executionsOf(module).find((one) => one.fence === fence)?.code ?? '';

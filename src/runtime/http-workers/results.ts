@@ -10,7 +10,7 @@ import {
 import type { LogRef, Outcome, ResultItem } from '../../core/cell/spec/types.ts';
 import { tailOfLog } from '../../core/cell/state/execution-log.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
-import { jsonProblem, jsonText, utf8Length } from '../../core/lib/json-text.ts';
+import { jsonProblem, utf8Length } from '../../core/lib/json-text.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 import { SkeinError } from '../../errors.ts';
@@ -26,6 +26,7 @@ import { callLeader, type HttpWorkersInit } from './leader-calls.ts';
 import { FINISHING_EVERY_MS } from './limits.ts';
 import { resultDigest } from './recorded.ts';
 import { encodeResult } from './result-bytes.ts';
+import { encodeWire } from '../../protocol/message-bytes.ts';
 
 /** The claim that a result is for, and who reports it. */
 interface Target {
@@ -63,10 +64,10 @@ function valuesProblem(values: Outcome['values']): string | undefined {
     const problem = jsonProblem(value);
     if (problem !== undefined) return `output ${name}: ${problem}`;
   }
-  // The reducer applies the exact limits. This one only keeps the log entry small.
-  const bytes = utf8Length(jsonText(values));
-  return bytes > 2 * VALUES_PER_MODULE_BYTES_MAX
-    ? `the output values total ${bytes} bytes; the limit is ${VALUES_PER_MODULE_BYTES_MAX}`
+  // The reducer applies the exact limits. This one makes the result fit into a message.
+  const bytes = encodeWire(values).length;
+  return bytes > VALUES_PER_MODULE_BYTES_MAX
+    ? `the output values total ${bytes} bytes when encoded; the limit is ${VALUES_PER_MODULE_BYTES_MAX}`
     : undefined;
 }
 

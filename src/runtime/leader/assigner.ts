@@ -40,6 +40,9 @@ import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts
 import type { SoftSession } from './leader-sessions.ts';
 import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
 import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
+import { assignFields } from '../../protocol/assign-codec.ts';
+import { encodeWire } from '../../protocol/message-bytes.ts';
+import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -56,6 +59,9 @@ const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
  * The maximum size of one claim's inputs as UTF-8 JSON. The whole claim must fit in one message.
  */
 const INPUT_BYTES_MAX = 3 * 1024 * 1024;
+
+/** The maximum size of an encoded claim. A number can take twice as many bytes as it does in JSON. */
+const CLAIM_BYTES_MAX = MESSAGE_BYTES_MAX - 1024;
 
 /** The estimated encoded size of one file reference: a CID, a name and a few numbers. */
 const REF_BYTES = 300;
@@ -118,10 +124,17 @@ export class Assigner {
       );
       return;
     }
+    const bytes = inputBytes + (item.item === null ? 0 : utf8Length(JSON.stringify(item.item)));
+    const encoded = bytes > INPUT_BYTES_PER_MESSAGE ? encodeWire(assignFields(item)).length : 0;
+    if (encoded > CLAIM_BYTES_MAX)
+      return this.#init.refused(
+        item,
+        `its input values take ${encoded} bytes when encoded; the limit for one module is ${CLAIM_BYTES_MAX}`,
+      );
     if (this.#queues.size === 0) this.#context.defer(() => this.#flush(state));
     const queue = this.#queues.get(session);
-    if (queue === undefined) this.#queues.set(session, [{ item, inputBytes }]);
-    else queue.push({ item, inputBytes });
+    if (queue === undefined) this.#queues.set(session, [{ item, inputBytes: bytes }]);
+    else queue.push({ item, inputBytes: bytes });
   }
 
   /**

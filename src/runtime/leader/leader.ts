@@ -42,6 +42,11 @@ import { WaitKeeper } from '../waits/wait-keeper.ts';
 import { WorkerDesk } from '../http-workers/desk.ts';
 import { Scaler } from '../elastic/scaler.ts';
 import { orderWarning } from '../../core/cell/merge/group-order.ts';
+import type { PackAccess } from '../packs/pack-store.ts';
+import { Packer } from '../packs/packer.ts';
+import { Unpacker } from '../packs/unpacker.ts';
+import { SUBMITTED } from '../blobs/retained.ts';
+import { ReuseGate } from '../packs/reuse-gate.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */
 const IDLE_REPLIES_PER_CONTACTS = 10;
@@ -55,6 +60,7 @@ export interface LeaderHooks {
   contacts(): readonly Contact[];
   readonly requests: Pick<CopyRequests, 'ask'>;
   readonly inventory: RepairInit['inventory'];
+  readonly packs: PackAccess;
   hint(): LeaderHint;
 }
 
@@ -68,6 +74,9 @@ export class Leader {
   readonly #computing: ComputingNodes;
   readonly #copies: Copies;
   readonly #repair: Repair;
+  readonly #gate: ReuseGate;
+  readonly #packer: Packer;
+  readonly unpacker: Unpacker;
   readonly #retirement: Retirement;
   readonly #rivals: DivergedCells;
   readonly #reuse: Reuse;
@@ -89,6 +98,17 @@ export class Leader {
     this.#computing = new ComputingNodes(context);
     this.#replica = replica;
     this.#hooks = hooks;
+    this.unpacker = new Unpacker(context, replica, hooks.packs);
+    this.#gate = new ReuseGate(this.unpacker);
+    replica.delays = (command, proceed) => this.#gate.delays(replica.state, command, proceed);
+    this.#packer = new Packer({
+      context,
+      replica,
+      store: hooks.packs,
+      requests: hooks.requests,
+      isHeld: (run) => this.unpacker.isHeld(run),
+      packed: (run) => this.#repair.changed(run, SUBMITTED),
+    });
     this.#results = new ResultIntake(context, replica, {
       proposed: (items) => this.planning.resultsProposed(items),
       settled: (items) => this.planning.resultsSettled(items),
@@ -150,7 +170,7 @@ export class Leader {
       propose: (command) => replica.propose(command),
       stamp: () => replica.stamp(),
     });
-    this.#retirement = new Retirement(replica);
+    this.#retirement = new Retirement(replica, () => this.#packer.pendingBytes());
     this.#rivals = new DivergedCells(context, replica);
     this.#reuse = new Reuse((claims) =>
       replica.propose({ type: 'reuse', now: replica.stamp(), claims }),
@@ -219,6 +239,9 @@ export class Leader {
     this.#rivals.stop();
     this.#copies.stop();
     this.#repair.stop();
+    this.#replica.delays = undefined;
+    this.#packer.stop();
+    this.unpacker.stop();
   }
 
   /**
@@ -315,6 +338,7 @@ export class Leader {
       case 'runSubmitted':
         this.#copies.submitted(event.run);
         this.#survey.submitted();
+        this.#gate.submitted(this.#state, event.run, () => this.#reuse.rebuild(this.#state));
         return;
       default:
     }
@@ -565,6 +589,7 @@ export class Leader {
     this.planning.tick(stamp);
     this.workers.tick();
     if (!this.planning.isDelayed) this.#waits.tick(this.#state, stamp);
+    this.#packer.tick(now);
     this.#retirement.tick(now);
     this.#rivals.tick(now);
     this.scheduler.tick();

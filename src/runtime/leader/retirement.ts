@@ -10,9 +10,12 @@ const RETIRED_PER_ENTRY = 1000;
 
 export class Retirement {
   readonly #replica: Replica;
+  readonly #pendingBytes: () => number;
   #retireAt = 0;
 
-  constructor(replica: Replica) {
+  /** @param pendingBytes Returns the bytes of finished runs that are about to move to blobs. */
+  constructor(replica: Replica, pendingBytes: () => number = () => 0) {
+    this.#pendingBytes = pendingBytes;
     this.#replica = replica;
   }
 
@@ -24,7 +27,7 @@ export class Retirement {
     if (now < this.#retireAt) return;
     this.#retireAt = now + RETIRE_EVERY_MS;
     const { state, ages } = this.#replica;
-    const due = retirable(state, (finishedAt) => ages.of(finishedAt));
+    const due = retirable(state, (finishedAt) => ages.of(finishedAt), this.#pendingBytes());
     if (due.length === 0) return;
     const runs = due.slice(0, RETIRED_PER_ENTRY);
     this.#retireAt = Infinity;

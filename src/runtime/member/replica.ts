@@ -23,7 +23,12 @@ import type {
 import type { Timer } from '../../ports/clock.ts';
 import { SkeinError } from '../../errors.ts';
 import { commandAtLevel } from '../../protocol/downgrade.ts';
-import { commandType, decodeCommand, encodeCommand } from '../../protocol/command-codec.ts';
+import {
+  commandType,
+  decodeCommand,
+  encodeCommand,
+  partsOf,
+} from '../../protocol/command-codec.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 import { AckGate } from './ack-gate.ts';
 import { Applier, type BetweenEntriesTask } from './applier.ts';
@@ -40,6 +45,8 @@ import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 import { withLookups } from '../../core/cell/lookups/lookups.ts';
+import { PACKS_LEVEL } from '../../core/cell/spec/level.ts';
+import { isDivisible } from '../../core/cell/packs/parts.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -62,6 +69,8 @@ export interface ReplicaInit {
 }
 
 export class Replica {
+  /** Set by the leader. It returns true to hold a command back until it calls `proceed`. */
+  delays: ((command: Command, proceed: () => void) => boolean) | undefined;
   readonly raft: Raft;
   readonly self: MemberId;
   readonly cell: CellId;
@@ -349,14 +358,24 @@ export class Replica {
    * Appends a command, batched with the others from the same event loop turn. If this node is not
    * the leader, `done` receives undefined.
    */
-  propose(given: Command, done?: ProposalDone): void {
+  propose(given: Command, done?: ProposalDone, mayDelay = true): void {
     if (!this.leads || this.#stopped || this.#proposals.full) {
       if (done !== undefined) this.#context.defer(() => done(undefined));
       return;
     }
     const command = commandAtLevel(withLookups(this.state, given), this.state.level);
     const data = encodeCommand(command);
-    if (data.length > ENTRY_DATA_BYTES_MAX) {
+    if (mayDelay && this.delays?.(command, () => this.propose(given, done, false))) return;
+    const isLarge = data.length > ENTRY_DATA_BYTES_MAX;
+    if (isLarge && isDivisible(command) && this.state.level >= PACKS_LEVEL) {
+      const head = {
+        type: 'commandPart',
+        now: command.now,
+        key: this.#context.newWriteId(),
+      } as const;
+      for (const part of partsOf(data))
+        this.propose({ ...head, ...part }, part.part === part.parts - 1 ? done : undefined);
+    } else if (isLarge) {
       // Reject an oversized command here. Otherwise the Raft core would reject its whole batch.
       const message = `a ${command.type} command of ${data.length} bytes exceeds the log entry limit of ${ENTRY_DATA_BYTES_MAX} bytes`;
       this.#context.note('error', 'command-too-large', message, { command: command.type });

@@ -17,6 +17,7 @@ import {
   encodeSnapshotValueInSlices,
 } from '../../protocol/snapshot-value-codec.ts';
 import { decodeSpecInSlices, encodeSpec } from '../../protocol/spec-codec.ts';
+import { decodeCommand } from '../../protocol/command-codec.ts';
 
 export const cellHooks: CellHooks = {
   *decodeSubmit(bytes, slice) {
@@ -27,16 +28,22 @@ export const cellHooks: CellHooks = {
       throw error;
     }
   },
-  decodeMergeChunk(parts) {
-    try {
-      return decodeSnapshotValue(joined(parts));
-    } catch (error) {
-      if (isSkeinError(error, 'FRAME_INVALID')) return undefined;
-      throw error;
-    }
-  },
+  decodeMergeChunk: (parts) => decodeParts(parts, decodeSnapshotValue),
+  decodeCommand: (parts) => decodeParts(parts, decodeCommand),
   encodeSubmit: encodeSpec,
 };
+
+function decodeParts<T>(
+  parts: readonly Uint8Array[],
+  decode: (bytes: Uint8Array) => T,
+): T | undefined {
+  try {
+    return decode(joined(parts));
+  } catch (error) {
+    if (isSkeinError(error, 'FRAME_INVALID')) return undefined;
+    throw error;
+  }
+}
 
 function joined(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));

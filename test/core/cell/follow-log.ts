@@ -152,6 +152,10 @@ function compare(
     case 'workerClaim':
     case 'workerReturn':
     case 'workerLog':
+    case 'pack':
+    case 'unpack':
+    case 'packLost':
+    case 'commandPart':
     case 'put':
     case 'delete':
   }

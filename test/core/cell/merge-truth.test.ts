@@ -138,7 +138,7 @@ test('a result from other inputs does not stand in for the work after a second m
   assert.equal(phases(runOf(third, 'again')), 'queued: succeeded ready waiting succeeded');
 });
 
-test('a run fails if a module needs output values that the other side has dropped', () => {
+test('a run fails if a module needs output values that the other side dropped at level 5', () => {
   const value = 'x'.repeat(4000);
   const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
   const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
@@ -147,7 +147,7 @@ test('a run fails if a module needs output values that the other side has droppe
     [count - 1, 'failed', /^OUTPUT_LOST: report depends on upload\d+, /],
   ] as const) {
     const modules = [...uploads, module('report', [need])];
-    const { there, here } = parted((cell) => cell.submit(modules, 'k'));
+    const { there, here } = parted((cell) => cell.submit(modules, 'k'), 5);
     for (const at of uploads.keys()) execute(there, at, succeeded({ value }));
     execute(there, count, failed());
     merge(there, here);

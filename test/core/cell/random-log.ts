@@ -21,6 +21,7 @@ import type {
 } from '../../../src/core/cell/spec/types.ts';
 import { cellId, nodeId, type Cid, type NodeId } from '../../../src/core/lib/ids.ts';
 import { capabilities, cellName, failed, module, spec, start, succeeded } from './cells.ts';
+import { NAME_LENGTH_MAX } from '../../../src/core/cell/spec/limits.ts';
 
 export type Step = readonly [number, number, number, number];
 
@@ -541,7 +542,7 @@ export class RandomLog {
       outcome = { ...outcome, files: { o: { kind: 'file', cid, name: 'f', size: 1, count: 1 } } };
     if (outcome.ok && claim.leaves && this.wild)
       outcome = this.listed(outcome, b % 3 === 0 ? 1 : 2 + (c % 2));
-    if (b % 29 === 0) outcome = succeeded({ big: 'x'.repeat(5_000) });
+    if (b % 29 === 0) outcome = succeeded({ big: 1, ['x'.repeat(NAME_LENGTH_MAX + 1)]: 1 });
     if (a % 3 === 0)
       outcome = {
         ...outcome,

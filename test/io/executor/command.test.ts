@@ -117,9 +117,9 @@ test('how a command failed is said in words', async (t) => {
     ["sh -c 'kill -KILL $$'\ntrue", 'MODULE_EXIT', /137: a command was ended by SIGKILL/, 137],
     ['echo nonsense >> $SKEIN_OUTPUT', 'MODULE_OUTPUT', /line 1: "nonsense"/, 0],
     [
-      'printf "big=%05000d\\n" 1 >> $SKEIN_OUTPUT',
+      'printf "big=%01100000d\\n" 1 >> $SKEIN_OUTPUT',
       'MODULE_OUTPUT',
-      /value "big" takes 5002 bytes/,
+      /value "big" takes 1100002 bytes/,
       0,
     ],
     ['rm $SKEIN_OUTPUT; ln -s /dev/zero $SKEIN_OUTPUT', 'MODULE_OUTPUT', /cannot be read/, 0],

@@ -15,7 +15,7 @@ test('values are reported after an exit code, a signal and an invalid entry', as
     ['exit 3', 'MODULE_EXIT'],
     ['kill -KILL $$', 'MODULE_SIGNAL'],
     ['printf "report<<END\\nhalf" >> "$SKEIN_OUTPUT"; exit 1', 'MODULE_EXIT'],
-    ['printf "big=%5000s\\n" x >> "$SKEIN_OUTPUT"', 'MODULE_OUTPUT'],
+    ['printf "big=%1100000s\\n" x >> "$SKEIN_OUTPUT"', 'MODULE_OUTPUT'],
   ]) {
     const { error, values } = await run(command(`${set}; ${rest}`));
     assert.deepEqual([error?.code, values], [code, { machine: 'vm-7' }], rest);

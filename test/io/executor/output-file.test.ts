@@ -52,12 +52,15 @@ test('every problem names its line', () => {
   assert.match(parseOutputBytes(Buffer.from([0x61, 0x3d, 0xff, 0xfe])), /not UTF-8/);
 });
 
-test('a value over 4 KB is refused by name, and so are too many bytes together', () => {
-  assert.match(problem(`ok=1\nbig=${'x'.repeat(VALUE_BYTES_MAX)}`), /value "big" takes 4098 bytes/);
+test('a value over 1 MiB is refused by name, and so are too many bytes together', () => {
+  assert.match(
+    problem(`ok=1\nbig=${'x'.repeat(VALUE_BYTES_MAX)}`),
+    /value "big" takes 1048578 bytes/,
+  );
   assert.ok(parse(`big=${'x'.repeat(VALUE_BYTES_MAX - 2)}`).ok);
   const many = Array.from(
-    { length: VALUES_BYTES_MAX / 1000 + 1 },
-    (_, index) => `v${index}=${'x'.repeat(1000)}`,
+    { length: VALUES_BYTES_MAX / 100_000 + 1 },
+    (_, index) => `v${index}=${'x'.repeat(100_000)}`,
   ).join('\n');
   assert.match(problem(many), /together take more than/);
   assert.match(
@@ -128,8 +131,8 @@ test('only a plain file of bounded size is read', (t) => {
   assert.deepEqual(readOutput(path('missing')), { ok: true, values: {} });
   writeFileSync(path('good'), '\ufeffa=ü\n');
   assert.deepEqual(readOutput(path('good')), { ok: true, values: { a: 'ü' } });
-  writeFileSync(path('huge'), 'a=1\n'.repeat(100_000));
-  assert.match(messageOf(path('huge')), /holds 400000 bytes/);
+  writeFileSync(path('huge'), 'a=1\n'.repeat(1_100_000));
+  assert.match(messageOf(path('huge')), /holds 4400000 bytes/);
   mkdirSync(path('folder'));
   assert.match(messageOf(path('folder')), /regular file/);
   symlinkSync('/dev/zero', path('link'));

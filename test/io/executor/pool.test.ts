@@ -19,7 +19,7 @@ const steps = `
   export const env = () => ({ X: process.env.X ?? 'none', run: process.env.SKEIN_KEY ?? 'none' });
   export const list = () => [1, 2];
   export const nothing = () => {};
-  export const big = () => ({ big: 'x'.repeat(5000) });
+  export const big = () => ({ big: 'x'.repeat(1100000) });
   export const exits = () => { console.log('before'); process.exit(5); };
   export const late = async () => { setTimeout(() => { throw new Error('nobody catches'); }, 10); await new Promise(() => {}); };
   export const rejects = async () => { Promise.reject(new Error('nobody awaits')); await new Promise(() => {}); };
@@ -81,7 +81,7 @@ test('return values and failures of every kind', async (t) => {
       /^TypeError: went wrong\n {2}caused by Error: the disk\n {4}at fails \(.*\.mjs:8:/,
     ],
     ['throwsText', 'MODULE_THREW', /^threw 'just text'/],
-    ['big', 'MODULE_OUTPUT', /value "big" takes 5002 bytes/],
+    ['big', 'MODULE_OUTPUT', /value "big" takes 1100002 bytes/],
     ['exits', 'MODULE_EXIT', /process exited with exit code 5/],
     ['late', 'MODULE_THREW', /^uncaught error: Error: nobody catches/],
     ['rejects', 'MODULE_THREW', /^uncaught error: Error: nobody awaits/],

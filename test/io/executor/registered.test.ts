@@ -51,7 +51,7 @@ test('failures', async (t) => {
         throw new RangeError('no');
       },
       rejects: async () => Promise.reject(new Error('later')),
-      big: () => ({ x: 'y'.repeat(5000) }),
+      big: () => ({ x: 'y'.repeat(1100000) }),
       hostileLater: async () =>
         new Proxy(
           {},

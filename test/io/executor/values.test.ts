@@ -45,7 +45,7 @@ test('what cannot be converted to JSON is refused by name', () => {
   );
   assert.match(
     refused({ deep: JSON.parse('['.repeat(40_000) + ']'.repeat(40_000)) as unknown }),
-    /takes|converted to JSON/,
+    /nested deeper|converted to JSON/,
   );
   assert.match(refused({ x: 'y'.repeat(VALUE_BYTES_MAX) }), /value "x" takes/);
 });

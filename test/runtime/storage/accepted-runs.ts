@@ -15,6 +15,7 @@ import { imageReader, SimDisk } from '../../../sim/ports/disk.ts';
 import { capabilities, module, spec } from '../../core/cell/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 import { noInventory } from '../no-inventory.ts';
+import { noPacks } from '../no-packs.ts';
 
 export type Image = ReadonlyMap<string, Uint8Array>;
 
@@ -28,6 +29,7 @@ export function hostOf(context: NodeContext): CellHost {
     knownNode: () => undefined,
     checkSuspended: () => undefined,
     requests: { ask: () => () => undefined },
+    packs: noPacks,
     inventory: noInventory,
     worksFor: () => true,
   });

@@ -23,9 +23,9 @@ from ._executor_worker import PYTHON_VERSION
 BATCH_TASKS_MAX = 128
 #: A larger function or set of arguments is uploaded as a file, and stays out of the cluster's log.
 _INLINE_PAYLOAD_BYTES_MAX = 4096
-#: In base64, this is below the 16 KiB of output values that one module may have.
+#: In base64, this is below the 16 KiB of output values that older clusters allow per module.
 _INLINE_OUTCOME_BYTES_MAX = 12_000
-#: In base64, this is below the 256 KiB of output values that a finished run keeps.
+#: In base64, this is below the 256 KiB of output values that older clusters keep per run.
 _INLINE_OUTCOMES_BYTES_MAX = 190_000
 _SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 

@@ -45,7 +45,7 @@ def run_calls(ctx: Any) -> dict[str, str]:
     outcome, error = _dump_outcome(pickler, results, error)
     if error is None and len(outcome) <= ctx.params["inline"]:
         text = base64.b64encode(outcome).decode()
-        # One output value has at most 4 KiB.
+        # Older clusters limit one output value to 4 KiB.
         return {f"outcome{at // 4000}": text[at : at + 4000] for at in range(0, len(text), 4000)}
     with open(path, "wb") as file:
         file.write(outcome)

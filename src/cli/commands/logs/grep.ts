@@ -164,10 +164,11 @@ export class LogSearch {
 }
 
 /**
- * Returns the modules that ran but have no log, if the run's short logs are near their budget. The
- * record of a run does not tell a dropped log from an empty one.
+ * Returns the modules that ran but have no log, if the run's short logs are near their budget. Older
+ * versions dropped the excess, and a run's record does not tell a dropped log from an empty one.
  */
-function possiblyDroppedLogs({ moduleList }: RunJson): string[] {
+function possiblyDroppedLogs({ moduleList, logsComplete }: RunJson): string[] {
+  if (logsComplete === true) return [];
   const kept = moduleList.reduce(
     (sum, { tail }) => (tail === '' ? sum : sum + INDEX_LENGTH + tail.length),
     0,

@@ -94,7 +94,7 @@ async function printResults(
   if (dropped === 0) return exitCodes.ok;
   line(
     io.stderr,
-    `The values of ${dropped} of ${rows.length} rows are missing, because they exceed the size that is kept for a finished run. Save large results as artifacts.`,
+    `The values of ${dropped} of ${rows.length} rows are missing, because an older version of Skein dropped them when the run finished. Run it again once all nodes are upgraded.`,
   );
   return exitCodes.runFailed;
 }

@@ -3,7 +3,7 @@
  * cells have a run, their progress is combined: a module that finished on either side is finished.
  * Importing the same data twice is therefore harmless. See docs/internals/merges.md.
  */
-import { isSkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { CellId, NodeId, RunNumber } from '../../lib/ids.ts';
 import { runOfEntry } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -59,6 +59,8 @@ import { encodeAuditLog, mergeAuditLog, readAuditEntries } from '../state/audit.
 import { readTables, encodeTables } from '../tables/snapshot.ts';
 import { readWrites, rememberWrites, encodeWrites } from '../state/writes.ts';
 import { settleProgress } from '../triggers/progress.ts';
+import { hasPackedValues } from '../state/packs/refs.ts';
+import { overrules } from './waits.ts';
 
 /**
  * From this level on, if both merging cells track the same diverged cell, the merge combines their
@@ -155,6 +157,12 @@ export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState
   ];
 }
 
+/**
+ * Ends the key of a run's chunk that has all the values which its sender could read. Without it, a
+ * run with packed values is refused with BLOB_NOT_FOUND if the local record continues from them.
+ */
+export const WITH_VALUES = '+values';
+
 /** Stores one part of a merge chunk, and imports the chunk when its last part arrives. */
 export function importChunk(state: CellState, command: ImportCommand): Applied {
   const { cell, key, part, parts, bytes } = command;
@@ -172,8 +180,10 @@ export function importChunk(state: CellState, command: ImportCommand): Applied {
   const plain = all === undefined ? undefined : state.hooks.decodeMergeChunk(all);
   const events: CellEvent[] = [];
   try {
-    unpack(state, cell, new EncodedReader(plain, 'merge chunk'), events);
+    unpack(state, command, new EncodedReader(plain, 'merge chunk'), events);
   } catch (error) {
+    if (error instanceof SkeinError && error.code === 'BLOB_NOT_FOUND')
+      return { reply: refuse(error.code, error.message), events };
     if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
     return {
       reply: refuse('REQUEST_INVALID', `invalid merge chunk from cell ${cell}: ${error.message}`),
@@ -184,7 +194,12 @@ export function importChunk(state: CellState, command: ImportCommand): Applied {
 }
 
 /** Imports a complete merge chunk. The chunk is fully validated before the state changes. */
-function unpack(state: CellState, cell: CellId, reader: EncodedReader, events: CellEvent[]): void {
+function unpack(
+  state: CellState,
+  { cell, key }: ImportCommand,
+  reader: EncodedReader,
+  events: CellEvent[],
+): void {
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') {
@@ -205,7 +220,7 @@ function unpack(state: CellState, cell: CellId, reader: EncodedReader, events: C
       const home = new EncodedReader(item, 'origin of a run');
       return { cell: home.text() as CellId, number: home.count() };
     });
-    takeRun(state, sender, homes, reader.list(), events);
+    takeRun(state, sender, homes, reader.list(), key.endsWith(WITH_VALUES), events);
     if (sender.position >= eventPosition(state)) advanceEvents(state, sender.position);
   } else throw damaged(`unknown merge chunk type ${what}`);
 }
@@ -379,6 +394,7 @@ function takeRun(
   sender: Sender,
   homes: readonly Origin[],
   plain: readonly EncodedValue[],
+  hasValues: boolean,
   events: CellEvent[],
 ): void {
   const [home] = homes;
@@ -389,6 +405,9 @@ function takeRun(
   const isLegacy = state.level < TABLES_LEVEL;
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
+  const continues = own?.summary === false && (run.phase !== 'succeeded' || overrules(own, run));
+  if (continues && !hasValues && hasPackedValues(run))
+    throw new SkeinError('BLOB_NOT_FOUND', `run ${own.shortId} must be sent with its values`);
   const pause = isNews(state, sender, run.paused) ? run.paused : null;
   if (!isLegacy && sender.level < TABLES_LEVEL && !isRunFinal(run.phase)) {
     migrateRun(run);

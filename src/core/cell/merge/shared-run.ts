@@ -30,6 +30,7 @@ import { isApproval, waitsOf } from '../waits/status.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
 import { requeueClaim } from '../rules/attempts.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
+import { valuesKey } from '../state/packs/refs.ts';
 
 export function takeResults(
   state: CellState,
@@ -205,9 +206,8 @@ export function sameResults(
 }
 
 function resultText({ outcome }: ModuleRecord): string {
-  return outcome === null || outcome.valuesCut === true
-    ? ''
-    : jsonText([outcome.values, JSON.parse(JSON.stringify(outcome.files ?? null))]);
+  const key = outcome === null ? '' : valuesKey(outcome);
+  return key === '' ? '' : key + jsonText(JSON.parse(JSON.stringify(outcome?.files ?? null)));
 }
 
 function take(

@@ -193,7 +193,8 @@ function retireOwnExecution(state: CellState, module: ModuleRecord, accepted: Fe
   forgetExecution(state, module, accepted);
 }
 
-function replaceOutcome(state: CellState, module: ModuleRecord, outcome: Outcome): void {
+/** Replaces the outcome of a module whose run may have finished. */
+export function replaceOutcome(state: CellState, module: ModuleRecord, outcome: Outcome): void {
   const { run } = module;
   const before = run.valuesBytes + run.tailsLength;
   setOutcome(state, module, outcome, valuesBytes(outcome) - valuesBytes(module.outcome));

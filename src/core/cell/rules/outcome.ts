@@ -27,12 +27,15 @@ import {
   VALUES_PER_MODULE_BYTES_MAX,
   VALUES_PER_RUN_BYTES_MAX,
   VALUE_BYTES_MAX,
+  LEGACY_VALUE_BYTES_MAX,
+  LEGACY_VALUES_PER_MODULE_BYTES_MAX,
 } from '../spec/limits.ts';
 import { moduleError } from '../spec/module-error.ts';
 import { clip } from '../state/mutate.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { PACKS_LEVEL } from '../spec/level.ts';
 
 const noValues: Outcome['values'] = {};
 
@@ -49,7 +52,10 @@ function within(value: number, max: number): number {
  * Returns the size of the output values in bytes, or an error message if they are invalid or too
  * large.
  */
-function sizeOfValues(run: RunRecord, values: Outcome['values']): string | number {
+function sizeOfValues(level: number, run: RunRecord, values: Outcome['values']): string | number {
+  const isLegacy = level < PACKS_LEVEL;
+  const valueMax = isLegacy ? LEGACY_VALUE_BYTES_MAX : VALUE_BYTES_MAX;
+  const totalMax = isLegacy ? LEGACY_VALUES_PER_MODULE_BYTES_MAX : VALUES_PER_MODULE_BYTES_MAX;
   let bytes = 0;
   for (const [name, value] of Object.entries(values)) {
     if (name.length > NAME_LENGTH_MAX || !name.isWellFormed())
@@ -57,12 +63,11 @@ function sizeOfValues(run: RunRecord, values: Outcome['values']): string | numbe
     const problem = jsonProblem(value);
     if (problem !== undefined) return sentence('outputInvalid', { output: name, problem });
     const size = utf8Length(jsonText(value));
-    if (size > VALUE_BYTES_MAX)
-      return sentence('outputTooLarge', { output: name, bytes: size, max: VALUE_BYTES_MAX });
+    if (size > valueMax)
+      return sentence('outputTooLarge', { output: name, bytes: size, max: valueMax });
     bytes += size + utf8Length(name);
   }
-  if (bytes > VALUES_PER_MODULE_BYTES_MAX)
-    return sentence('outputsTooLarge', { bytes, max: VALUES_PER_MODULE_BYTES_MAX });
+  if (bytes > totalMax) return sentence('outputsTooLarge', { bytes, max: totalMax });
   if (run.valuesBytes + bytes > VALUES_PER_RUN_BYTES_MAX)
     return sentence('runOutputsTooLarge', { max: VALUES_PER_RUN_BYTES_MAX });
   return bytes;
@@ -144,7 +149,11 @@ export function listedBytes({
  * Returns the outcome to store. A success whose outputs are invalid becomes a failure with
  * MODULE_OUTPUT.
  */
-export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcome {
+export function keptOutcome(
+  { level }: CellState,
+  module: ModuleRecord,
+  reported: Outcome,
+): KeptOutcome {
   const { run, template } = module;
   const due = reported.ok
     ? digestedOutputs(listedOutputs(run.spec.modules, template), reported.files)
@@ -155,10 +164,11 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
   const size = !reported.ok
     ? 0
     : filesWrong === ''
-      ? sizeOfValues(run, reported.values)
+      ? sizeOfValues(level, run, reported.values)
       : filesWrong;
   const ok = reported.ok && typeof size === 'number';
-  const tailRoom = Math.min(TAIL_LENGTH_MAX, TAILS_PER_RUN_LENGTH_MAX - run.tailsLength);
+  const room = level < PACKS_LEVEL ? TAILS_PER_RUN_LENGTH_MAX - run.tailsLength : Infinity;
+  const tailRoom = Math.min(TAIL_LENGTH_MAX, room);
   const tail = reported.tail.slice(Math.max(0, reported.tail.length - Math.max(0, tailRoom)));
   const digests = ok ? keptDigests(due, reported) : undefined;
   const names = ok ? keptNames(due, reported) : undefined;
@@ -182,8 +192,8 @@ export function keptOutcome(module: ModuleRecord, reported: Outcome): KeptOutcom
   };
   // Optional fields are assigned, because spreading is slow and this runs for every result.
   if (isSoundLog(reported.log)) outcome.log = reported.log;
-  if (reported.logIndex !== undefined)
-    Object.assign(outcome, keptIndex(reported, tail, TAILS_PER_RUN_LENGTH_MAX - run.tailsLength));
+  if (reported.packedLog !== undefined) outcome.packedLog = reported.packedLog;
+  if (reported.logIndex !== undefined) Object.assign(outcome, keptIndex(reported, tail, room));
   if (reported.beginning !== undefined) Object.assign(outcome, keptBeginning(reported.beginning));
   if (reported.memoryUsed !== undefined)
     Object.assign(outcome, keptMemory(module, reported.memoryUsed));
@@ -209,7 +219,7 @@ export function withFailedValues(
   outcome: Outcome,
   values: Outcome['values'],
 ): KeptOutcome {
-  const size = level < FAILED_VALUES_LEVEL ? 0 : sizeOfValues(run, values);
+  const size = level < FAILED_VALUES_LEVEL ? 0 : sizeOfValues(level, run, values);
   if (size === 0) return { outcome, valuesBytes: 0 };
   if (typeof size === 'number') return { outcome: { ...outcome, values }, valuesBytes: size };
   const { error } = outcome;

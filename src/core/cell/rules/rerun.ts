@@ -34,6 +34,7 @@ import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { REPEATS_LEVEL } from '../cache/bypass.ts';
 import { withGuardedEffects } from './rerun/effects.ts';
 import { withRepeats } from './rerun/repeats.ts';
+import { hasPackedValues } from '../state/packs/refs.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
 
@@ -87,6 +88,12 @@ export function* prepareRerun(
   const unknown = [...again].find((position) => before.modules[position] === undefined);
   if (unknown !== undefined)
     return { code: 'MODULE_NOT_FOUND', message: `run ${before.shortId} has no module ${unknown}` };
+  // The leader loads the values when it gets this reply, and proposes the rerun again.
+  if (hasPackedValues(before))
+    return {
+      code: 'BLOB_NOT_FOUND',
+      message: `cannot read the output values of run ${before.shortId}`,
+    };
   yield* takeOver(state, run, { before, again, mixed: mixedUsers(before) }, slice);
   if (before.images.length > 0) {
     const kept = run.modules.filter(({ phase }) => phase === 'succeeded');

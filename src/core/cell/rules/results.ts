@@ -183,7 +183,7 @@ function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome):
  * than the run's. An effectful module always keeps its result, since its effects have happened.
  */
 function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem): KeptOutcome {
-  const kept = keptOutcome(module, item.outcome);
+  const kept = keptOutcome(state, module, item.outcome);
   if (!kept.outcome.ok || specOf(module).effectful) return kept;
   const foreign = foreignImage(state, module, item.outcome.images);
   if (foreign !== undefined) {
@@ -283,7 +283,7 @@ function underEarlierFence(
   if (claim === undefined || !item.outcome.ok || once || isForWorkers(module)) return 'stale';
   if (item.inputsHash !== inputsHashOfModule(state, module)) return 'stale';
   if (foreignImage(state, module, item.outcome.images) !== undefined) return 'stale';
-  const kept = keptOutcome(module, item.outcome);
+  const kept = keptOutcome(state, module, item.outcome);
   if (!kept.outcome.ok) return 'stale';
   if (lacksCopies(state, module, item)) return 'needCopies';
   stopOtherOfTwo(state, module, module.fence, events);

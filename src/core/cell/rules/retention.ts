@@ -20,12 +20,17 @@ import type { CellEvent } from '../spec/types.ts';
  * oldest first. The leader proposes a `retire` command for them.
  * @param ageOf Returns the age in ms of a run that finished at the given log time, allowing for
  * clock jumps since.
+ * @param pendingBytes The bytes that do not count, because they are about to move to blobs.
  */
-export function retirable(state: CellState, ageOf: (finishedAt: number) => number): RunNumber[] {
+export function retirable(
+  state: CellState,
+  ageOf: (finishedAt: number) => number,
+  pendingBytes = 0,
+): RunNumber[] {
   const list: RunNumber[] = [];
   let runs = state.finished.size;
   let modules = state.finishedModules;
-  let bytes = state.finishedBytes;
+  let bytes = state.finishedBytes - pendingBytes;
   for (const run of state.finished.values()) {
     const old = ageOf(run.finishedAt) > FINISHED_AGE_MAX_MS;
     if (

@@ -55,6 +55,8 @@ export function tryReuse(
   if (!isCurrent(state, module, lookup)) return 'stale';
   if (endWithEarlier(state, module, earlierOf(state, module, lookup), events)) return 'ended';
   const source = state.cache.get(lookup.key);
+  // The leader first loads the values, or else removes the result from the cache.
+  if (source?.outcome?.packedValues !== undefined) return 'stale';
   return source && takeResult(state, module, source, lookup.key, events) ? 'ended' : 'miss';
 }
 
@@ -66,9 +68,12 @@ function earlierOf(state: CellState, { run }: ModuleRecord, lookup: Lookup): Ear
   return lookup.earlier === 'reusable' && source?.phase === 'succeeded' ? source : 'unusable';
 }
 
-/** Whether `module` could take the result of `source` now. */
+/** Whether `module` could take the result of `source`, once its values are loaded. */
 export function canTake(state: CellState, module: ModuleRecord, source: ModuleRecord): boolean {
-  return reusedOutcome(state, module, source) !== undefined;
+  if (source.outcome?.packedValues === undefined)
+    return reusedOutcome(state, module, source) !== undefined;
+  const { packedValues: _ref, ...outcome } = source.outcome;
+  return canTake(state, module, { ...source, outcome });
 }
 
 /**
@@ -159,13 +164,13 @@ export function reusedOutcome(
   module: ModuleRecord,
   source: ModuleRecord,
 ): KeptOutcome | undefined {
-  if (source.outcome === null) return undefined;
+  if (source.outcome === null || source.outcome.packedValues !== undefined) return undefined;
   // A cached result is useless if no live node has its files.
   if (needsFiles(module, source) && presentHolders(state, source).length === 0) return undefined;
   // A module that lost its files must not reuse a result whose own files are still unconfirmed.
   if (module.generation > 1 && source.run.unconfirmed.has(source.index)) return undefined;
   const { beginning: _beginning, memoryUsed: _memory, ...outcome } = source.outcome;
-  const kept = keptOutcome(module, { ...outcome, startedAt: state.now, durationMs: 0 });
+  const kept = keptOutcome(state, module, { ...outcome, startedAt: state.now, durationMs: 0 });
   // The result may exceed this run's budget for values, or lack the file digests that a `foreach`
   // in this run needs.
   return kept.outcome.ok ? kept : undefined;

@@ -12,6 +12,7 @@ import { type CellState, type ModuleRecord, type RunRecord } from '../state/stat
 import type { Outcome } from '../spec/types.ts';
 import { ALIGNED_VALUES_LEVEL } from '../state/failed-values/rule.ts';
 import { withLists } from '../state/conditions.ts';
+import { PACKS_LEVEL } from '../spec/level.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
@@ -22,9 +23,9 @@ export function valuesBytes(outcome: Outcome | null): number {
 }
 
 /**
- * Reduces a run that has just finished. The spec shrinks to names, dependencies and parameters, and
- * output values and log tails are cut to a budget per run. Tails of failed modules have priority,
- * because they explain the failure.
+ * Reduces a run that has just finished. The spec shrinks to names, dependencies and parameters.
+ * Below `PACKS_LEVEL`, output values and log tails are cut to a budget per run. Tails of failed
+ * modules have priority, because they explain the failure.
  */
 export function summarise(state: CellState, run: RunRecord): void {
   keepSource(state, run);
@@ -36,6 +37,7 @@ export function summarise(state: CellState, run: RunRecord): void {
     state.level < 3 ? undefined : keptConditions(run.spec),
   );
   writable.summary = true;
+  if (state.level >= PACKS_LEVEL) return;
   if (run.valuesBytes > SUMMARY_VALUES_BYTES_MAX) {
     writable.valuesBytes = cutOutcomes(
       state,

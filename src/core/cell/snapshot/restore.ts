@@ -2,7 +2,7 @@
  * Rebuilds a cell from the sections of a snapshot, and validates everything. An inconsistent
  * snapshot raises LOG_DAMAGED, and one in an unknown newer format raises LOG_NEWER.
  */
-import { storedLength } from '../state/execution-log.ts';
+import { storedLength, withoutTail } from '../state/execution-log.ts';
 import { readCheckpoint } from '../rules/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
 import { readLogRef } from '../spec/files.ts';
@@ -33,7 +33,7 @@ import {
 } from '../spec/limits.ts';
 import { indexWorkerClaim, tailsOf } from '../state/mutate.ts';
 import { readMergeFields } from './merge-fields.ts';
-import { readBeginning, readMemory, readOutcome } from '../spec/outcome-encoding.ts';
+import { readBeginning, readMemory, readOutcome, readPackRef } from '../spec/outcome-encoding.ts';
 import { requestEntry } from '../state/requests.ts';
 import { raiseMemory } from '../state/raised-memory.ts';
 import { newRun } from '../state/run-record.ts';
@@ -618,8 +618,9 @@ function readExecution(reader: EncodedReader): EarlierExecution {
     log: readLogRef(reader.listOrNull()),
     ...(reader.remaining === 0 ? {} : { logIndex: reader.text() }),
   };
+  const packedLog = readPackRef(reader);
   reader.end();
-  return execution;
+  return packedLog === undefined ? execution : { ...withoutTail(execution), packedLog };
 }
 
 function readHedge(reader: EncodedReader): HedgeClaim {

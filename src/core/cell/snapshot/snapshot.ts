@@ -14,7 +14,12 @@ import { encodeLogRef } from '../spec/files.ts';
 import { encodeLineage } from '../state/lineage.ts';
 import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../spec/limits.ts';
 import { encodeMergeFields } from './merge-fields.ts';
-import { encodeBeginning, encodeMemory, encodeOutcome } from '../spec/outcome-encoding.ts';
+import {
+  encodeBeginning,
+  encodeMemory,
+  encodeOutcome,
+  encodePackRef,
+} from '../spec/outcome-encoding.ts';
 import { encodeSpecInSlices } from '../spec/spec-encoding.ts';
 import {
   executionEnds,
@@ -237,14 +242,14 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
     encodeCheckpoint(module.checkpoint),
     module.cacheKey,
     module.reusedFrom,
-    module.executions.map(({ fence, attempt, nodeId, code, tail, log, logIndex }) => [
+    module.executions.map(({ fence, attempt, nodeId, code, tail, log, logIndex, packedLog }) => [
       fence,
       attempt,
       nodeId,
       code,
       tail,
       encodeLogRef(log),
-      ...(logIndex === undefined ? [] : [logIndex]),
+      ...(packedLog ? ['', encodePackRef(packedLog)] : logIndex === undefined ? [] : [logIndex]),
     ]),
     module.holders.map(numberOf),
     module.staleFence,

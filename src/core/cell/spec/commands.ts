@@ -31,7 +31,7 @@ import {
   type CustomCodecShape,
   type Infer,
 } from '../../../records/shape.ts';
-import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
+import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId, Cid } from '../../lib/ids.ts';
 import {
   AUDIT_BATCH_MAX,
   ITEMS_PER_ENTRY_MAX,
@@ -51,6 +51,7 @@ const name = text(NAME_LENGTH_MAX);
 const reason = text(REASON_LENGTH_MAX);
 const node = text<NodeId>(NAME_LENGTH_MAX);
 const cell = text<CellId>(NAME_LENGTH_MAX);
+const cid = text<Cid>(NAME_LENGTH_MAX);
 const run = whole<RunNumber>(0, Number.MAX_SAFE_INTEGER);
 const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 /** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
@@ -181,6 +182,7 @@ export interface CommandParts {
   readonly claims: CustomCodecShape<readonly ClaimItem[]>;
   readonly files: CustomCodecShape<FilesRef>;
   readonly lost: CustomCodecShape<readonly LostItem[]>;
+  readonly packText: CustomCodecShape<string>;
   readonly results: CustomCodecShape<readonly ResultItem[]>;
   readonly running: CustomCodecShape<readonly RunningClaim[]>;
   readonly spec: CustomCodecShape<RunSpec>;
@@ -401,5 +403,22 @@ export function commandShape(parts: CommandParts) {
     workerReturn: struct({ now: time, claim }),
     /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */
     workerLog: struct({ now: time, claim, report: name, bytes: count, tail: reason }),
+    /** Replaces the values or short logs of these modules with references to a replicated pack. */
+    pack: struct({
+      now: time,
+      run,
+      kind: choice('values', 'logs'),
+      cid,
+      size: count,
+      modules: values(count, ITEMS_PER_ENTRY_MAX),
+      /** The keys of the pack's entries. */
+      keys: values(name, ITEMS_PER_ENTRY_MAX),
+    }),
+    /** Puts the values in a pack back into a finished run, so that another run can reuse them. */
+    unpack: struct({ now: time, run, cid, content: parts.packText }),
+    /** Removes the results whose values are in an unreadable pack from the result cache. */
+    packLost: struct({ now: time, run, cid }),
+    /** Carries one part of a large `results` or `unpack`. The last part applies the command. */
+    commandPart: struct({ now: time, key: name, part: count, parts: count, bytes }),
   });
 }

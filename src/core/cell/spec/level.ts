@@ -53,6 +53,9 @@ export const LEVEL = 6;
 /** The level that introduced replicated tables, write ids and the merge rules in `merge/`. */
 export const TABLES_LEVEL = 5;
 
+/** The level from which values may be large, and results move to blobs instead of being dropped. */
+export const PACKS_LEVEL = 6;
+
 /** The level from which a cell keeps the logs of services. */
 export const SERVICE_LOGS_LEVEL = 5;
 

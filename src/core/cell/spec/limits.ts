@@ -20,14 +20,20 @@ export const CID_LENGTH_MAX = 100;
 
 // ── Results ──────────────────────────────────────────────────────────────────────────────────────────────────────
 /** Size of one output value, as JSON. @limit results */
-export const VALUE_BYTES_MAX = 4 * 1024;
+export const VALUE_BYTES_MAX = 1024 * 1024;
 /** Total size of the output values of one module. @limit results */
-export const VALUES_PER_MODULE_BYTES_MAX = 16 * 1024;
+export const VALUES_PER_MODULE_BYTES_MAX = 1536 * 1024;
+/** The same two limits below `PACKS_LEVEL`. */
+export const LEGACY_VALUE_BYTES_MAX = 4 * 1024;
+export const LEGACY_VALUES_PER_MODULE_BYTES_MAX = 16 * 1024;
 /** Total size of the output values of one run. @limit results */
 export const VALUES_PER_RUN_BYTES_MAX = 64 * 1024 * 1024;
 /** The maximum number of failure messages that a module receives about each of its dependencies. */
 export const NEED_FAILURES_MAX = 50;
 export const TAIL_LENGTH_MAX = 2 * 1024;
+/** The number of failures that a run's table includes with their log tails. */
+export const FAILURES_SHOWN_MAX = 50;
+/** Beyond this, the log tails of a live run are packed, or dropped below `PACKS_LEVEL`. */
 export const TAILS_PER_RUN_LENGTH_MAX = 16 * 1024 * 1024;
 export const ERROR_CODE_LENGTH_MAX = 64;
 export const ERROR_MESSAGE_LENGTH_MAX = 1_024;
@@ -69,13 +75,13 @@ export const LIVE_MODULES_MAX = 500_000;
 export const FINISHED_RUNS_MAX = 10_000;
 /** Total number of modules in finished runs, including `foreach` items. @limit cluster */
 export const FINISHED_MODULES_MAX = 300_000;
-/** Total size of the output values and log tails of finished runs. @limit cluster */
+/** Total size of the output values and log tails that finished runs keep in memory. @limit cluster */
 export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
 /** Retention time of a finished run. @limit cluster */
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
 /**
- * The maximum size of the output values kept for one finished run. Further values are dropped, but
- * the rest of the run's record stays.
+ * The size of the output values, and the length of the log tails, that the state holds for one
+ * finished run. Those of a larger run are packed. Below `PACKS_LEVEL`, the excess is dropped.
  */
 export const SUMMARY_VALUES_BYTES_MAX = 256 * 1024;
 export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;

@@ -10,7 +10,8 @@ import {
   readOutcomeFiles,
 } from './files.ts';
 import { errorFields, moduleError } from './module-error.ts';
-import type { Beginning, ModuleError, Outcome, MemoryTaken } from './types.ts';
+import type { Beginning, ModuleError, Outcome, MemoryTaken, PackRef } from './types.ts';
+import type { Cid } from '../../lib/ids.ts';
 
 export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): EncodedValue[] {
   return memoryUsed === undefined ? [] : [memoryUsed, memoryAsked];
@@ -62,13 +63,16 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
 /** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
 function lastPlain(outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
-  if (logIndex !== undefined)
+  const { packedValues, packedLog } = outcome;
+  const isPacked = packedValues !== undefined || packedLog !== undefined;
+  if (logIndex !== undefined || isPacked)
     return [
       encodeBeginning(beginning),
       names === undefined ? null : sortedPairs(names),
       memoryUsed ?? 0,
       memoryAsked,
-      logIndex,
+      logIndex ?? '',
+      ...(isPacked ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
     ];
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
@@ -76,6 +80,20 @@ function lastPlain(outcome: Outcome): EncodedValue[] {
     ...(isNamed ? [names === undefined ? null : sortedPairs(names)] : []),
     ...encodeMemory(outcome),
   ];
+}
+
+export function encodePackRef(ref: PackRef | undefined): EncodedValue {
+  return ref === undefined ? null : [ref.cid, ref.size, ref.key];
+}
+
+/** Reads an optional trailing reference. */
+export function readPackRef(reader: EncodedReader): PackRef | undefined {
+  const plain = reader.remaining === 0 ? null : reader.listOrNull();
+  if (plain === null) return undefined;
+  const fields = new EncodedReader(plain, 'reference to a pack');
+  const ref = { cid: fields.text() as Cid, size: fields.count(), key: fields.text() };
+  fields.end();
+  return ref;
 }
 
 function sortedPairs(texts: Readonly<Record<string, string>>): EncodedValue {
@@ -113,6 +131,10 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const names = reader.remaining === 0 ? null : reader.listOrNull();
   const memory = readMemory(reader);
   const logIndex = reader.remaining === 0 ? undefined : reader.text();
+  // An empty index only fills the place before a later field.
+  const hasIndex = logIndex !== undefined && (logIndex !== '' || reader.remaining === 0);
+  const packedValues = readPackRef(reader);
+  const packedLog = readPackRef(reader);
   reader.end();
   return {
     ok,
@@ -130,7 +152,9 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(beginning === undefined ? {} : { beginning }),
     // A memory use of 0 only fills the place before a later field.
     ...(memory.memoryUsed === 0 ? {} : memory),
-    ...(logIndex === undefined ? {} : { logIndex }),
+    ...(hasIndex && { logIndex }),
+    ...(packedValues && { packedValues }),
+    ...(packedLog && { packedLog }),
   };
 }
 

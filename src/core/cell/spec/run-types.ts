@@ -133,6 +133,14 @@ export interface ServiceLogRef {
   readonly log: LogRef;
 }
 
+/** Refers to an entry of a result pack (`state/packs`). */
+export interface PackRef {
+  readonly cid: Cid;
+  /** The size of the whole pack, in bytes. */
+  readonly size: number;
+  readonly key: string;
+}
+
 /** An ended execution whose result does not count, with the part of its log that was kept. */
 export interface EarlierExecution {
   readonly fence: Fence;
@@ -144,6 +152,8 @@ export interface EarlierExecution {
   readonly log: LogRef | null;
   /** See `Outcome.logIndex`. */
   readonly logIndex?: string;
+  /** See `Outcome.packedLog`. */
+  readonly packedLog?: PackRef;
 }
 
 /** The start-up times of an execution, in ms since its node received the assignment. */
@@ -157,7 +167,7 @@ export interface Beginning {
 /** The result of one execution. */
 export interface Outcome {
   readonly ok: boolean;
-  /** The output values by name, each at most 4 KB when encoded. */
+  /** The output values by name, each at most 1 MiB when encoded. */
   readonly values: Readonly<Record<string, Json>>;
   readonly error: ModuleError | null;
   readonly exitCode: number | null;
@@ -171,8 +181,12 @@ export interface Outcome {
    * @default none
    */
   readonly files?: Readonly<Record<string, FilesRef>>;
-  /** Set if `values` was emptied to save space when the run finished. */
+  /** Set if `values` was emptied to save space after the run finished. */
   readonly valuesCut?: true;
+  /** Where the values are while `valuesCut` is set. Without it, an older version dropped them. */
+  readonly packedValues?: PackRef;
+  /** Where `tail` and `logIndex` are, if they have left the state. */
+  readonly packedLog?: PackRef;
   /**
    * The full log.
    * @default `tail` is the full log

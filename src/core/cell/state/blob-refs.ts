@@ -2,6 +2,7 @@
 import { blobsOfLog } from './execution-log.ts';
 import { blobsOf, blobsOfOutcome, submittedBlobs, type BlobRef } from '../spec/files.ts';
 import type { ModuleRecord, RunRecord } from './state.ts';
+import { packsOfRun } from './packs/refs.ts';
 
 /**
  * Yields every blob that a run's record refers to, possibly more than once. These blobs, and the
@@ -18,6 +19,7 @@ export function* blobRefs(run: RunRecord): Generator<BlobRef> {
  */
 export function* producedBlobRefs(run: RunRecord): Generator<BlobRef> {
   for (const module of run.modules) yield* moduleBlobRefs(module);
+  for (const cid of packsOfRun(run).keys()) yield { cid, tree: false };
 }
 
 /** Yields the blobs of one module: its checkpoint, its outputs and the logs of its executions. */

@@ -6,15 +6,21 @@ import { utf8Length } from '../../lib/json-text.ts';
 import { TAIL_LENGTH_MAX } from '../spec/limits.ts';
 import type { ModuleRecord } from './state.ts';
 
-type Printed = Pick<Outcome, 'tail' | 'logIndex'>;
+export type Printed = Pick<Outcome, 'tail' | 'logIndex' | 'packedLog'>;
 
 /** Returns the log of an outcome in the form that an earlier execution keeps. */
 export function logOf({
   tail,
   log,
   logIndex,
-}: Outcome): Pick<EarlierExecution, 'tail' | 'log' | 'logIndex'> {
-  return { tail, log: log ?? null, ...(logIndex === undefined ? {} : { logIndex }) };
+  packedLog,
+}: Outcome): Pick<EarlierExecution, 'log' | keyof Printed> {
+  return {
+    tail,
+    log: log ?? null,
+    ...(logIndex === undefined ? {} : { logIndex }),
+    ...(packedLog && { packedLog }),
+  };
 }
 
 /** Returns how much of a log is stored in the state. It counts against the run's `tailsLength`. */

@@ -30,6 +30,7 @@ import {
 } from './state.ts';
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
 import { sessionById } from './accessors.ts';
+import { PACKS_LEVEL } from '../spec/level.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
@@ -315,7 +316,7 @@ export function keepExecution(
   const lengthMax = state.finished.has(run.number)
     ? SUMMARY_TAILS_LENGTH_MAX
     : TAILS_PER_RUN_LENGTH_MAX;
-  const fits = run.tailsLength + storedLength(execution) <= lengthMax;
+  const fits = state.level >= PACKS_LEVEL || run.tailsLength + storedLength(execution) <= lengthMax;
   const kept = fits ? execution : withoutTail(execution);
   const isKnown = executions.some(({ fence }) => fence === execution.fence);
   setExecutions(
@@ -338,7 +339,7 @@ export function forgetExecution(state: CellState, module: ModuleRecord, fence: F
   );
 }
 
-function setExecutions(
+export function setExecutions(
   state: CellState,
   module: ModuleRecord,
   executions: readonly EarlierExecution[],

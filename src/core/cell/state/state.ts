@@ -37,6 +37,7 @@ import type {
   RunSpec,
   Limit,
   MemoryTaken,
+  Command,
 } from '../spec/types.ts';
 import type { Table } from '../tables/table.ts';
 import type { Reply } from '../spec/reply.ts';
@@ -55,6 +56,8 @@ export interface CellHooks {
   ) => Generator<undefined, RunSpec | undefined>;
   /** Decodes a merge chunk from its parts. It returns undefined if the bytes are invalid. */
   readonly decodeMergeChunk: (parts: readonly Uint8Array[]) => EncodedValue | undefined;
+  /** Decodes a command from its parts. It returns undefined if the bytes are invalid. */
+  readonly decodeCommand?: (parts: readonly Uint8Array[]) => Command | undefined;
   /** Encodes a spec for `decodeSubmit`. Equal specs must give equal bytes. */
   readonly encodeSubmit: (spec: RunSpec) => Uint8Array;
   /** The rules that a test has disabled (`mutants.ts`). */

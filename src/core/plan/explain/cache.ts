@@ -18,6 +18,7 @@ import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.
 import type { Slice } from '../../lib/slice.ts';
 import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
 import { mustExecute } from '../../cell/lookups/replacing.ts';
+import type { FillValues } from '../../cell/state/packs/contents.ts';
 
 export const cacheVerdicts = [
   'hit',
@@ -69,22 +70,23 @@ export function* explainCache(
   state: CellState,
   { run: given, index, phase, fence, reusedFrom }: ModuleRecord,
   slice: Slice,
+  fill: FillValues = (run) => run,
 ): Generator<undefined, CacheExplanation | undefined> {
   const expansion = given.expansions.get(index);
   if (expansion === undefined && phase !== 'ready' && fence === 0 && reusedFrom === 0)
     return undefined;
-  const run = yield* withFullSpec(state, given, slice);
+  const run = yield* withFullSpec(state, fill(given), slice);
   if (run === undefined) return verdict('unknown', "the run's specification is no longer retained");
   const module = run.modules[index]!;
   if (!isCached(specOf(module)))
     return phase === 'ready' ? undefined : verdict('off', 'off (the module has no `cache: true`)');
-  if (expansion === undefined) return yield* explainOne(state, module, slice);
+  if (expansion === undefined) return yield* explainOne(state, module, slice, fill);
   const items = itemsOf(run, expansion);
   const count = items.filter((item) => item.reusedFrom !== 0).length;
   const counted = `${count} of ${items.length} items reused a result`;
   const missed = items.find((item) => item.reusedFrom === 0 && item.phase !== 'skipped');
   if (missed === undefined) return verdict('hit', counted);
-  const first = yield* explainOne(state, missed, slice);
+  const first = yield* explainOne(state, missed, slice, fill);
   return { ...first, text: `${counted}; ${moduleTitle(missed)}: ${first.text}` };
 }
 
@@ -92,6 +94,7 @@ function* explainOne(
   state: CellState,
   module: ModuleRecord,
   slice: Slice,
+  fill: FillValues,
 ): Generator<undefined, CacheExplanation> {
   if (module.reusedFrom !== 0) {
     const origin = state.runs.get(module.reusedFrom);
@@ -105,7 +108,7 @@ function* explainOne(
     );
   let newest: RunRecord | undefined;
   for (const candidate of earlierRuns(state, module)) {
-    const run = yield* withFullSpec(state, candidate, slice);
+    const run = yield* withFullSpec(state, fill(candidate), slice);
     if (run === undefined) {
       if (newest !== undefined) break;
       const text = `not cached, but run ${candidate.shortId} is too old to compare with`;

@@ -21,11 +21,11 @@ export const VALUE_NAME_LENGTH_MAX = 128;
 /** The maximum nesting depth of an output value. */
 export const VALUE_DEPTH_MAX = 30;
 /** Maximum size of the `SKEIN_OUTPUT` file. @limit results */
-export const OUTPUT_FILE_BYTES_MAX = 256 * 1024;
-/** Maximum size of one output or environment variable that a step passes to later steps. @limit results */
+export const OUTPUT_FILE_BYTES_MAX = 4 * 1024 * 1024;
+/** Maximum size of one environment variable that a step passes to later steps. @limit results */
 export const STEP_VALUE_BYTES_MAX = 64 * 1024;
 /** Maximum size of all outputs and environment variables that the steps of a module set. @limit results */
-export const STEP_VALUES_BYTES_MAX = 512 * 1024;
+export const STEP_VALUES_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum size of the directories that the steps of a module add to `PATH`. @limit results */
 export const STEP_PATH_BYTES_MAX = 32 * 1024;
 /**
@@ -38,7 +38,7 @@ export const FILE_LIST_LENGTH_MAX = 48 * 1024 * 1024;
 /** The number of input or output files per message between the node and the supervisor. */
 export const FILES_PER_LINE = 500;
 /** The maximum length of a message from a pooled process, which runs user code. */
-export const HOST_LINE_LENGTH_MAX = 1024 * 1024;
+export const HOST_LINE_LENGTH_MAX = 16 * 1024 * 1024;
 /** Amount of an execution's log that is kept from its beginning. @limit results */
 export const LOG_HEAD_BYTES = 32 * 1024 * 1024;
 /** Amount of an execution's log that is kept from its end. @limit results */

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
-import { VALUE_BYTES_MAX } from '../../../core/cell/spec/limits.ts';
+import { LEGACY_VALUE_BYTES_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import type { RunId } from '../../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
@@ -250,7 +250,7 @@ async function recordResult(
     const value = result[field];
     if (value == null) continue;
     const bytes = Buffer.from(JSON.stringify(value));
-    if (bytes.length <= VALUE_BYTES_MAX || outputs.length === 0) values[field] = value;
+    if (bytes.length <= LEGACY_VALUE_BYTES_MAX || outputs.length === 0) values[field] = value;
     else {
       const { cid } = await init.blobs.putBytes(bytes);
       uploads.push({ path: `${field}.json`, cid, executable: false });

@@ -23,7 +23,7 @@ export const runResultsSchema = z
           }),
           values,
           valuesDropped: z.boolean().meta({
-            description: 'Whether the values exceeded the size that is kept for a finished run',
+            description: 'Whether an older version dropped the values when the run finished',
           }),
         }),
       )

@@ -214,6 +214,9 @@ export const runViewSchema = z
     ...runSummaryShape,
     policy,
     params: values,
+    logsComplete: z.literal(true).exactOptional().meta({
+      description: 'Set if the run has many short logs, and no older version can have dropped any',
+    }),
     spelledParams: z
       .record(z.string(), z.string())
       .exactOptional()
@@ -446,6 +449,7 @@ export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
     policy: run.policy,
     params: run.params,
     ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
+    ...(run.logsComplete && { logsComplete: true }),
     ...(run.images && { images: run.images.map((image) => ({ ...image })) }),
     ...(run.unplaceable && { unplaceable: [...run.unplaceable] }),
     moduleList: new MappedList(run.moduleList, presentModule),

@@ -138,7 +138,9 @@ function saidOfModule(
     fence: event.fence,
     durationMs: outcome?.durationMs ?? 0,
     note: shownNote(event.note),
-    printed: outcome !== undefined && (outcome.tail !== '' || outcome.log !== undefined),
+    printed:
+      outcome !== undefined &&
+      (outcome.tail !== '' || (outcome.log ?? outcome.packedLog) !== undefined),
     ...(event.phase === 'waiting' &&
       record !== undefined &&
       isOpen(record) && { note: waitText(record), ...waitsForField(record) }),

@@ -17,7 +17,7 @@ import { checkInSlices } from '../../../core/cell/spec/run-spec.ts';
 import { sentence, shownNote } from '../../../core/cell/spec/sentences.ts';
 import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../../core/cell/spec/versioned-fields.ts';
-import { specOf } from '../../../core/cell/state/accessors.ts';
+import { specOf, findRun } from '../../../core/cell/state/accessors.ts';
 import { SUCCESS } from '../../../core/cell/state/conditions.ts';
 import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';
@@ -39,6 +39,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { EvaluateCondition } from '../../../ports/conditions.ts';
 import type { DryRun, DryRunModule } from '../../api/dry-run.ts';
 import { decisionOf } from '../../leader/conditions.ts';
+import type { FillValues } from '../../../core/cell/state/packs/contents.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;
@@ -52,6 +53,7 @@ export function* dryRun(
   given: RunSpec,
   evaluate: EvaluateCondition | undefined,
   slice: Slice,
+  fill: FillValues = (run) => run,
 ): Generator<undefined, DryRun | SkeinError> {
   const checked = yield* checkInSlices(given, slice);
   if ('code' in checked) return new SkeinError(checked.code, checked.message);
@@ -65,7 +67,11 @@ export function* dryRun(
   const run = yield* newRunInSlices(init, checked, slice);
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return new SkeinError('SECRET_UNAVAILABLE', unusable);
-  const prediction = new Prediction(state, run, slice);
+  const before = spec.resumes && findRun(state, spec.resumes.run);
+  const seen = before
+    ? { ...state, runs: new Map(state.runs).set(before.number, fill(before)) }
+    : state;
+  const prediction = new Prediction(seen, run, slice, fill);
   yield* prediction.advance(evaluate);
   return { name: spec.name, modules: yield* prediction.list() };
 }
@@ -77,15 +83,17 @@ class Prediction {
   readonly #scratch: CellState;
   readonly #run: RunRecord;
   readonly #slice: Slice;
+  readonly #fill: FillValues;
   readonly #events: CellEvent[] = [];
   readonly #verdicts = new Map<ModuleRecord, Verdict>();
   #explainedRecords = 0;
 
-  constructor(state: CellState, run: RunRecord, slice: Slice) {
+  constructor(state: CellState, run: RunRecord, slice: Slice, fill: FillValues) {
     this.#state = state;
     this.#scratch = { ...createCell(state.hooks), level: state.level, now: state.now };
     this.#run = run;
     this.#slice = slice;
+    this.#fill = fill;
   }
 
   *advance(evaluate: EvaluateCondition | undefined): Generator<undefined, void> {
@@ -155,7 +163,8 @@ class Prediction {
 
   /** Ends a module with the result of `source`, if the reducer would. */
   #take(module: ModuleRecord, source: ModuleRecord): boolean {
-    const kept = reusedOutcome(this.#state, module, source);
+    const whole = source.outcome?.packedValues && this.#fill(source.run).modules[source.index];
+    const kept = reusedOutcome(this.#state, module, whole ?? source);
     if (kept === undefined) return false;
     setOutcome(this.#scratch, module, kept.outcome, kept.valuesBytes);
     Object.assign(module, reused(source, this.#scratch.now));
@@ -166,7 +175,7 @@ class Prediction {
   *#whyMissed(module: ModuleRecord): Generator<undefined, string> {
     if (this.#explainedRecords >= EXPLAINED_RECORDS_MAX) return 'not cached';
     this.#explainedRecords += this.#run.modules.length;
-    const found = yield* explainCache(this.#state, module, this.#slice);
+    const found = yield* explainCache(this.#state, module, this.#slice, this.#fill);
     const { text = 'not cached', changes = [] } = found ?? {};
     if (found?.code === 'unknown') return `no connected node has a matching result; ${text}`;
     return changes.length === 0 ? text : `${text}: ${changes.map((one) => one.text).join(', ')}`;

@@ -19,9 +19,7 @@ import { newestSequence } from '../events/event-feed.ts';
 import { copyOfRun, nodeName, runSummary, shownPhase } from './views.ts';
 import { shownError, shownNote } from '../../../core/cell/spec/sentences.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
-
-/** The number of failures included with their log tails. The rest can be requested individually. */
-const FAILURES_SHOWN_MAX = 50;
+import { FAILURES_SHOWN_MAX } from '../../../core/cell/spec/limits.ts';
 
 type Columns<Table extends { readonly [name: string]: readonly unknown[] | undefined }> = {
   [name in keyof Table]-?: NonNullable<Table[name]>[number][];

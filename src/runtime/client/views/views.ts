@@ -35,6 +35,13 @@ import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
 import { approvalsField, waitsForField } from '../../waits/views.ts';
 import { fallbackName } from '../../../core/lib/worker-ids.ts';
+import { PACKS_LEVEL } from '../../../core/cell/spec/level.ts';
+import {
+  LOG_INDEX_INLINE_LENGTH_MAX,
+  SUMMARY_TAILS_LENGTH_MAX,
+  TAIL_LENGTH_MAX,
+} from '../../../core/cell/spec/limits.ts';
+import { storedLength } from '../../../core/cell/state/execution-log.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -210,8 +217,17 @@ export function* runViewInSlices(
     ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
     ...(images.length > 0 && { images }),
     ...(unplaceable && { unplaceable }),
+    ...(state.level >= PACKS_LEVEL && hasManyWholeLogs(seen) && { logsComplete: true }),
     moduleList,
   };
+}
+
+/** A run whose logs were dropped below `PACKS_LEVEL` has filled its budget to within one log. */
+function hasManyWholeLogs({ modules }: RunRecord): boolean {
+  const length = modules.reduce((sum, { outcome }) => sum + storedLength(outcome), 0);
+  const room = SUMMARY_TAILS_LENGTH_MAX - length;
+  const mayBeCut = room >= 0 && room < TAIL_LENGTH_MAX + LOG_INDEX_INLINE_LENGTH_MAX;
+  return length > SUMMARY_TAILS_LENGTH_MAX / 16 && !mayBeCut;
 }
 
 /**

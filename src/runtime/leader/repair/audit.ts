@@ -207,7 +207,7 @@ export class Audit {
     const [online, ...coHolders] = holdersOf(item, blob);
     const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
     const holder = online ?? suspects.find((node) => !item.answers.has(node));
-    const ageMs = item.run === undefined ? 0 : ageOf(item.run);
+    const ageMs = item.run === undefined || blob.isPack ? 0 : ageOf(item.run);
     // Every node that had the blob has removed it, so there is nothing left to protect.
     if (holder === undefined) {
       if (isWithinRetention(ageMs, retentionMsOf(context))) this.#missingIn = this.#number;
@@ -223,6 +223,7 @@ export class Audit {
       tree: blob.tree,
       size: blob.size,
       files: blob.files,
+      ...(blob.isPack && { isPack: true }),
       holder,
       coHolders,
       offline: online === undefined,

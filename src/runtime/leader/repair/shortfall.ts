@@ -4,6 +4,8 @@ import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { keyOf } from '../../blobs/inventory-requests.ts';
 
 export interface ShortBlob extends BlobRef {
+  /** See `RetainedBlob.isPack`. */
+  readonly isPack?: true;
   readonly size: number;
   readonly files: number;
   /** The only node that has the blob. */

@@ -193,8 +193,8 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
         )}
         {dropped === 0 ? null : (
           <footer class="card-foot">
-            The values of {amount(dropped, 'row')} are missing, because they exceed the size that is
-            kept for a finished run. Save large results as artifacts.
+            The values of {amount(dropped, 'row')} are missing, because an older version of Skein
+            dropped them.
           </footer>
         )}
       </section>

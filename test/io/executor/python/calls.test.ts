@@ -126,8 +126,8 @@ test('a return value arrives exactly, or is refused by name [full]', { skip }, a
     ['{"tags": {"a"}}', /"tags" has the type set/],
     ['(x for x in "ab")', /has the type generator/],
     ['loop', /contains itself/],
-    ['{"text": "x" * 5000}', /"text" takes 5002 bytes/],
-    ['"x" * 2_000_000', /write large results to a file/],
+    ['{"text": "x" * 1100000}', /"text" takes 1100002 bytes/],
+    ['"x" * 7_000_000', /write large results to a file/],
     ['{"a b": 1}', /not a valid value name/],
   ] as const) {
     const error = String(await evaluate(expression));

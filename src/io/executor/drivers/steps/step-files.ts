@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SkeinError } from '../../../../errors.ts';
-import { STEP_VALUE_BYTES_MAX } from '../../shared/limits.ts';
+import { STEP_VALUE_BYTES_MAX, VALUE_BYTES_MAX } from '../../shared/limits.ts';
 import type { ValuesResult } from '../../shared/values.ts';
 import { parseOutput, readModuleFile, valuesAfterFailure } from '../../workdir/output-file.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
@@ -44,7 +44,8 @@ export function readStepFiles({ path, work }: ExecutionDirectory): StepExports {
     return read.bytes;
   };
   const valuesOf = (name: 'OUTPUT' | 'ENV'): Texts => {
-    const parsed = parseOutput(bytesOf(name), new Map(), checkStepValues);
+    const bytesMax = name === 'ENV' ? STEP_VALUE_BYTES_MAX : VALUE_BYTES_MAX;
+    const parsed = parseOutput(bytesOf(name), new Map(), (all) => checkStepValues(all, bytesMax));
     if (parsed.ok) return parsed.values as Texts;
     const message = parsed.message.replace(/^(?:SKEIN_OUTPUT )?/, `SKEIN_${name}: `);
     throw new SkeinError('MODULE_OUTPUT', message);
@@ -63,18 +64,14 @@ export function readStepFiles({ path, work }: ExecutionDirectory): StepExports {
   return { outputs, env, path: directories };
 }
 
-/**
- * A step's values stay on the node, so they may be larger than those of a module. Each must fit into
- * an environment variable.
- */
-function checkStepValues(values: Texts): ValuesResult {
+function checkStepValues(values: Texts, bytesMax: number): ValuesResult {
   for (const [name, value] of Object.entries(values)) {
     const bytes = Buffer.byteLength(value);
     if (value.includes('\0')) return { ok: false, message: `"${name}" contains a NUL byte` };
-    if (bytes > STEP_VALUE_BYTES_MAX)
+    if (bytes > bytesMax)
       return {
         ok: false,
-        message: `"${name}" takes ${bytes} bytes; the limit is ${STEP_VALUE_BYTES_MAX}: pass larger data in a file`,
+        message: `"${name}" takes ${bytes} bytes; the limit is ${bytesMax}: pass larger data in a file`,
       };
   }
   return { ok: true, values };

@@ -16,7 +16,7 @@ from .failures import Failure
 INTEGER_MAX = 2**53 - 1
 # These only bound the work and the message. The node's own limits are lower.
 DEPTH_MAX = 64
-TEXT_LENGTH_MAX = 512 * 1024
+TEXT_LENGTH_MAX = 6 * 1024 * 1024
 
 
 def encode_outputs(returned: object) -> str:

@@ -1,0 +1,163 @@
+/**
+ * Moves the values and short logs of large runs from the state into replicated blobs, on the leader.
+ * A pack is recorded only after its copies are durable, so a failure at any step loses nothing.
+ */
+import { areValuesInUse } from '../../core/cell/packs/commands.ts';
+import { draftPack, isOverBudget, type Draft } from '../../core/cell/packs/drafts.ts';
+import { PACKS_LEVEL } from '../../core/cell/spec/level.ts';
+import { FINISHED_BYTES_MAX } from '../../core/cell/spec/limits.ts';
+import type { PackKind } from '../../core/cell/state/packs/refs.ts';
+import type { RunRecord } from '../../core/cell/state/state.ts';
+import { nodeOfMember, type Cid, type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
+import type { CopyOutcome, CopyRequests } from '../blobs/copy-requests.ts';
+import { COPIES } from '../blobs/limits.ts';
+import type { NodeContext } from '../context.ts';
+import { run as runFlow, wait, type Flow } from '../flow.ts';
+import type { Replica } from '../member/replica.ts';
+import { inTurns } from '../turns.ts';
+import type { PackAccess } from './pack-store.ts';
+
+const PACK_EVERY_MS = 2000;
+const RETRY_MS = 30_000;
+/** Retention disregards at most this many bytes that have yet to be packed. */
+const PENDING_BYTES_MAX = 3 * FINISHED_BYTES_MAX;
+const KINDS: readonly PackKind[] = ['values', 'logs'];
+
+export interface PackerInit {
+  readonly context: NodeContext;
+  readonly replica: Replica;
+  readonly store: PackAccess;
+  readonly requests: Pick<CopyRequests, 'ask'>;
+  /** Whether a run's values were loaded for a reuse that may still need them. */
+  isHeld(run: RunRecord): boolean;
+  packed(run: RunNumber): void;
+}
+
+export class Packer {
+  readonly #init: PackerInit;
+  /** The revision at which a run had nothing left to pack, although it may be over its budget. */
+  readonly #settled = new WeakMap<RunRecord, LogIndex>();
+  /** The applied index at which no run was due. */
+  #idleIndex = 0;
+  #dueAt = 0;
+  #stopped = false;
+
+  constructor(init: PackerInit) {
+    this.#init = init;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** The bytes of finished runs that will leave the state, and so must not displace older runs. */
+  pendingBytes(): number {
+    const finished = this.#dueRuns().filter(({ summary }) => summary);
+    const bytes = finished.reduce((sum, run) => sum + run.valuesBytes + run.tailsLength, 0);
+    return Math.min(bytes, PENDING_BYTES_MAX);
+  }
+
+  /** @param now The monotonic time in milliseconds. */
+  tick(now: number): void {
+    if (now < this.#dueAt) return;
+    const { context } = this.#init;
+    this.#dueAt = Infinity;
+    runFlow(this.#packAll(), {
+      wanted: () => !this.#stopped,
+      done: (pauseMs) => (this.#dueAt = context.now() + pauseMs),
+    });
+  }
+
+  #dueRuns(): RunRecord[] {
+    const { level, runs, appliedIndex } = this.#init.replica.state;
+    if (level < PACKS_LEVEL || appliedIndex === this.#idleIndex) return [];
+    const due = [...runs.values()].filter(
+      (run) =>
+        KINDS.some((kind) => isOverBudget(run, kind)) && this.#settled.get(run) !== run.revision,
+    );
+    if (due.length === 0) this.#idleIndex = appliedIndex;
+    return due;
+  }
+
+  /** Returns the pause before the next pass. */
+  *#packAll(): Flow<number> {
+    let pauseMs = PACK_EVERY_MS;
+    for (const run of this.#dueRuns()) {
+      const { revision } = run;
+      let isSettled = true;
+      for (const kind of KINDS) {
+        const isDone = !isOverBudget(run, kind) || (yield* this.#pack(run, kind));
+        if (isDone instanceof Error) {
+          this.#init.context.note(
+            'warn',
+            'results-not-packed',
+            `the ${kind} of run ${run.shortId} stay in memory for now: ${isDone.message}`,
+          );
+          pauseMs = RETRY_MS;
+        }
+        isSettled &&= isDone === true;
+      }
+      if (isSettled) this.#settled.set(run, revision);
+    }
+    return pauseMs;
+  }
+
+  #mayPack(run: RunRecord, kind: PackKind): boolean {
+    const { state } = this.#init.replica;
+    if (state.lineage.mergingInto !== '' || state.runs.get(run.number) !== run) return false;
+    return kind === 'logs' || !(this.#init.isHeld(run) || areValuesInUse(state, run));
+  }
+
+  /** Returns whether it got through all modules. */
+  *#pack(run: RunRecord, kind: PackKind): Flow<boolean | Error> {
+    const { context, replica, store } = this.#init;
+    let from = 0;
+    while (this.#mayPack(run, kind)) {
+      const { entries, modules } = yield* this.#draft(run, kind, from);
+      if (modules.length === 0) return true;
+      const blob = yield* store.write(entries);
+      if (blob instanceof Error) return blob;
+      if (!(yield* this.#replicate(blob.cid)))
+        return new Error(`no node besides ${context.nameOf(context.self)} could store a copy`);
+      if (!this.#mayPack(run, kind)) break;
+      const fields = { run: run.number, kind, ...blob, modules, keys: [...entries.keys()] };
+      const isRecorded = yield* wait<boolean>((done) =>
+        replica.propose({ type: 'pack', now: replica.stamp(), ...fields }, (answer) =>
+          done(answer?.reply.type === 'ok'),
+        ),
+      );
+      if (!isRecorded) break;
+      this.#init.packed(run.number);
+      from = modules.at(-1)! + 1;
+    }
+    return false;
+  }
+
+  #draft(run: RunRecord, kind: PackKind, from: number): Flow<Draft> {
+    return wait((done) =>
+      inTurns(this.#init.context, (slice) => draftPack(run, kind, from, slice), done),
+    );
+  }
+
+  /**
+   * Copies a pack to as many members as there are voters, so that it is as safe as the state was.
+   * @returns Whether it has a second copy, or no other member is online to take one.
+   */
+  *#replicate(cid: Cid): Flow<boolean> {
+    const { context, replica, requests } = this.#init;
+    const { voters, standbys } = replica.config;
+    const others = [...new Set([...voters, ...standbys].map(nodeOfMember))].filter(
+      (node) => node !== context.self && replica.state.sessionOfNode.has(node),
+    );
+    const request = { refs: [{ cid, tree: false }], holders: [context.self] };
+    let copies = 1;
+    for (const node of others) {
+      if (copies >= Math.max(COPIES, voters.length)) break;
+      const outcome = yield* wait<CopyOutcome>((done) =>
+        requests.ask({ ...request, node, check: false, urgent: false, done }),
+      );
+      if (outcome === 'whole') copies++;
+    }
+    return copies >= COPIES || (others.length === 0 && voters.length === 1);
+  }
+}

@@ -1,0 +1,62 @@
+/** Delays the commands that would reuse packed values until those are back in the state. */
+import type { Command } from '../../core/cell/spec/types.ts';
+import { findRun } from '../../core/cell/state/accessors.ts';
+import { hasPackedValues } from '../../core/cell/state/packs/refs.ts';
+import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
+import type { RunNumber } from '../../core/lib/ids.ts';
+import type { Unpacker } from './unpacker.ts';
+import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
+
+export class ReuseGate {
+  readonly #unpacker: Unpacker;
+  /** The revision at which a run was found to have no packed values. */
+  readonly #wholeAt = new WeakMap<RunRecord, number>();
+
+  constructor(unpacker: Unpacker) {
+    this.#unpacker = unpacker;
+  }
+
+  /** Returns whether a command has to wait. If so, `proceed` is called later. */
+  delays(state: CellState, command: Command, proceed: () => void): boolean {
+    const resumed = [...new Set(runsOf(command))].flatMap((run) => this.#resumedBy(state, run));
+    return this.#load([...resumed, ...packedHits(state, command)], proceed);
+  }
+
+  /** Loads the packed values of the run that a new run resumes, if there are any. */
+  submitted(state: CellState, run: RunNumber, loaded: () => void): void {
+    this.#load(this.#resumedBy(state, run), loaded);
+  }
+
+  #load(modules: readonly ModuleRecord[], done: () => void): boolean {
+    if (modules.length > 0) this.#unpacker.load(modules, done);
+    return modules.length > 0;
+  }
+
+  #resumedBy(state: CellState, run: RunNumber): ModuleRecord[] {
+    const resumes = state.runs.get(run)?.spec.resumes;
+    if (resumes === undefined || resumes.modules.length === 0) return [];
+    const before = findRun(state, resumes.run);
+    if (before === undefined || this.#wholeAt.get(before) === before.revision) return [];
+    if (!hasPackedValues(before)) this.#wholeAt.set(before, before.revision);
+    return before.modules.filter((module) => this.#unpacker.canLoad(module));
+  }
+}
+
+/** Returns the runs whose modules a command may start. */
+function runsOf(command: Command): readonly RunNumber[] {
+  if (command.type === 'claimBatch' || command.type === 'reuse')
+    return command.claims.map(({ run }) => run);
+  if (command.type === 'workerClaim') return [command.run];
+  return command.type === 'waits' ? command.runs : [];
+}
+
+/** Returns the cached results with packed values that a command would take. */
+function packedHits({ cache }: CellState, command: Command): ModuleRecord[] {
+  const lookups = 'lookups' in command ? (command.lookups ?? []) : [];
+  return lookups.flatMap(({ at, key }) => {
+    const source = cache.get(key);
+    const takes =
+      command.type !== 'results' || command.items[at]?.outcome.error?.code === REUSE_REQUESTED;
+    return takes && source?.outcome?.packedValues !== undefined ? [source] : [];
+  });
+}
