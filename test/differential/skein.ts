@@ -1,13 +1,12 @@
 /** Imports and runs cases on one long-lived node. The CLI runs in this process, which saves its startup time. */
 import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Readable, Writable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { main } from '../../src/cli/main.ts';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
-import { TerminalOutput } from '../../src/terminal/output.ts';
+import { runInProcess } from '../e2e/support/cli-in-process.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import type { Case } from './case.ts';
 import { createCheckout } from './checkout.ts';
@@ -123,31 +122,8 @@ export class Skein {
     return run;
   }
 
-  async #cli(...argv: string[]): Promise<Finished> {
-    const streams = { stdout: '', stderr: '' };
-    const output = (name: keyof typeof streams): TerminalOutput =>
-      new TerminalOutput(
-        new Writable({
-          write(chunk: Buffer, _encoding, done): void {
-            streams[name] += chunk.toString();
-            done();
-          },
-        }),
-      );
-    const code = await main({
-      argv,
-      io: {
-        stdout: output('stdout'),
-        stderr: output('stderr'),
-        stdin: Readable.from([]),
-        env: { ...this.#cluster.environmentOf('cli'), ...this.#home },
-        cwd: this.#checkout,
-        now: Date.now,
-        onSignal: () => () => undefined,
-        ignoresHangup: false,
-      },
-      startNode: () => Promise.reject(new Error('The node is already running')),
-    });
-    return { code, ...streams };
+  #cli(...argv: string[]): Promise<Finished> {
+    const env = { ...this.#cluster.environmentOf('cli'), ...this.#home };
+    return runInProcess(main, argv, { cwd: this.#checkout, env });
   }
 }
