@@ -86,11 +86,12 @@ function write(project: Project, directory: string): void {
 
 /** Returns the observations of a module that `--resume` has reported as out of date. */
 function excusedBy(report: string, module: string): string[] {
-  const warnings = report.split('\n').filter((line) => line.startsWith('warning:'));
-  const says = (pattern: string): boolean => warnings.some((line) => RegExp(pattern).test(line));
+  const says = (pattern: string): boolean => RegExp(pattern).test(report);
   return [
     ...(says(`source files have changed.*\\b${module}\\b`) ? ['source', 'sizes'] : []),
     ...(says('made with the old value of') ? ['params'] : []),
+    ...(says('ignore any change to: .*parameter') ? ['params'] : []),
+    ...(says('ignore any change to: .*requires') ? ['env'] : []),
   ];
 }
 
