@@ -47,6 +47,14 @@
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
+ *      Their reports have `ageDoubtMs`, and nodes answer the query `imageHistory`.
+ *    - Commands carry the leader's cache `lookups`. Modules have `strictCache`, and results report
+ *      their `packages` and what a function read from its context.
+ *    - Runs have `given`, `noCache` and `repeats`, lists have `indexes`, and a resume keeps
+ *      checkpoints.
+ *    - Values and short logs move to blobs, with the commands `pack`, `unpack` and `packLost`. Large
+ *      commands are split with `commandPart`.
+ *    - A merge reports discarded items, and an order of runs that rests on clocks.
  */
 export const LEVEL = 6;
 
