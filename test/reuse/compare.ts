@@ -58,9 +58,12 @@ async function compareSequence(
   let result = await warm.run(directory, parameterFlags(project));
   for (let round = 1; round <= EDITS_PER_SEQUENCE && faults.length === 0; round++) {
     const [title, edit] = random.pick(Object.entries(edits));
-    const resume = random.chance(0.3) ? ['--resume', result.run.runId] : [];
-    history.push(`${title}, then ${resume.length > 0 ? 'resume' : 'run'}`);
+    const wantsResume = random.chance(0.3);
     edit(project, round, random);
+    // A run of another pipeline cannot be resumed.
+    const resume =
+      wantsResume && project.name === result.run.name ? ['--resume', result.run.runId] : [];
+    history.push(`${title}, then ${resume.length > 0 ? 'resume' : 'run'}`);
     write(project, directory);
     result = await warm.run(directory, [...parameterFlags(project), ...resume]);
     const count = result.run.moduleList.filter(({ phase }) => phase === 'cached').length;
@@ -110,6 +113,7 @@ function differences(project: Project, actual: Result, expected: Result, report:
       excused.push('needs', 'inputs', ...(list === 'upstream' ? ['item'] : []));
     for (const [at, { values, files, phase, name: item }] of got.entries()) {
       const other = wanted[at]!;
+      if (other.phase !== 'succeeded') faults.push(`${item} is ${other.phase} in the fresh run`);
       const changed = Object.keys({ ...values, ...other.values }).filter(
         (key) => key !== 'digest' && !isDeepStrictEqual(values[key], other.values[key]),
       );

@@ -14,7 +14,7 @@ files() (
 )
 see() {
   case $1 in
-    vne) env | grep -Ev "^(${EXEMPT}|$INHERITED|NEED|SKEIN_EXPR_.*|_|SHLVL|OLDPWD)=|$NODE_ROOT" | sort ;;
+    vne) NEED= env | grep -Ev "^(${EXEMPT}|$INHERITED|NEED|SKEIN_EXPR_.*|_|SHLVL|OLDPWD)=|$NODE_ROOT" | sort ;;
     smarap) cat "$SKEIN_PARAMS_FILE" ;;
     ecruos) files . ;;
     sezis) ls -lnR | awk '/^-/ { print $5, $NF }' ;;
