@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { csv } from '../../src/cli/output/csv.ts';
-import { LEVEL } from '../../src/core/cell/spec/level.ts';
+import { LEVEL, PACKS_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { paramSummary } from '../../src/core/cell/spec/param-text.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
 import { answerQuery } from '../../src/runtime/client/queries.ts';
@@ -16,9 +16,10 @@ async function finished(
   t: TestContext,
   modules: ReturnType<typeof module>[],
   values: Record<number, Record<string, Json>>,
+  level: number = LEVEL,
 ) {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: LEVEL });
+  cell.apply({ type: 'level', level });
   const session = cell.open('a');
   const number = cell.submit(modules);
   for (const [index, own] of Object.entries(values))
@@ -74,10 +75,11 @@ test('items that came from an output have their keys too', async (t) => {
   ]);
 });
 
-test('values that a finished run had to drop are reported', async (t) => {
+test('values that an older version dropped are reported', async (t) => {
   const items = Array.from({ length: 80 }, (_, at) => at);
   const values = Object.fromEntries(items.map((at) => [at + 1, { text: 'x'.repeat(4000) }]));
-  const results = await finished(t, [module('wide', [], over(list(...items)))], values);
+  const modules = [module('wide', [], over(list(...items)))];
+  const results = await finished(t, modules, values, PACKS_LEVEL - 1);
   const { code, stderr } = await results('-o', 'csv');
   assert.equal(code, 1);
   assert.match(stderr, /^The values of 15 of 80 rows are missing/);

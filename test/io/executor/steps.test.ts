@@ -23,6 +23,7 @@ import {
   type Bench,
   type ExecutionOptions,
 } from './harness.ts';
+import { VALUE_BYTES_MAX } from '../../../src/io/executor/shared/limits.ts';
 
 interface Scene extends Bench {
   /** Prepares an execution of a module that is given as YAML. Its commands can append to $NOTES. */
@@ -140,12 +141,14 @@ test('steps pass on values that are too large for a result', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const { error, values } = await outcomeOf(`
     steps:
-      - { id: s, run: printf BIG=%060000d 1 | tee $SKEIN_ENV > $SKEIN_OUTPUT }
+      - id: s
+        run: printf BIG=%060000d 1 > $SKEIN_ENV; printf BIG=%0${VALUE_BYTES_MAX}d 1 > $SKEIN_OUTPUT
       - shell: sh
         run: printf %s "$BIG\${{ steps.s.outputs.BIG }}" | wc -c >> $NOTES; echo a=1 >> $SKEIN_OUTPUT`);
-  assert.deepEqual([noted().map(Number), values], [[120_000], { a: '1' }]);
+  // The quotes of its JSON form put the value over the limit of a result.
+  assert.deepEqual([noted().map(Number), values], [[60_000 + VALUE_BYTES_MAX], { a: '1' }]);
   assert.match(error?.message ?? '', /"BIG" takes .* select the outputs to keep/);
-  const step = `{ run: 'printf "%s=%060000d\\n" A 1 B 1 C 1 | tee $SKEIN_ENV > $SKEIN_OUTPUT' }`;
+  const step = `{ run: 'printf "%s=%01000000d\\n" A 1 B 1 C 1 > $SKEIN_OUTPUT' }`;
   const tooMany = await outcomeOf(` { steps: [${step}, ${step}] }`);
   assert.match(tooMany.error?.message ?? '', /steps together take more than/);
 });
