@@ -14,6 +14,7 @@ import { encodeEntry } from '../protocol/entry-codec.ts';
 import { restoreImage } from '../runtime/member/snapshot-image.ts';
 import { recoverLog } from '../runtime/storage/recover.ts';
 import { DirectoryDisk } from './disk/disk.ts';
+import { completedBy } from '../core/cell/packs/parts.ts';
 
 /** A module result that the log records as accepted. */
 export interface RecordedResult {
@@ -66,9 +67,10 @@ function replay(state: CellState, entries: readonly Entry[], upTo: number): Reco
       skip(state, entry.index);
       continue;
     }
-    const command = decodeCommand(entry.data);
-    const { reply } = apply(state, entry.index, command);
-    if (command.type !== 'results' || reply.type !== 'results') continue;
+    const stored = decodeCommand(entry.data);
+    const command = stored.type === 'commandPart' ? completedBy(state, stored) : stored;
+    const { reply } = apply(state, entry.index, stored);
+    if (command?.type !== 'results' || reply.type !== 'results') continue;
     for (const [position, item] of command.items.entries()) {
       const run = state.runs.get(item.run);
       if (reply.verdicts[position] !== 'accepted' || run === undefined) continue;

@@ -4,23 +4,32 @@ import type { Command } from '../spec/types.ts';
 import { addPart, lastPartOf } from '../state/requests.ts';
 import type { CellState } from '../state/state.ts';
 
+type Part = Extract<Command, { type: 'commandPart' }>;
 type Divisible = Extract<Command, { type: 'results' | 'unpack' }>;
 
 export function isDivisible(command: Command): command is Divisible {
   return command.type === 'results' || command.type === 'unpack';
 }
 
+function asSubmitPart({ key, ...part }: Part): Extract<Command, { type: 'submitPart' }> {
+  return { ...part, type: 'submitPart', requestKey: `command/${key}` };
+}
+
+/** Returns the command that a part would complete, without changing the state. */
+export function completedBy(state: CellState, part: Part): Command | undefined {
+  const all = lastPartOf(state, asSubmitPart(part));
+  return all && state.hooks.decodeCommand?.(all);
+}
+
 /** Stores one part, and calls `apply` with the whole command after the last one. */
 export function commandPart(
   state: CellState,
-  { key, ...part }: Extract<Command, { type: 'commandPart' }>,
+  part: Part,
   apply: (command: Divisible) => Applied,
 ): Applied {
-  const submit = { ...part, type: 'submitPart', requestKey: `command/${key}` } as const;
-  const all = lastPartOf(state, submit);
-  const added = addPart(state, submit);
+  const whole = completedBy(state, part);
+  const added = addPart(state, asSubmitPart(part));
   if (added !== 'whole') return { reply: added.reply, events: [] };
-  const whole = all && state.hooks.decodeCommand?.(all);
   if (whole !== undefined && isDivisible(whole)) return apply(whole);
   const reply = refuse('REQUEST_INVALID', 'the parts of the command cannot be decoded');
   return { reply, events: [] };
