@@ -5,6 +5,8 @@
  * CIDs.
  */
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024;
+/** The body of an HTTP worker's report on a claim. @limit http */
+export const REPORT_BODY_BYTES_MAX = 4 * 1024 * 1024;
 /** Open connections to one node. When they are all in use, an unauthenticated one is closed to admit a new one. @limit http */
 export const HTTP_CONNECTIONS_MAX = 1024;
 /** Time for a new TCP connection to send the headers of its first request. @limit http */

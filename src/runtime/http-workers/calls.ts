@@ -51,7 +51,7 @@ function callSchema() {
     call('prepare', { ...report, ok: z.boolean() }),
     call('outputs', { claim: name }),
     call('finishing', { claim: name }),
-    /** `item` is a result in its wire form, as hexadecimal digits. */
+    /** `item` is a result in the form of `encodeResult`. */
     call('result', { claim: name, item: z.string() }),
     call('find', { worker: name, run: z.string(), module: z.string() }),
     call('log', { fence: z.int().min(0), offset: z.int().min(0) }),

@@ -18,3 +18,8 @@ export const HANDOVER_MS = 10_000;
 export const CALL_TIMEOUT_MS = 15_000;
 /** How often a node reports that it is still copying the files of a result. */
 export const FINISHING_EVERY_MS = 2000;
+/**
+ * The size of a result's values in their wire form, where 1 MiB of JSON fractions takes up to
+ * 2.25 MiB. In base64, the result must fit into one message.
+ */
+export const ENCODED_VALUES_BYTES_MAX = 2560 * 1024;

@@ -2,11 +2,7 @@
  * Turns what an HTTP worker reports into a result, on the node that received it. That node holds
  * the files, and has them copied exactly as if it had run the module.
  */
-import {
-  ERROR_MESSAGE_LENGTH_MAX,
-  TAIL_LENGTH_MAX,
-  VALUES_PER_MODULE_BYTES_MAX,
-} from '../../core/cell/spec/limits.ts';
+import { ERROR_MESSAGE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { LogRef, Outcome, ResultItem } from '../../core/cell/spec/types.ts';
 import { tailOfLog } from '../../core/cell/state/execution-log.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
@@ -23,7 +19,7 @@ import { AwaitingCopies } from '../worker/awaiting-copies.ts';
 import type { Completion, Failure, ResultReply } from './api.ts';
 import type { KeptLog, Preparation, Recorded } from './calls.ts';
 import { callLeader, type HttpWorkersInit } from './leader-calls.ts';
-import { FINISHING_EVERY_MS } from './limits.ts';
+import { ENCODED_VALUES_BYTES_MAX, FINISHING_EVERY_MS } from './limits.ts';
 import { resultDigest } from './recorded.ts';
 import { encodeResult } from './result-bytes.ts';
 import { encodeWire } from '../../protocol/message-bytes.ts';
@@ -66,8 +62,8 @@ function valuesProblem(values: Outcome['values']): string | undefined {
   }
   // The reducer applies the exact limits. This one makes the result fit into a message.
   const bytes = encodeWire(values).length;
-  return bytes > VALUES_PER_MODULE_BYTES_MAX
-    ? `the output values total ${bytes} bytes when encoded; the limit is ${VALUES_PER_MODULE_BYTES_MAX}`
+  return bytes > ENCODED_VALUES_BYTES_MAX
+    ? `the output values total ${bytes} bytes when encoded; the limit is ${ENCODED_VALUES_BYTES_MAX}`
     : undefined;
 }
 

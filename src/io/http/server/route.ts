@@ -147,7 +147,11 @@ type AddVerb<P extends string> = <const O extends Operation>(
  * guide).
  * @returns A function that adds one verb.
  */
-export function verbs<const P extends string>(app: FastifyInstance, path: P): AddVerb<P> {
+export function verbs<const P extends string>(
+  app: FastifyInstance,
+  path: P,
+  bodyBytesMax?: number,
+): AddVerb<P> {
   const [, param = 'verb'] = /\/:([a-z]+)$/.exec(path) ?? [];
   const byVerb = new Map<string, Verb>();
   const operations: DeclaredOperation[] = [];
@@ -161,6 +165,7 @@ export function verbs<const P extends string>(app: FastifyInstance, path: P): Ad
   app.route({
     method: 'POST',
     url: param === 'verb' ? `${path}:verb` : path,
+    ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
     config: { operations, operationOf: (request) => verbOf(request)?.declared },
     handler: (request, reply) => {
       const verb = verbOf(request);

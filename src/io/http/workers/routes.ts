@@ -9,6 +9,7 @@ import type {
   WorkerView,
 } from '../../../runtime/http-workers/api.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
+import { REPORT_BODY_BYTES_MAX } from '../limits.ts';
 import { acceptUntypedJson } from '../server/json-body.ts';
 import { route, verbs } from '../server/route.ts';
 import { keyHeader, keyOf } from '../server/writes.ts';
@@ -164,7 +165,7 @@ function pollRoute(
 
 function reportRoutes(app: FastifyInstance, init: ClaimRoutesInit): void {
   const { apiOf } = init;
-  const verb = verbs(app, '/api/v1/claims/:claim');
+  const verb = verbs(app, '/api/v1/claims/:claim', REPORT_BODY_BYTES_MAX);
   const result = {
     ...frequent,
     description:
