@@ -5,8 +5,7 @@
 import { TAIL_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
 import type { Json, ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { packsOfRun } from '../../src/core/cell/state/packs/refs.ts';
-import { isSkeinError } from '../../src/errors.ts';
-import type { RunView } from '../../src/runtime/api.ts';
+import type { RunResults, RunView } from '../../src/runtime/api.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { SimNode } from '../sim-node.ts';
 import { outputOf, TEXT_VARIABLE, textOutput } from '../workload/behaviour.ts';
@@ -71,7 +70,8 @@ export const largeResults: Scenario = {
       for (const cid of packsOfRun(scene.runOf(key)!).keys())
         incarnation!.process.run(() => incarnation!.runtime.blobs.remove(cid, () => undefined));
     scene.run(6000);
-    const isLoud = isSkeinError(read(scene, scene.leader, 'results', key), 'BLOB_NOT_FOUND');
+    const { rows } = read(scene, scene.leader, 'results', key) as unknown as RunResults;
+    const isLoud = rows.every(({ valuesUnavailable }) => valuesUnavailable === true);
     scene.demand('S24', isLoud, 'values without a reachable copy are not reported');
     const last = modules.slice(-2);
     demandReuse(scene.submit(last, { key: 'lost' }), last, last.length);

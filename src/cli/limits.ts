@@ -8,7 +8,7 @@ export const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
  * The maximum length of a server-sent event, in characters. The `final` event of a run with 100,000
  * modules fits.
  */
-export const SSE_EVENT_LENGTH_MAX = 128 * 1024 * 1024;
+export const SSE_EVENT_LENGTH_MAX = 256 * 1024 * 1024;
 /** Size of a `--params-file`. @limit cli */
 export const PARAMS_FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** The maximum number of nodes that `module explain` lists; `-o json` has all of them. */

@@ -42,3 +42,11 @@ export const CONDITION_TEXT_LENGTH_MAX = 300;
  * @limit cluster
  */
 export const MODULES_LOGGED_PER_SECOND_MAX = 20;
+
+/** Total size of the output values, file references and secrets that one module receives. @limit results */
+export const INPUT_BYTES_MAX = 3 * 1024 * 1024;
+/**
+ * The size of the packed log tails that one view of a run includes. With all tails of 100,000
+ * modules, the view would be larger than clients accept.
+ */
+export const VIEW_TAILS_BYTES_MAX = 32 * 1024 * 1024;

@@ -74,6 +74,7 @@ import type { AnswerRequest, AnswerResult, RecordedAnswer } from './waits/api.ts
 import { requestWake } from './elastic/wake-request.ts';
 import type { WakeAddress } from '../records/automation/elastic.ts';
 import type { DryRun } from './api/dry-run.ts';
+import { requireValues } from '../core/cell/state/packs/unavailable.ts';
 
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
@@ -420,7 +421,9 @@ export class RuntimeNodeApi implements NodeApi {
 
   async results(run: string, options: ReadOptions = {}): Promise<RunResults> {
     const { runId } = await this.summary(run, options);
-    return (await this.#read('results', runId, options)) as unknown as RunResults;
+    const results = (await this.#read('results', runId, options)) as unknown as RunResults;
+    if (options.partial !== true) requireValues(results.rows);
+    return results;
   }
 
   async activity(signal?: AbortSignal): Promise<Activity> {
@@ -494,7 +497,9 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   async run(run: string, options: ReadOptions = {}): Promise<RunView> {
-    return (await this.#read('run', run, options)) as unknown as RunView;
+    const view = (await this.#read('run', run, options)) as unknown as RunView;
+    if (options.partial !== true) requireValues(view.moduleList);
+    return view;
   }
 
   async spec(run: string, options: ReadOptions = {}): Promise<RunSpec> {
@@ -502,7 +507,9 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   async moduleOf(run: string, module: string, options: ReadOptions = {}): Promise<ModuleView> {
-    return (await this.#read('module', { run, module }, options)) as unknown as ModuleView;
+    const view = (await this.#read('module', { run, module }, options)) as unknown as ModuleView;
+    if (options.partial !== true) requireValues([view]);
+    return view;
   }
 
   async table(run: string, options: ReadOptions = {}): Promise<RunTable> {

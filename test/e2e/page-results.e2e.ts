@@ -108,7 +108,7 @@ scenario('the results of a sweep', { size: 1, skip: noBrowser }, async (cluster,
       valuesDropped: false,
     }));
     const json: RunResultsJson = { runId, itemKeys: ['depth', 'batch'], rows };
-    await page.route('**/api/v1/runs/*/results', (route) => route.fulfill({ json }));
+    await page.route('**/api/v1/runs/*/results*', (route) => route.fulfill({ json }));
     await page.route('**/api/v1/runs/*/modules/*', (route) =>
       route.fulfill({ json: { files: {} } }),
     );

@@ -1,6 +1,7 @@
 /** Resolves the module names that only a node knows. */
 import type { ModuleJson } from '../../io/http/views/runs.ts';
 import type { Client } from './client.ts';
+import { getAvailable } from './available.ts';
 
 /**
  * Returns the name by which the API lists a module. A name with a value in parentheses may be the
@@ -10,5 +11,5 @@ import type { Client } from './client.ts';
 export async function listedName(client: Client, run: string, name: string): Promise<string> {
   if (!name.includes(' (')) return name;
   const path = `/api/v1/runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(name)}`;
-  return (await client.get<ModuleJson>(path)).name;
+  return (await getAvailable<ModuleJson>(client, path)).name;
 }

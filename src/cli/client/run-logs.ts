@@ -200,13 +200,14 @@ export function modulesWithLogs({ moduleList }: RunJson): string[] {
  * Whether the module is running, has printed output, or has an earlier execution whose log may be
  * lost.
  */
-function hasLog({ items, phase, tail, log, earlierExecutions }: ModuleJson): boolean {
+function hasLog({ items, phase, tail, tailOmitted, log, earlierExecutions }: ModuleJson): boolean {
   // A `foreach` module has no log of its own; only its items do.
   if (items !== null) return false;
   return (
     phase === 'running' ||
     phase === 'claimed' ||
     tail !== '' ||
+    tailOmitted === true ||
     log !== null ||
     earlierExecutions > 0
   );

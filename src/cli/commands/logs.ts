@@ -35,6 +35,7 @@ import {
 import { GREP_MATCHES_DEFAULT, GREP_MATCHES_MAX } from '../limits.ts';
 import { LogSearch, type SearchFlags } from './logs/grep.ts';
 import { compileSearch, type PatternFlags } from './logs/line-matcher.ts';
+import { getAvailable } from '../client/available.ts';
 
 interface LogsFlags extends EndpointFlags, PatternFlags, SearchFlags {
   readonly follow?: boolean;
@@ -151,7 +152,7 @@ async function logs(
       return search.finish();
     }
     const path = `/api/v1/runs/${encodeURIComponent(run!)}`;
-    const view = await client.get<RunJson>(path, { signal });
+    const view = await getAvailable<RunJson>(client, path, { signal });
     const listed = module && (await listedName(client, view.runId, module));
     if (search !== undefined) {
       await search.searchRun(view, listed === undefined ? undefined : selectModules(view, listed));
@@ -319,7 +320,7 @@ async function followItems({
     else if (change.module === loop && finalPhases.includes(change.phase)) break;
   }
   if (signal.aborted) return exitCodes.interrupted;
-  const view = await client.get<RunJson>(path, { signal });
+  const view = await getAvailable<RunJson>(client, path, { signal });
   await crowd.ended(itemsOf(view, loop));
   const phase = view.moduleList.find(({ name }) => name === loop)?.phase;
   return phase === 'succeeded' || phase === 'cached' ? exitCodes.ok : exitCodes.runFailed;

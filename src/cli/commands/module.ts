@@ -21,6 +21,7 @@ import {
 } from '../output/render.ts';
 import type { Column } from '../output/table.ts';
 import { action, clientFor, withNode, type AddCommand } from '../command.ts';
+import { getAvailable, reportUnavailable } from '../client/available.ts';
 
 interface ModuleFlags extends EndpointFlags {
   readonly output: Format;
@@ -207,7 +208,10 @@ function holders({ files, holders: nodes }: ModuleJson): string {
 
 async function list(io: CliIo, run: string, flags: ModuleFlags): Promise<ExitCode> {
   const client = clientFor(io, flags);
-  const whole = await client.get<ModuleListJson>(`/api/v1/runs/${encodeURIComponent(run)}/modules`);
+  const whole = await getAvailable<ModuleListJson>(
+    client,
+    `/api/v1/runs/${encodeURIComponent(run)}/modules`,
+  );
   const progress =
     flags.output === 'name'
       ? noProgress
@@ -220,7 +224,7 @@ async function list(io: CliIo, run: string, flags: ModuleFlags): Promise<ExitCod
     name: (module) => module.name,
     empty: 'No modules.',
   });
-  return exitCodes.ok;
+  return reportUnavailable(io, whole.modules) ? exitCodes.runFailed : exitCodes.ok;
 }
 
 function isExecuted({ phase }: Pick<ModuleJson, 'phase'>): boolean {

@@ -17,6 +17,7 @@ import type { Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { PLAN_ROWS_MAX, PLAN_RUNS_SEARCHED_MAX } from '../limits.ts';
 import { table, type Column } from '../output/table.ts';
+import { getAvailable } from '../client/available.ts';
 
 export async function clusterPlan(client: Client, spec: RunSpec): Promise<ClusterPlan> {
   const [{ nodes }, earlier] = await Promise.all([
@@ -32,7 +33,7 @@ async function lastRun(client: Client, name: string): Promise<RunJson | undefine
     `/api/v1/runs?phase=succeeded&limit=${PLAN_RUNS_SEARCHED_MAX}`,
   );
   const found = runs.find((run) => run.name === name);
-  return found && client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(found.runId)}`);
+  return found && getAvailable<RunJson>(client, `/api/v1/runs/${encodeURIComponent(found.runId)}`);
 }
 
 const columns: Column<PlannedModule>[] = [

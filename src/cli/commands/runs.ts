@@ -30,6 +30,7 @@ import { waitForRun } from './wait.ts';
 import { type ViewFlags, viewPipeline, view } from './runs/view.ts';
 import { addList } from './runs/list.ts';
 import { addAnswers } from './automation/answers.ts';
+import { getAvailable } from '../client/available.ts';
 
 interface ShowFlags extends WriteFlags {
   readonly output: Format;
@@ -221,7 +222,7 @@ async function watch(io: CliIo, name: string, flags: ShowFlags): Promise<ExitCod
   const run =
     folder === undefined
       ? name
-      : (await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`)).runId;
+      : (await getAvailable<RunJson>(client, `/api/v1/runs/${encodeURIComponent(name)}`)).runId;
   const ending = await followRun(client, io, run, {
     format: flags.output,
     timeoutMs: flags.timeout,
@@ -262,12 +263,13 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
   // removal.
   const found = new Map<string, RunSummaryJson>();
   for (const name of names) {
-    const run = await client.get<RunJson>(`/api/v1/runs/${encodeURIComponent(name)}`);
+    const run = await getAvailable<RunJson>(client, `/api/v1/runs/${encodeURIComponent(name)}`);
     const {
       moduleList: _modules,
       policy: _policy,
       params: _params,
       spelledParams: _spelled,
+      logsComplete: _complete,
       ...summary
     } = run;
     found.set(run.runId, summary);

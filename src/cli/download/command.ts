@@ -23,6 +23,7 @@ import { saveAll, treeOf } from './download.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, savingFiles, type FileSaver } from './save-file.ts';
 import { action, clientFor, withNode, type AddCommand } from '../command.ts';
+import { getAvailable, reportUnavailable } from '../client/available.ts';
 
 interface DownloadFlags extends EndpointFlags {
   readonly out?: string;
@@ -91,11 +92,13 @@ async function findModules(
   run: string,
   flags: DownloadFlags,
 ): Promise<{ readonly found: RunJson; readonly modules: readonly ModuleJson[] }> {
-  const found = await client.get<RunJson>(
+  const found = await getAvailable<RunJson>(
+    client,
     `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
   );
   const modules = await selectModules(found, flags.module, async (name) =>
-    client.get<ModuleJson>(
+    getAvailable<ModuleJson>(
+      client,
       `/api/v1/runs/${found.runId}/modules/${encodeURIComponent(name)}?consistency=strong`,
     ),
   );
@@ -136,7 +139,9 @@ async function download(
       io.stdout,
       `Downloaded ${wanted.length} ${wanted.length === 1 ? 'file' : 'files'} (${size(wanted.reduce((sum, file) => sum + file.size, 0))}) and run.json to ${folder}`,
     );
-  return exitCodes.ok;
+  return reportUnavailable(io, found.moduleList, `They are missing from ${RUN_FILE}.`)
+    ? exitCodes.runFailed
+    : exitCodes.ok;
 }
 
 /** Whether `to` is an earlier run.json of the same run, which is overwritten without a backup. */

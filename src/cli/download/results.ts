@@ -23,6 +23,7 @@ import { collisionWarning } from './collisions.ts';
 import { distinctNames } from './distinct-names.ts';
 import { recordDownloads } from './download-record.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
+import { getAvailable } from '../client/available.ts';
 
 /**
  * Returns the absolute path of `--out`, if it is given. The directory is checked before the run
@@ -86,7 +87,8 @@ export async function downloadResults(
   client: Client,
   { run, folder, only, ...known }: WantedResults,
 ): Promise<ExitCode> {
-  const view = await client.get<RunJson>(
+  const view = await getAvailable<RunJson>(
+    client,
     `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
   );
   const spec = known.spec ?? (await specOf(client, view));

@@ -81,5 +81,11 @@ export interface ReadOptions {
    * @default 'local'
    */
   readonly consistency?: 'local' | 'strong';
+  /**
+   * Whether `run`, `moduleOf` and `results` mark the output values that no reachable node has with
+   * `valuesUnavailable`, instead of failing with BLOB_NOT_FOUND.
+   * @default false
+   */
+  readonly partial?: boolean;
   readonly signal?: AbortSignal;
 }

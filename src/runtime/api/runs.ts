@@ -219,6 +219,10 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly error: ModuleError | null;
   /** The end of the module's log, at most 2 KB. */
   readonly tail: string;
+  /** Set if `values` is empty because no reachable node has them. See `ReadOptions.partial`. */
+  readonly valuesUnavailable?: true;
+  /** Set if `tail` is empty because it is unreachable, or too much for one view. Read the log. */
+  readonly tailOmitted?: true;
   /** A reference to the full log; null if `tail` contains all of it. */
   readonly log: LogRef | null;
   /**
@@ -466,8 +470,10 @@ export interface ResultRow {
   /** The combination of a matrix. Any other item is under the key `item`. */
   readonly item: Readonly<Record<string, Json>>;
   readonly values: Readonly<Record<string, Json>>;
-  /** Whether the values exceeded the size that is kept for a finished run. */
+  /** Whether the values are missing: an older version dropped them, or they are unavailable. */
   readonly valuesDropped: boolean;
+  /** Set if no reachable node has the values. See `ReadOptions.partial`. */
+  readonly valuesUnavailable?: true;
 }
 
 /** The progress of a run. */

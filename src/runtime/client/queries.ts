@@ -51,7 +51,7 @@ import { listSecrets } from '../secrets/list-secrets.ts';
 import { sealedWith } from '../secrets/sealed-rows.ts';
 import { sleeperOf } from '../../core/cell/tables/sleepers.ts';
 import { imageHistory } from '../images/history.ts';
-import { wholeModule, wholeRun, withValuesOfRuns } from '../packs/filled.ts';
+import { readableModule, readableRun, withAllLogs, withValuesOfRuns } from '../packs/filled.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
 
 export const RUNS_LISTED_MAX = 10_000;
@@ -83,7 +83,7 @@ export function* answerInSlices(
 ): Generator<undefined, Json | SkeinError> {
   const run = typeof argument === 'string' ? findRun(state, argument) : undefined;
   if (query === 'run' && run !== undefined) {
-    const whole = wholeRun(run, packs);
+    const whole = readableRun(run, packs);
     if (whole instanceof SkeinError) return whole;
     const explainer = new Explainer(state, context());
     const explain = ({ index }: ModuleRecord): string => explainer.summary(run.modules[index]!);
@@ -93,7 +93,7 @@ export function* answerInSlices(
   if (query === 'table' && run !== undefined) return plain(yield* runTable(state, run, slice));
   if (query === 'results' && run !== undefined) {
     const spec = yield* keptSpec(state, run, slice);
-    const whole = wholeRun(run, packs, 'values');
+    const whole = readableRun(run, packs, 'values');
     if (whole instanceof SkeinError) return whole;
     return plain(yield* runResults(whole, spec instanceof SkeinError ? undefined : spec, slice));
   }
@@ -218,7 +218,7 @@ function answerAtOnce(
       return modulePositions(state, argument);
     case 'module':
       return withModule(state, argument, (module, run) => {
-        const whole = wholeModule(module, packs);
+        const whole = readableModule(module, packs);
         if (whole instanceof SkeinError) return whole;
         const explainer = new Explainer(state, context());
         return plain(moduleView(state, run, whole, () => explainer.summary(module)));
@@ -235,7 +235,7 @@ function answerAtOnce(
       });
     case 'moduleLogs':
       return withModule(state, argument, (module) => {
-        const whole = wholeModule(module, packs, 'logs');
+        const whole = withAllLogs(module, packs);
         return whole instanceof SkeinError ? whole : plain(moduleLogs(state, whole));
       });
     case 'nodeWork':

@@ -43,6 +43,7 @@ import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
 import { assignFields } from '../../protocol/assign-codec.ts';
 import { encodeWire } from '../../protocol/message-bytes.ts';
 import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
+import { INPUT_BYTES_MAX } from '../limits.ts';
 
 /**
  * The most bytes of a run specification that can still be in transit after its last slice was
@@ -55,10 +56,6 @@ const SPEC_IN_FLIGHT_BYTES_MAX = 768 * 1024;
  */
 const ITEMS_PER_MESSAGE_MAX = 256;
 const INPUT_BYTES_PER_MESSAGE = 512 * 1024;
-/**
- * The maximum size of one claim's inputs as UTF-8 JSON. The whole claim must fit in one message.
- */
-const INPUT_BYTES_MAX = 3 * 1024 * 1024;
 
 /** The maximum size of an encoded claim. A number can take twice as many bytes as it does in JSON. */
 const CLAIM_BYTES_MAX = MESSAGE_BYTES_MAX - 1024;
@@ -120,7 +117,7 @@ export class Assigner {
     if (inputBytes > INPUT_BYTES_MAX) {
       this.#init.refused(
         item,
-        `the output values and file references of its dependencies${secrets === undefined ? '' : ' and its secrets'} total ${inputBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}`,
+        `the output values and file references of its dependencies${secrets === undefined ? '' : ' and its secrets'} total ${inputBytes} bytes; the limit for one module is ${INPUT_BYTES_MAX}: pass large values as artifacts, or list a dependency whose outputs are not needed in \`after\``,
       );
       return;
     }

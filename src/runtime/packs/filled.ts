@@ -11,6 +11,7 @@ import type { ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { Flow } from '../flow.ts';
+import { VIEW_TAILS_BYTES_MAX } from '../limits.ts';
 import type { PackAccess } from './pack-store.ts';
 
 /** The answer of a query that must be asked again with these packs. */
@@ -23,25 +24,51 @@ export class PacksNeeded extends SkeinError {
   }
 }
 
-/** Returns a run with all its values, logs or both. That is the run itself if none are packed. */
-export function wholeRun(
+/** Returns the packs that a view of these modules shows. The default is both kinds. */
+function shownPacks(modules: readonly ModuleRecord[], kind?: PackKind): Cid[] {
+  const cids = kind === 'logs' ? [] : [...packsOf(modules, 'values').keys()];
+  if (kind === 'values') return cids;
+  let bytes = 0;
+  for (const [cid, size] of packsOf(modules, 'logs')) {
+    bytes += size;
+    if (bytes <= VIEW_TAILS_BYTES_MAX) cids.push(cid);
+  }
+  return cids;
+}
+
+/**
+ * Returns a run with the values, logs or both that can be read. The others keep their references,
+ * which the views report.
+ */
+export function readableRun(
   run: RunRecord,
   packs: LoadedPacks,
   kind?: PackKind,
 ): RunRecord | PacksNeeded {
-  const filled = packs.size === 0 ? run : filledRun(run, packs);
-  const missing = packsOf(filled.modules, kind);
-  return missing.size === 0 ? filled : new PacksNeeded(run, missing.keys());
+  const needed = shownPacks(run.modules, kind).filter((cid) => !packs.has(cid));
+  if (needed.length > 0) return new PacksNeeded(run, needed);
+  return packs.size === 0 ? run : filledRun(run, packs);
 }
 
-export function wholeModule(
+/** The same for one module. */
+export function readableModule(
   module: ModuleRecord,
   packs: LoadedPacks,
   kind?: PackKind,
 ): ModuleRecord | PacksNeeded {
-  const filled = packs.size === 0 ? module : filledModule(module, packs);
-  const missing = packsOf([filled], kind);
-  return missing.size === 0 ? filled : new PacksNeeded(module.run, missing.keys());
+  const needed = shownPacks([module], kind).filter((cid) => !packs.has(cid));
+  if (needed.length > 0) return new PacksNeeded(module.run, needed);
+  return packs.size === 0 ? module : filledModule(module, packs);
+}
+
+/** Returns a module with the logs of all its executions, or an error if one cannot be read. */
+export function withAllLogs(module: ModuleRecord, packs: LoadedPacks): ModuleRecord | SkeinError {
+  const filled = readableModule(module, packs, 'logs');
+  if (filled instanceof PacksNeeded) return filled;
+  const [cid] = packsOf([filled], 'logs').keys();
+  if (cid === undefined) return filled;
+  const message = `the log is unavailable, because no reachable node has blob ${cid}`;
+  return new SkeinError('BLOB_NOT_FOUND', message, { cid });
 }
 
 /** Runs a query that finds out as it goes which runs' values it needs. */
@@ -52,14 +79,17 @@ export function* withValuesOfRuns<T>(
   const known = new Map<RunRecord, RunRecord | PacksNeeded>();
   const answer = yield* query((run) => {
     if (!known.has(run) && !hasPackedValues(run)) return run;
-    const whole = known.get(run) ?? wholeRun(run, packs, 'values');
+    const whole = known.get(run) ?? readableRun(run, packs, 'values');
     known.set(run, whole);
     return whole instanceof PacksNeeded ? run : whole;
   });
   return [...known.values()].find((whole) => whole instanceof PacksNeeded) ?? answer;
 }
 
-/** Calls `ask` until it needs no more packs. The state may change while they are being read. */
+/**
+ * Calls `ask` until it needs no more packs. The state may change while they are being read. A pack
+ * that no reachable node has is passed as an empty one.
+ */
 export function* withPacks<T>(
   store: PackAccess,
   ask: (packs: LoadedPacks) => Flow<T | SkeinError>,
@@ -69,12 +99,13 @@ export function* withPacks<T>(
     const answer = yield* ask(packs);
     if (!(answer instanceof PacksNeeded)) return answer;
     for (const cid of answer.cids) {
-      const pack = packs.has(cid) ? new Error(`${cid} lacks an entry`) : yield* store.read(cid);
+      const pack = yield* store.read(cid);
       if (pack instanceof Error) {
         const code = isSkeinError(pack) ? pack.code : 'BLOB_STORE_FAILED';
-        return new SkeinError(code, `${answer.message}: ${pack.message}`, { cid });
+        if (code !== 'BLOB_NOT_FOUND')
+          return new SkeinError(code, `${answer.message}: ${pack.message}`, { cid });
       }
-      packs.set(cid, pack);
+      packs.set(cid, pack instanceof Error ? new Map() : pack);
     }
   }
 }

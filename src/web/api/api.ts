@@ -14,7 +14,7 @@ import type {
   StatusJson,
 } from '../../io/http/views/cluster.ts';
 import type { RunProgressJson } from '../../io/http/views/events.ts';
-import type { ModuleJson, RunTableJson } from '../../io/http/views/runs.ts';
+import type { ModuleExecutionsJson, ModuleJson, RunTableJson } from '../../io/http/views/runs.ts';
 import type { ModuleDefinitionJson, RunPipelineJson } from '../../io/http/views/specs.ts';
 import type { RunResultsJson } from '../../io/http/views/results.ts';
 import type { ProblemJson } from '../../io/http/views/common.ts';
@@ -41,6 +41,7 @@ export interface ApiResponses {
   readonly progress: RunProgressJson;
   readonly results: RunResultsJson;
   readonly module: ModuleJson;
+  readonly executions: ModuleExecutionsJson;
   readonly explanation: ModuleExplanationJson;
   readonly kept: RunExplanationJson;
   readonly queue: QueueJson;
@@ -61,10 +62,12 @@ export const paths = {
   triggers: () => 'triggers',
   runs: () => 'runs?limit=50',
   table: (run: string) => `runs/${encodeURIComponent(run)}/table`,
-  results: (run: string) => `runs/${encodeURIComponent(run)}/results`,
+  results: (run: string) => `runs/${encodeURIComponent(run)}/results?partial=true`,
   progress: (run: string) => `runs/${encodeURIComponent(run)}/progress`,
   module: (run: string, module: string) =>
-    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}`,
+    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}?partial=true`,
+  executions: (run: string, module: string) =>
+    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/executions`,
   explanation: (run: string, module: string) =>
     `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/explain`,
   kept: (run: string) => `runs/${encodeURIComponent(run)}/explain`,

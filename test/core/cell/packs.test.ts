@@ -21,6 +21,10 @@ import { retainedBy, SUBMITTED } from '../../../src/runtime/blobs/retained.ts';
 import { answerInSlices } from '../../../src/runtime/client/queries.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, isWhole } from './halves.ts';
+import type { Json } from '../../../src/core/cell/spec/types.ts';
+import type { RunView } from '../../../src/runtime/api.ts';
+import { VIEW_TAILS_BYTES_MAX } from '../../../src/runtime/limits.ts';
+import { PacksNeeded } from '../../../src/runtime/packs/filled.ts';
 
 const values = { curve: 'é'.repeat(150_000), best: { z: 1, a: [null] } };
 const cid = 'values' as Cid;
@@ -45,11 +49,11 @@ function started(level = PACKS_LEVEL) {
     end(0, { ...failed(), tail: 'first\n'.repeat(99) });
     end(0, { ...succeeded(values), tail: 'second\n'.repeat(99), logIndex: 'index' });
   };
-  const pack = (kind: PackKind): string => {
+  const pack = (kind: PackKind, size = 1): string => {
     const draft = runToCompletion((slice) => draftPack(record, kind, 0, slice));
     packs.set(kind as Cid, draft.entries);
     const entries = { modules: draft.modules, keys: [...draft.entries.keys()] };
-    return cell.refusal({ type: 'pack', run, kind, cid: kind as Cid, size: 1, ...entries });
+    return cell.refusal({ type: 'pack', run, kind, cid: kind as Cid, size, ...entries });
   };
   const finishAndPack = (): void => {
     fit();
@@ -107,6 +111,36 @@ test('queries answer the same after packing and a restart, and fail without the 
   assert.deepEqual(answers(copyOf(cell)), before);
   packs.clear();
   assert.ok(answers(cell).every((answer) => isSkeinError(answer, 'BLOB_NOT_FOUND')));
+});
+
+test('a view marks what it cannot include, and shows the rest', () => {
+  for (const [lost, logsBytes, expected] of [
+    ['values', 1, [{}, true, 693, undefined]],
+    ['logs', 1, [values, undefined, 0, true]],
+    ['none', VIEW_TAILS_BYTES_MAX + 1, [values, undefined, 0, true]],
+  ] as const) {
+    const { cell, record, packs, pack, finishAndPack } = started();
+    finishAndPack();
+    pack('logs', logsBytes);
+    const ask = (query: string, argument: Json): unknown => {
+      const loaded = new Map<Cid, Pack>();
+      for (;;) {
+        const answer = runToCompletion((slice) =>
+          answerInSlices(cell.state, () => ({}), query, argument, slice, loaded),
+        );
+        if (!(answer instanceof PacksNeeded)) return answer;
+        for (const one of answer.cids) loaded.set(one, one === lost ? new Map() : packs.get(one)!);
+      }
+    };
+    const fit = (ask('run', record.runId) as RunView).moduleList[0]!;
+    assert.deepEqual(
+      [fit.values, fit.valuesUnavailable, fit.tail.length, fit.tailOmitted],
+      expected,
+    );
+    if (lost === 'none') continue;
+    const logs = ask('moduleLogs', { run: record.runId, module: 'fit' });
+    assert.equal(isSkeinError(logs, 'BLOB_NOT_FOUND'), lost === 'logs');
+  }
 });
 
 test('a live run gives up its logs but keeps its values', () => {

@@ -16,6 +16,7 @@ import { oneLine, titleOf } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
 import type { Find } from './line-matcher.ts';
 import { searchModule, type Match } from './search-module.ts';
+import { getAvailable } from '../../client/available.ts';
 
 const grepCodes = { match: 0, noMatch: 1, error: 2 } as const;
 /** The number of logs that are read concurrently. */
@@ -62,7 +63,9 @@ export class LogSearch {
     for (const { runId, shortId } of runs) {
       if (this.#isOver) return;
       try {
-        await this.searchRun(await client.get<RunJson>(`/api/v1/runs/${runId}`, { signal }));
+        await this.searchRun(
+          await getAvailable<RunJson>(client, `/api/v1/runs/${runId}`, { signal }),
+        );
       } catch (error) {
         if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
         this.#reportGap(shortId, 'the run was deleted during the search');
@@ -178,6 +181,6 @@ function possiblyDroppedLogs({ moduleList, logsComplete }: RunJson): string[] {
     .filter(
       ({ items, phase }) => items === null && ['succeeded', 'failed', 'cached'].includes(phase),
     )
-    .filter(({ tail, log }) => tail === '' && log === null)
+    .filter(({ tail, tailOmitted, log }) => tail === '' && tailOmitted !== true && log === null)
     .map(({ name }) => name);
 }

@@ -29,6 +29,7 @@ import { withCacheOverrides } from '../../../pipeline/compile/cache-overrides.ts
 import type { DryRunJson } from '../../../io/http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
+import { getAvailable, reportUnavailable } from '../../client/available.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
@@ -49,7 +50,8 @@ export class Resumption {
 
   /** @throws SkeinError RUN_NOT_FOUND, RUN_LIVE, RUN_SPEC_GONE */
   static async of(io: CliIo, client: Client, run: string, flags: ResumeFlags): Promise<Resumption> {
-    const view = await client.get<RunJson>(
+    const view = await getAvailable<RunJson>(
+      client,
       `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
     );
     if (view.finishedAt === null)
@@ -57,6 +59,7 @@ export class Resumption {
         hint: `Wait for it or cancel it first. To continue a paused run, use \`skein runs resume ${view.shortId}\`.`,
       });
     const spec = await client.get<RunSpec>(`/api/v1/runs/${view.runId}/spec`);
+    reportUnavailable(io, view.moduleList, 'Those results cannot be reused.');
     return new Resumption(io, client, view, spec, flags);
   }
 

@@ -18,6 +18,7 @@ import {
   type ResultColumn,
   type ResultRow,
 } from '../../output/result-table.ts';
+import { getAvailable, reportUnavailable } from '../../client/available.ts';
 
 const formats = ['table', 'csv', 'json', 'yaml', 'jsonl'] as const;
 
@@ -64,7 +65,10 @@ async function printResults(
   { output, sort, reverse = false, ...endpoint }: ResultsFlags,
 ): Promise<ExitCode> {
   const client = clientFor(io, endpoint);
-  const all = await client.get<RunResultsJson>(`/api/v1/runs/${encodeURIComponent(run)}/results`);
+  const all = await getAvailable<RunResultsJson>(
+    client,
+    `/api/v1/runs/${encodeURIComponent(run)}/results`,
+  );
   const chosen =
     module === undefined
       ? sweepRows(all.rows)
@@ -90,6 +94,8 @@ async function printResults(
       name: ({ name }) => name,
       empty: 'No results.',
     });
+  // All rows count, because the fields of an item may come from another module's values.
+  if (reportUnavailable(io, all.rows)) return exitCodes.runFailed;
   const dropped = rows.filter(({ valuesDropped }) => valuesDropped).length;
   if (dropped === 0) return exitCodes.ok;
   line(

@@ -17,6 +17,7 @@ import { explainedBlocks, memoryBlock, policyLine, summaryBlock } from '../../ou
 import { table, type Column } from '../../output/table.ts';
 import { clientFor } from '../../command.ts';
 import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
+import { getAvailable, reportUnavailable } from '../../client/available.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
@@ -78,7 +79,8 @@ export async function viewPipeline(io: CliIo, run: string, flags: ViewFlags): Pr
 
 export async function view(io: CliIo, run: string, flags: ViewFlags): Promise<ExitCode> {
   const client = clientFor(io, flags);
-  const found = await client.get<RunJson>(
+  const found = await getAvailable<RunJson>(
+    client,
     `/api/v1/runs/${encodeURIComponent(run)}${flags.strong === true ? '?consistency=strong' : ''}`,
   );
   const people = flags.output === 'table' || flags.output === 'wide';
@@ -107,7 +109,7 @@ export async function view(io: CliIo, run: string, flags: ViewFlags): Promise<Ex
       flags.output === 'wide',
     ),
   );
-  return exitCodes.ok;
+  return reportUnavailable(io, found.moduleList) ? exitCodes.runFailed : exitCodes.ok;
 }
 
 function describeRun(

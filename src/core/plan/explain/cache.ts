@@ -197,6 +197,10 @@ function* counterpart(
 
 function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord): CacheExplanation {
   const { run } = earlier;
+  if (earlier.outcome?.packedValues !== undefined) {
+    const text = `not cached: no reachable node has the output values of run ${run.shortId}`;
+    return verdict('evicted', text, run);
+  }
   if (earlier.outcome?.valuesCut === true) {
     const text = `not cached: the result of run ${run.shortId} was evicted, because that run's output values were too large to keep`;
     return verdict('evicted', text, run);

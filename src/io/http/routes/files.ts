@@ -34,10 +34,10 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       answer: runArtifactsSchema,
     },
     async ({ params, query: { module } }) => {
-      const { runId, moduleList } = await api.run(params.run);
+      const { runId, moduleList } = await api.run(params.run, { partial: true });
       // An unknown module selects the first page.
       const found = module?.includes(' (')
-        ? await api.moduleOf(runId, module).catch(() => undefined)
+        ? await api.moduleOf(runId, module, { partial: true }).catch(() => undefined)
         : undefined;
       return presentArtifacts(moduleList, found?.name ?? module);
     },
@@ -55,9 +55,9 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       answer: 'bytes',
     },
     async ({ params, query: { module: wanted, layout } }, reply) => {
-      const run = await api.run(params.run);
+      const run = await api.run(params.run, { partial: true });
       const modules = await selectModules(run, wanted, async (name) =>
-        api.moduleOf(run.runId, name),
+        api.moduleOf(run.runId, name, { partial: true }),
       );
       // A single root directory keeps the extracted files together.
       const root = `${safeDirectoryName(run.name)}-${run.shortId}`;

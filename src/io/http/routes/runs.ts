@@ -5,7 +5,7 @@ import type { RunId } from '../../../core/lib/ids.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { EncodedSpec } from '../../../protocol/spec-codec.ts';
-import type { NodeApi, SubmitAnswer } from '../../../runtime/api.ts';
+import type { NodeApi, ReadOptions, SubmitAnswer } from '../../../runtime/api.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import { sendLarge } from '../server/large-json.ts';
 import * as queue from '../views/queue.ts';
@@ -21,6 +21,7 @@ import {
   rerunBodySchema,
   runEventsQuerySchema,
   runQuerySchema,
+  valuesQuerySchema,
   runsQuerySchema,
   sequenceSchema,
 } from '../server/schemas.ts';
@@ -74,11 +75,11 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
     {
       summary: 'Get a run with its modules',
       role: 'viewer',
-      query: runQuerySchema,
+      query: valuesQuerySchema,
       answer: runView.runViewSchema,
     },
-    async ({ params: { run }, query: { consistency = 'local' } }, reply) =>
-      sendLarge(reply, runView.lazyRunJson(await api.run(run, { consistency }))),
+    async ({ params: { run }, query }, reply) =>
+      sendLarge(reply, runView.lazyRunJson(await api.run(run, readOptions(query)))),
   );
   runVerbs(app, init);
   route(
@@ -98,6 +99,11 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
   );
   detailRoutes(app, api);
   eventRoutes(app, api, new RunStreams(api, streams, new StatusBroadcaster(api, httpUrl)));
+}
+
+function readOptions(query: z.output<typeof valuesQuerySchema>): ReadOptions {
+  const { consistency = 'local', partial } = query;
+  return { consistency, ...(partial === 'true' && { partial: true }) };
 }
 
 function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
@@ -189,15 +195,15 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       summary: 'Get the output values of each module or item of a run',
       role: 'viewer',
-      query: runQuerySchema,
+      query: valuesQuerySchema,
       answer: runResultsSchema,
     },
-    async ({ params: { run }, query: { consistency = 'local' } }, reply) => {
+    async ({ params: { run }, query }, reply) => {
       if (api.results === undefined)
         throw new SkeinError('REQUEST_INVALID', 'This node does not provide results', {
           status: 501,
         });
-      return sendLarge(reply, await api.results(run, { consistency }));
+      return sendLarge(reply, await api.results(run, readOptions(query)));
     },
   );
   route(
@@ -207,11 +213,11 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       summary: 'Get a module',
       role: 'viewer',
-      query: runQuerySchema,
+      query: valuesQuerySchema,
       answer: runView.moduleSchema,
     },
-    async ({ params: { run, module }, query: { consistency = 'local' } }) =>
-      runView.presentModule(await api.moduleOf(run, module, { consistency })),
+    async ({ params: { run, module }, query }) =>
+      runView.presentModule(await api.moduleOf(run, module, readOptions(query))),
   );
   route(
     app,
@@ -234,11 +240,11 @@ function detailRoutes(app: FastifyInstance, api: NodeApi): void {
     {
       summary: 'List the modules of a run',
       role: 'viewer',
-      query: runQuerySchema,
+      query: valuesQuerySchema,
       answer: runView.moduleListSchema,
     },
-    async ({ params: { run }, query: { consistency = 'local' } }, reply) =>
-      sendLarge(reply, runView.lazyModuleListJson(await api.run(run, { consistency }))),
+    async ({ params: { run }, query }, reply) =>
+      sendLarge(reply, runView.lazyModuleListJson(await api.run(run, readOptions(query)))),
   );
   route(
     app,

@@ -75,7 +75,10 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
     },
     async ({ params: { run, module: name } }): Promise<ModuleDefinitionJson> => {
       const { runId } = await api.summary(run);
-      const [spec, view] = await Promise.all([api.spec(runId), api.moduleOf(runId, name)]);
+      const [spec, view] = await Promise.all([
+        api.spec(runId),
+        api.moduleOf(runId, name, { partial: true }),
+      ]);
       const found = spec.modules.find((module) => module.name === (view.item?.of ?? view.name))!;
       const told = presentModuleDefinition(
         runId,

@@ -452,6 +452,11 @@ export const runsQuerySchema = z.strictObject({
 export const runQuerySchema = z.strictObject({
   consistency: consistencySchema,
 });
+export const valuesQuerySchema = runQuerySchema.extend({
+  partial: z.enum(['true', 'false']).optional().meta({
+    description: 'Mark output values that no reachable node has, instead of failing',
+  }),
+});
 export const logPositionSchema = z
   .string()
   .regex(/^(?:0|\d{1,15}\.\d{1,15})$/, 'must be the ID of an event of this stream');

@@ -37,7 +37,7 @@ export async function* runLog(
   run: string,
   { follow, withServices = false, ...options }: RunLogOptions,
 ): AsyncGenerator<RunLogEvent, void, void> {
-  const { runId, phase, moduleList } = await api.run(run);
+  const { runId, phase, moduleList } = await api.run(run, { partial: true });
   const servicesIn = (event: LogEvent): readonly string[] =>
     withServices && event.type === 'execution' ? (event.services ?? []) : [];
   if (!follow || isFinalPhase(phase)) {
@@ -89,11 +89,12 @@ function hasLog({ type, module, phase, printed, attempt, items }: RunEvent): boo
 function printing(modules: readonly ModuleView[]): string[] {
   return modules
     .filter(
-      ({ items, phase, tail, log, earlierExecutions }) =>
+      ({ items, phase, tail, tailOmitted, log, earlierExecutions }) =>
         items === null &&
         (phase === 'running' ||
           phase === 'claimed' ||
           tail !== '' ||
+          tailOmitted === true ||
           log !== null ||
           earlierExecutions > 0),
     )

@@ -172,8 +172,9 @@ export class RunStreams {
 
   async #finalText(runId: string): Promise<readonly Buffer[]> {
     const chunks: Buffer[] = [];
-    for await (const chunk of jsonChunks(lazyRunJson(await this.#api.run(runId))))
-      chunks.push(chunk);
+    // A stream cannot report an error, and its client would reconnect forever.
+    const view = await this.#api.run(runId, { partial: true });
+    for await (const chunk of jsonChunks(lazyRunJson(view))) chunks.push(chunk);
     return chunks;
   }
 }

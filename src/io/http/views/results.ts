@@ -1,7 +1,7 @@
 /** The response schema for the results of a run. */
 import * as z from 'zod';
 import { values } from './common.ts';
-import { modulePhase } from './runs.ts';
+import { modulePhase, valuesUnavailable } from './runs.ts';
 
 export const runResultsSchema = z
   .strictObject({
@@ -23,8 +23,10 @@ export const runResultsSchema = z
           }),
           values,
           valuesDropped: z.boolean().meta({
-            description: 'Whether an older version dropped the values when the run finished',
+            description:
+              'Whether the values are missing: an older version dropped them, or they are unavailable',
           }),
+          valuesUnavailable,
         }),
       )
       .readonly(),

@@ -149,6 +149,10 @@ const memoryShape = {
   memoryAsked: count.exactOptional().meta({ description: 'Reserved memory in bytes' }),
 };
 
+export const valuesUnavailable = z.literal(true).exactOptional().meta({
+  description: 'Set if `values` is empty because no reachable node has them',
+});
+
 const moduleView = z.strictObject({
   name: z.string(),
   item: z
@@ -176,6 +180,11 @@ const moduleView = z.strictObject({
   exitCode: z.int().nullable(),
   error: moduleError,
   tail: z.string(),
+  valuesUnavailable,
+  tailOmitted: z.literal(true).exactOptional().meta({
+    description:
+      "Set if `tail` is empty because it is unreachable, or too much for one response. Read the module's log instead",
+  }),
   log: logRef,
   earlierExecutions: count.meta({
     description: 'Number of superseded executions, including those whose logs were lost',

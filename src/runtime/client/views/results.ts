@@ -72,5 +72,6 @@ function rowOf(module: ModuleRecord, item: Fields): ResultRow {
     item,
     values: outcome?.values ?? {},
     valuesDropped: outcome?.valuesCut === true,
+    ...(outcome?.packedValues && { valuesUnavailable: true }),
   };
 }

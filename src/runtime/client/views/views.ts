@@ -281,6 +281,8 @@ export function moduleView(
     exitCode: outcome?.exitCode ?? null,
     error: shownError(outcome?.error),
     tail: outcome?.tail ?? '',
+    ...(outcome?.packedValues && { valuesUnavailable: true }),
+    ...(outcome?.packedLog && { tailOmitted: true }),
     log: shownLog(outcome?.log),
     earlierExecutions: module.executions.length,
     files: outcome?.files ?? {},

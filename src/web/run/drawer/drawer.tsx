@@ -101,7 +101,7 @@ function Module({ model, position }: { model: RunModel; position: number }) {
   const yet = state === 'running' || state === 'ready' || state === 'waiting' ? ' yet' : '';
   const content = () => {
     if (pane === 'logs')
-      return model.startedAt[position] === 0 && !module?.tail ? (
+      return model.startedAt[position] === 0 && !module?.tail && !module?.tailOmitted ? (
         <Empty icon="terminal" title={`No logs${yet}`}>
           {yet === '' ? 'This module did not run on a node.' : 'This module has not started.'}
         </Empty>
@@ -120,6 +120,12 @@ function Module({ model, position }: { model: RunModel; position: number }) {
       return (
         <Empty icon="warning" title="This could not be loaded">
           {problem}
+        </Empty>
+      );
+    if (pane === 'outputs' && module?.valuesUnavailable === true)
+      return (
+        <Empty icon="warning" title="The outputs are unavailable">
+          No reachable node has them. Start the nodes that are offline.
         </Empty>
       );
     if (counts[pane] === 0 && module !== undefined)

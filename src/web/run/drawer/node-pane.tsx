@@ -11,7 +11,7 @@ const outcomes: Readonly<Record<string, string>> = { lost: 'node lost', returned
 
 export function NodePane({ run, module }: { run: string; module: ModuleJson }) {
   const { name, node, phase, fence, holders, copy, error, limits } = module;
-  const path = `${paths.module(run, name)}/executions`;
+  const path = paths.executions(run, name);
   const { executions = [] } = useJson<ModuleExecutionsJson>(path, `${phase} ${fence}`).value ?? {};
   if (node === '' && executions.length === 0)
     return <Empty icon="nodes" title="This module has not run on a node" />;

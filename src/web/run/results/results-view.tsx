@@ -193,8 +193,10 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
         )}
         {dropped === 0 ? null : (
           <footer class="card-foot">
-            The values of {amount(dropped, 'row')} are missing, because an older version of Skein
-            dropped them.
+            The values of {amount(dropped, 'row')} are missing, because{' '}
+            {sweep.rows.some(({ valuesUnavailable }) => valuesUnavailable === true)
+              ? 'no reachable node has them.'
+              : 'an older version of Skein dropped them.'}
           </footer>
         )}
       </section>
