@@ -51,6 +51,8 @@ export interface Execution {
   readonly replacesResults?: boolean;
   /** For `cache: strict`: the parameters that `params` omits, and whether to hide `item.index`. */
   readonly withheld?: { readonly params: readonly string[]; readonly index: boolean };
+  /** The parameters of a cached function whose reads its runner reports. */
+  readonly watchedParams?: readonly string[];
   /** If the installed packages have one of these digests, a cached result is reused instead. */
   readonly reusablePackages?: readonly string[];
   /** Whether services print to the module's log, because the cell cannot keep their own logs. */

@@ -112,6 +112,18 @@ const staleResults = struct({
   /** The modules whose results were made with other values of `params`. */
   oldParams: values(position, limits.MODULES_PER_RUN_MAX),
   params: values(name, limits.ENTRIES_PER_RECORD_MAX),
+  /** The other parts of cache keys that have changed, with the modules whose results predate that. */
+  ignored: added(
+    6,
+    list(
+      struct({
+        kind: choice('setting', 'parameter'),
+        name,
+        modules: values(position, limits.MODULES_PER_RUN_MAX),
+      }),
+      limits.MODULES_PER_RUN_MAX,
+    ),
+  ),
 });
 
 const resumes = struct({

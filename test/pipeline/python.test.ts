@@ -126,15 +126,13 @@ test('a function may be defined, assigned or imported, but only at the top level
 });
 
 test('the cache key covers whatever the code may read about its run', () => {
-  const reads = (code: string, sources?: string[]): string =>
-    pythonReads(JSON.stringify({ files: { 'a.py': '', 'b.py': code } }), 'clips', sources).join();
+  const reads = (code: string, hasSource = false): string =>
+    pythonReads(JSON.stringify({ files: { 'a.py': '', 'b.py': code } }), 'clips', hasSource).join();
   assert.equal(reads('model.eval(ctx.item)'), '');
   assert.equal(reads('(ctx.\nparams)'), 'params');
   assert.equal(reads('ctx.item_index, ctx.module, "clips"'), 'index,name,list');
   assert.equal(reads('vars(ctx)'), 'params,index,name,list');
-  assert.equal(reads('clips = ctx.params["a"]', []), 'params,index,name');
-  assert.equal(reads('ctx.params.items()', []), 'params,index,name,list');
-  assert.equal(reads('', ['p["clips"]']), 'params,index,name,list');
+  assert.equal(reads('', true), 'params,index,name,list');
 });
 
 test('`uses` must name the function, and prints back as written', async () => {

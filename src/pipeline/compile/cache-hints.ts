@@ -4,7 +4,6 @@
  * its code mentions. See `core/cell/cache/scope.ts`.
  */
 import { createReadStream } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { digestsOfFiles, filesOfParam } from '../../core/cell/spec/files.ts';
 import { sourceParam } from '../../core/cell/spec/source.ts';
@@ -72,7 +71,6 @@ export async function cacheHintsOf(
       filesIn(folder, sources).flatMap((one) => (one.size > SEARCHED_BYTES_MAX ? one.file : [])),
     ),
   );
-  const pythonIn = once((folder) => pythonTexts(folder, sources));
   const byContent = once((folder) => pipelineFileByContent(folder, origin.text, sources));
   const ofList = once((param) => itemDigestsOf(param, sources));
   const all = new Map<string, CacheHints>();
@@ -91,12 +89,16 @@ export async function cacheHintsOf(
     const files = module.source === null ? noCode : await ofFolder(module.source);
     const bundle = action && sources.bundles?.get(action.file);
     let reads = files.reads;
-    if (action !== undefined && isPythonPath(action.file)) {
-      const texts = folder === null ? undefined : list === undefined ? [] : await pythonIn(folder);
-      reads = pythonReads(bundle?.source, list, texts);
-    } else if (action !== undefined) reads = functionReads(bundle?.source, list);
-    else if (foreach !== null && folder !== null)
-      reads = [...new Set([...reads, ...(await inLargeFiles(folder))])].sort();
+    if (action !== undefined && isPythonPath(action.file))
+      reads = pythonReads(bundle?.source, list, folder !== null);
+    else if (action !== undefined) reads = functionReads(bundle?.source, list);
+    else if (foreach !== null && folder !== null) {
+      // Any other mention would change which parameters the module is given.
+      const more = (await inLargeFiles(folder)).filter(
+        (what) => what === 'index' || what === 'name',
+      );
+      reads = [...new Set([...reads, ...more])].sort();
+    }
     const code = own(sources.earlier, module.name) ?? { ...files, reads };
     const lacksFile = module.strictCache === true && folder !== null && code.pipelineFile === '';
     all.set(module.name, {
@@ -191,14 +193,6 @@ async function pipelineFileByContent(
   return (
     found && { pipelineFile: found.path, sourceDigest: digestWithout(found.path, tree, files) }
   );
-}
-
-async function pythonTexts(folder: string, sources: HintSources): Promise<string[]> {
-  const texts: string[] = [];
-  // A file that has been deleted since it was found is not sent either.
-  for (const { file } of filesIn(folder, sources))
-    if (isPythonPath(file)) texts.push(await readFile(file, 'utf8').catch(() => ''));
-  return texts;
 }
 
 async function variablesMentioned(files: readonly string[]): Promise<Reads> {

@@ -3,7 +3,6 @@ import {
   differences,
   resourceParts,
   specParts,
-  subjectOf,
   type CachePart,
 } from '../../core/cell/cache/parts.ts';
 import { cacheScope, usesPackages } from '../../core/cell/cache/scope.ts';
@@ -13,16 +12,24 @@ import { isSourceParam } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import { scriptOf } from '../../records/actions.ts';
+import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 
 export interface ModuleChanges {
   /** Why an earlier success does not stand for the module any more, or ''. */
   readonly change: string;
   readonly hasNewSource: boolean;
   /**
-   * What else would or may be a cache miss, and does not keep a resume from reusing the success.
-   * Changed values of parameters are left out, because `staleRecord` has them.
+   * What else would be a cache miss, and does not keep a resume from reusing the success. Changed
+   * values of parameters are left out, because `staleRecord` has them.
    */
-  readonly ignored: readonly string[];
+  readonly ignored: readonly IgnoredPart[];
+  /** Names the parts of the cache key that a result does not record, so they may have changed. */
+  readonly unchecked: readonly string[];
+}
+
+export interface IgnoredPart {
+  readonly kind: 'setting' | 'parameter';
+  readonly name: string;
 }
 
 /** The settings that users change to get a failed run through. */
@@ -65,13 +72,25 @@ export function compareModules(
     change: isRedefined ? 'its definition has changed' : change,
     hasNewSource: inputs.some(isSourceParam) && ofKind('source', 'pipeline-file').length > 0,
     ignored: [
-      ...[...settings, ...params.filter(({ name }) => isRemoved(name) || isFiles(name))].map(
-        subjectOf,
-      ),
+      ...settings.map(({ name }): IgnoredPart => ({ kind: 'setting', name })),
+      ...params
+        .filter(({ name }) => isRemoved(name) || isFiles(name))
+        .map(({ name }): IgnoredPart => ({ kind: 'parameter', name })),
+      ...(platformOf(module) === platformOf(then.modules[earlier]!)
+        ? []
+        : [{ kind: 'setting', name: 'requires' } as const]),
+    ],
+    unchecked: [
       ...(module.secrets ?? []).map((name) => `secret ${name}`),
       ...(usesPackages(module) ? ['the packages that uv installs'] : []),
     ],
   };
+}
+
+/** Describes the requirements that decide the platform in a cache key. */
+function platformOf({ requires: { os, arch, tools, gpu } }: ModuleSpec): string {
+  const named = Object.entries(tools).filter(([tool]) => !isOwnTool(tool));
+  return jsonText([os, arch, Object.fromEntries(named), gpu?.count ?? 0]);
 }
 
 function partsOf(spec: RunSpec, position: number): CachePart[] {

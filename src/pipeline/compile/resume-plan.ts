@@ -5,7 +5,7 @@ import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { ResumedModule, Resumes } from '../../records/run.ts';
-import { compareModules } from './resume-changes.ts';
+import { compareModules, type IgnoredPart } from './resume-changes.ts';
 import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.ts';
 import { usesImages } from '../../core/cell/images/pins.ts';
 
@@ -19,6 +19,8 @@ export interface ComparedRun {
 export interface EarlierRun extends ComparedRun {
   /** The indexes of the succeeded items of each module. A module without items has the index 0. */
   readonly successes: ReadonlyMap<string, ReadonlySet<number>>;
+  /** The indexes of each module's items whose function did not read its position. */
+  readonly movable?: ReadonlyMap<string, ReadonlySet<number>>;
   /** The modules that have nothing left to do. */
   readonly finished: ReadonlySet<string>;
   /** The results that the run itself took over although they were out of date. */
@@ -31,6 +33,11 @@ export interface StaleResults {
   readonly oldParams: ReadonlySet<string>;
   /** The parameters that have changed since the results of `oldParams` were made. */
   readonly params: readonly string[];
+  /** What else has changed since the results of some modules were made. */
+  readonly ignored: readonly {
+    readonly part: IgnoredPart;
+    readonly modules: ReadonlySet<string>;
+  }[];
 }
 
 /**
@@ -46,7 +53,10 @@ export function staleResults(
   const stale = resumes?.stale;
   const oldParams = named(stale?.oldParams);
   const params = oldParams.size === 0 ? [] : stale!.params;
-  return { oldSource: named(stale?.oldSource), oldParams, params };
+  const ignored = (stale?.ignored ?? [])
+    .map(({ modules: positions, ...part }) => ({ part, modules: named(positions) }))
+    .filter((each) => each.modules.size > 0);
+  return { oldSource: named(stale?.oldSource), oldParams, params, ignored };
 }
 
 /** Returns which of the results that a new run reuses are out of date, or undefined if none is. */
@@ -63,7 +73,16 @@ export function staleRecord(
   const params = valueParams(now).filter((name) => changed.has(name) || earlier.has(name));
   const oldSource = positions(kept.filter(({ hasNewSource }) => hasNewSource));
   const oldParams = positions(params.some((name) => changed.has(name)) ? kept : inherited);
-  return oldSource.length + oldParams.length === 0 ? undefined : { oldSource, oldParams, params };
+  const byPart = Map.groupBy(
+    kept.flatMap((verdict) => verdict.ignored.map((part) => ({ part, at: verdict.entry!.module }))),
+    ({ part }) => `${part.kind} ${part.name}`,
+  );
+  const ignored = Array.from(byPart.values(), (group) => ({
+    ...group[0]!.part,
+    modules: [...new Set(group.map(({ at }) => at))],
+  }));
+  if (oldSource.length + oldParams.length + ignored.length === 0) return undefined;
+  return { oldSource, oldParams, params, ...(ignored.length > 0 && { ignored }) };
 }
 
 function valueParams({ params }: RunSpec): string[] {
@@ -100,8 +119,9 @@ export interface Verdict {
   readonly hasNewSource: boolean;
   /** Whether some items run again only because they may read their position, which has changed. */
   readonly hasMovedItems: boolean;
-  /** See `ModuleChanges.ignored`. */
-  readonly ignored: readonly string[];
+  /** See `ModuleChanges.ignored`. It includes what earlier resumes ignored. */
+  readonly ignored: readonly IgnoredPart[];
+  readonly unchecked: readonly string[];
 }
 
 export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overrides): Verdict[] {
@@ -118,9 +138,10 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
       module.wait === undefined && overrides.reuse.has(name) && shapeOf(module) === shapeOf(old);
     const matched = matchItems(itemKeys(now, module), itemKeys(then, old), successes);
     // An item that can read its index may do other work at another index.
-    const keepsPlace = !forced && mayUseIndex(now.spec, position);
+    const keepsPlace = (item: number): boolean =>
+      !forced && mayUseIndex(now.spec, position, then.movable?.get(name)?.has(item) === true);
     const items = matched?.map((item, at) =>
-      keepsPlace && indexOfItem(old, item - 1) !== indexOfItem(module, at) ? 0 : item,
+      keepsPlace(item - 1) && indexOfItem(old, item - 1) !== indexOfItem(module, at) ? 0 : item,
     );
     const isEffectful = module.effectful || old.effectful;
     const compared = compareModules(now.spec, position, then.spec, earlier, changed);
@@ -129,13 +150,15 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     if (change === '' && isEffectful && hasMovedItems) change = 'its items have other indexes';
     if (overrides.rerun.has(name)) change = 'it is named in --rerun';
     const hasNewSource = then.stale?.oldSource.has(name) === true || compared.hasNewSource;
+    const inherited = then.stale?.ignored.filter(({ modules }) => modules.has(name)) ?? [];
     const verdict = {
       name,
       isEffectful,
       change,
       hasNewSource,
       hasMovedItems,
-      ignored: compared.ignored,
+      ignored: [...compared.ignored, ...inherited.map(({ part }) => part)],
+      unchecked: compared.unchecked,
     };
     if (change !== '') {
       verdicts.set(name, verdict);

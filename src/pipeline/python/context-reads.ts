@@ -1,7 +1,4 @@
-/**
- * Finds which facts about its run a Python function mentions. `list` decides whether an item is
- * given the parameter that it iterates over. The others matter only to cache keys of level 5.
- */
+/** Finds which facts about its run a Python function may read, for its cache key. */
 import type { CacheHints } from '../../records/module.ts';
 
 type Reads = CacheHints['reads'];
@@ -14,19 +11,15 @@ const INDIRECT =
 /**
  * @param bundle The text of the bundle, if it is at hand.
  * @param list The file parameter that the module iterates over.
- * @param sources The text of the Python files in the module's `source`, if it has one.
+ * @param hasSource Whether the module has source files, from which it can import unseen code.
  */
 export function pythonReads(
   bundle: string | undefined,
   list: string | undefined,
-  sources: readonly string[] | undefined,
+  hasSource: boolean,
 ): Reads {
-  if (bundle === undefined) return EVERYTHING;
+  if (bundle === undefined || hasSource) return EVERYTHING;
   const code = Object.values((JSON.parse(bundle) as { files: object }).files).join('\n');
-  if (sources !== undefined)
-    return list === undefined || [code, ...sources].some((text) => mayReadParam(text, list))
-      ? EVERYTHING
-      : EVERYTHING.filter((what) => what !== 'list');
   if (INDIRECT.test(code)) return EVERYTHING;
   const mentioned: Readonly<Record<Reads[number], boolean>> = {
     params: /\bparams\b/.test(code),
@@ -35,11 +28,4 @@ export function pythonReads(
     list: list !== undefined && code.includes(list),
   };
   return EVERYTHING.filter((what) => mentioned[what]);
-}
-
-/** Matches a use of the parameters other than by a literal key. */
-const ANY_PARAM = /\.\s*params\b(?!\s*(?:\[|\.get\()\s*["'][\w-]+["']\s*[\]),])|["']params["']/;
-
-function mayReadParam(code: string, name: string): boolean {
-  return ANY_PARAM.test(code) || code.includes(`"${name}"`) || code.includes(`'${name}'`);
 }

@@ -213,6 +213,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
    * it currently requests. 0 means none.
    */
   readonly memoryAsked?: number;
+  /** Set if a function made this item's result without reading its index from the context. */
+  readonly indexUnread?: true;
   /** Output values by name. */
   readonly values: Readonly<Record<string, Json>>;
   readonly exitCode: number | null;

@@ -14,7 +14,12 @@ import type { Execution } from '../../ports/executor.ts';
 import { listedOutputs, type ItemSource } from '../../core/cell/state/foreach.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
 import { legacyKey } from '../../core/cell/state/idempotency.ts';
-import { visibleParams, visibleTrigger, withheldFrom } from '../../core/cell/cache/scope.ts';
+import {
+  cacheScope,
+  visibleParams,
+  visibleTrigger,
+  withheldFrom,
+} from '../../core/cell/cache/scope.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 
@@ -40,6 +45,9 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     env: spec.env,
     ...(trigger && { trigger }),
     ...(template.strictCache === true && { withheld: withheldFrom(spec, templateOf(item)) }),
+    ...(template.cache === true && {
+      watchedParams: cacheScope(spec, templateOf(item)).watchedParams,
+    }),
     ...(item.reusablePackages && { reusablePackages: item.reusablePackages }),
     ...(spec.keepFailed === true && { keepFailed: true }),
     ...((spec.noCache === true || spec.repeats !== undefined) && { replacesResults: true }),

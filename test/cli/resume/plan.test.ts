@@ -4,11 +4,16 @@ import test from 'node:test';
 import {
   planCheckpoints,
   planResume,
+  staleRecord,
+  staleResults,
   type Verdict,
 } from '../../../src/pipeline/compile/resume-plan.ts';
 import { checkEffects, reportLines } from '../../../src/cli/commands/resume/report.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
+import { subjectOf } from '../../../src/core/cell/cache/parts.ts';
+import { module, spec } from '../../core/cell/cells.ts';
+import { list, over } from '../../core/cell/foreach-cells.ts';
 
 const TEXT = `
 params: { crf: { default: '23' }, other: { default: a } }
@@ -106,10 +111,44 @@ test('a resume names the parts of a cache key that it ignores', async () => {
   const cases = [
     ['timeout: 1m', 'timeout: 2m', []],
     ['timeout: 1m', 'requires: { memory: 1GB }', ['`requires.memory`']],
+    ['timeout: 1m', 'requires: { tools: [make] }', ['`requires`']],
     [', other: { default: a }', '', ['parameter other']],
   ] as const;
   for (const [from, to, ignored] of cases) {
     const [build] = await plan(from, to);
-    assert.deepEqual([build!.change, build!.ignored], ['', ignored]);
+    assert.deepEqual([build!.change, build!.ignored.map(subjectOf)], ['', ignored]);
   }
+});
+
+const succeeded = { successes: new Map([['a', new Set([0, 1])]]), finished: new Set(['a']) };
+const runOf = (sketch: Parameters<typeof module>[2]) => ({
+  spec: spec([module('a', [], sketch)]),
+  files: new Map<string, string[]>(),
+});
+
+test('a second resume still names what the first one ignored', () => {
+  const first = { ...runOf({ secrets: ['TOKEN'] }), ...succeeded };
+  const now = runOf({ secrets: ['TOKEN'], requires: { memory: 64 } });
+  const stale = staleRecord(now.spec, first, planResume(now, first, none))!;
+  const stored = { ...now.spec, resumes: { run: 'abcd', modules: [], stale } };
+  const report = (reused: string[]): string | undefined => {
+    const second = { ...now, ...succeeded, stale: staleResults(stored, new Set(reused)) };
+    return reportLines(planResume(now, second, none), 'abcd', []).at(-1);
+  };
+  assert.equal(
+    report(['a']),
+    '  Reused results ignore any change to: `requires.memory`, secret TOKEN',
+  );
+  assert.equal(report([]), '  Reused results ignore any change to: secret TOKEN');
+});
+
+test('a moved item is reused if its function did not read the position', () => {
+  const action = { type: 'python', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f' } as const;
+  const movable = new Map([['a', new Set([1])]]);
+  const reused = (env: Record<string, string>): readonly number[] | undefined => {
+    const then = { ...runOf({ action, env, ...over(list('x', 'y')) }), ...succeeded, movable };
+    return planResume(runOf({ action, env, ...over(list('y', 'x')) }), then, none)[0]!.entry?.items;
+  };
+  assert.deepEqual(reused({}), [2, 0]);
+  assert.deepEqual(reused({ AT: '${{ item.index }}' }), [0, 0]);
 });

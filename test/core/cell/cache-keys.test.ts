@@ -1,5 +1,6 @@
 /** A cache key has everything that a module is given, and the log carries the keys. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { ALL_CONTEXT_BITS, CONTEXT_BITS } from '../../../src/core/cell/cache/context-bits.ts';
 import { ALL_UNREAD } from '../../../src/core/cell/cache/released/scope.ts';
@@ -7,14 +8,14 @@ import { visibleParams } from '../../../src/core/cell/cache/scope.ts';
 import { apply } from '../../../src/core/cell/cell.ts';
 import { REUSE_REQUESTED } from '../../../src/core/cell/images/pins.ts';
 import { reusablePackages, withLookups } from '../../../src/core/cell/lookups/lookups.ts';
-import { stateHash } from '../../../src/core/cell/snapshot/snapshot.ts';
+import { fromSections, stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
 import type { Command, ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { explainCache } from '../../../src/core/plan/explain/cache.ts';
 import { decodeCommand, encodeCommand } from '../../../src/protocol/command-codec.ts';
 import { Bed, cached, command, hints, tree } from './cache-bed.ts';
-import { failed, module, spec, succeeded, type ModuleSketch } from './cells.ts';
+import { failed, hooks, module, spec, succeeded, type ModuleSketch } from './cells.ts';
 import { cids, list, over, valueOf } from './foreach-cells.ts';
 
 const code = { bundle: 'f'.repeat(64), export: 'f', sourceName: 'f' };
@@ -63,6 +64,11 @@ test('a change of what a module is given is a miss, and any other change is a hi
     'a chain without outputs': [setup, 0, true],
     'parameters that were read': [rate(script), reads(CONTEXT_BITS.params), true],
     'parameters that were not': [rate(script), CONTEXT_BITS.params, false],
+    'a new parameter that was not': [
+      (n) => [one(script), { params: n === 0 ? {} : { rate: 1 } }],
+      CONTEXT_BITS.params,
+      true,
+    ],
     'a name that was read': [name, reads(CONTEXT_BITS.names), true],
     'a name that was not': [name, CONTEXT_BITS.names, false],
     'a position that was read': [order(script), reads(CONTEXT_BITS.index), true],
@@ -153,6 +159,23 @@ test('a result of an earlier level hits if its key was complete, and else misses
   }
 });
 
+test('a result of an earlier level misses if it was made with more resources', () => {
+  const table: readonly [level: number, ModuleSketch, ModuleSketch][] = [
+    [4, {}, { requires: { memory: 64 } }],
+    [5, {}, { requires: { memory: 64 } }],
+    [5, python, { requires: { cpu: 2 } }],
+  ];
+  for (const [level, action, resources] of table)
+    for (const isPassedOn of [false, true]) {
+      const bed = new Bed(level);
+      const modules = [...one(action), cached('plain')];
+      bed.run([...one({ ...action, ...resources }), cached('plain')]);
+      if (isPassedOn) assert.deepEqual(bed.run(modules), []);
+      bed.cell.apply({ type: 'level', level: 6 });
+      assert.deepEqual([bed.run(modules), bed.run(modules)], [['a'], []]);
+    }
+});
+
 test('a result is reused only with the packages that it was made with', () => {
   const bed = new Bed();
   const { cell } = bed;
@@ -237,4 +260,89 @@ test('one entry takes several cached results from the run that is resumed', () =
     claims: [0, 1].map((at) => ({ run: reply.run, module: at, session })),
   });
   assert.equal(cell.phase(reply.run), 'succeeded');
+});
+
+/** Resumes the last run after a restart. Only the second module may be reused. */
+function resuming({ cell, last }: Bed): Partial<RunSpec> {
+  const { header, runs } = toSections(cell.state);
+  cell.state = fromSections(
+    header,
+    runs.map(({ encode }) => encode()),
+    hooks,
+  );
+  const modules = [{ module: 1, earlier: 1, forced: false }];
+  return { resumes: { run: cell.state.runs.get(last)!.runId, modules } };
+}
+
+test('a resume repeats a module that gets a list where it got a single value', () => {
+  const bed = new Bed();
+  const run = (first: ModuleSketch, more = {}): string[] =>
+    bed.run([module('a', [], first), module('b', [0])], more, () => ({ values: { v: 1 } }));
+  run({});
+  assert.deepEqual(run({}, resuming(bed)), ['a']);
+  assert.deepEqual(run(over(list(1)), resuming(bed)), ['a[0]', 'b']);
+  assert.deepEqual(run(over(list(1)), resuming(bed)), ['a[0]']);
+});
+
+test('a resume repeats an item only if it saw that another item of its dependency failed', () => {
+  const table: readonly [ModuleSketch, unread: number, isRepeated: boolean][] = [
+    [{}, 0, false],
+    [{ env: { A: '${{ needs.a.outcome }}' } }, 0, true],
+    [script, 0, true],
+    [script, CONTEXT_BITS.needs, false],
+    [{ ...script, effectful: true }, 0, false],
+  ];
+  for (const [sketch, unread, isRepeated] of table) {
+    const bed = new Bed();
+    const modules = [
+      module('a', [], { ...over(list(1, 2)), continueOnError: true }),
+      module('b', [0], { ...over(valueOf(0, 'v')), ...sketch }),
+    ];
+    const run = (failing: number, more = {}): string[] =>
+      bed.run(modules, more, ({ item }) =>
+        item === failing ? failed() : { values: { v: item }, unread },
+      );
+    assert.ok(run(1).includes('b[0]'));
+    assert.equal(run(2, resuming(bed)).includes('b[0]'), isRepeated, JSON.stringify(sketch));
+  }
+});
+
+test('a resume repeats a moved item only if its function read the position', () => {
+  const bed = new Bed();
+  const modules = [module('a'), module('b', [0], { ...python, ...over(valueOf(0)) })];
+  const run = (items: string[], more = {}): string[] =>
+    bed.run(modules, more, ({ item }) =>
+      item === -1
+        ? { values: { list: items } }
+        : { unread: items[item] === 'reads' ? 0 : CONTEXT_BITS.index },
+    );
+  run(['reads', 'x']);
+  assert.deepEqual(run(['x', 'reads'], resuming(bed)), ['a', 'b[1]']);
+  assert.deepEqual(run(['reads', 'x'], resuming(bed)), ['a', 'b[0]']);
+});
+
+test('a result behind outdated work without outputs is not found by later runs', () => {
+  const bed = new Bed();
+  const modules = (bytes: number): ModuleSpec[] => [
+    cached('a', [1]),
+    module('setup', [], { requires: { memory: bytes } }),
+  ];
+  bed.run(modules(1));
+  const ignored = [{ kind: 'setting', name: 'requires.memory', modules: [1] } as const];
+  const stale = { oldSource: [], oldParams: [], params: [], ignored };
+  bed.run(modules(2), { resumes: { ...resuming(bed).resumes!, stale } });
+  assert.deepEqual(bed.run(modules(2)), ['setup', 'a']);
+});
+
+test('the reducer does not import the code that computes keys', () => {
+  const files = new Set([new URL('../../../src/core/cell/cell.ts', import.meta.url).href]);
+  for (const file of files)
+    for (const [, path] of readFileSync(new URL(file), 'utf8').matchAll(/ from '(\.[^']+)';/g))
+      files.add(new URL(path!, file).href);
+  const isKeyCode = /\/cell\/(lookups\/|cache\/(?!released\/|legacy-key|bypass))/;
+  assert.ok([...files].some((file) => file.endsWith('/rules/reuse.ts')));
+  assert.deepEqual(
+    [...files].filter((file) => isKeyCode.test(file)),
+    [],
+  );
 });

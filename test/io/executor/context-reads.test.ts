@@ -15,6 +15,8 @@ const languages = {
     index: 'ctx.itemIndex ?? null',
     remembered: 'kept ??= ctx.params.x',
     withDefault: 'ctx.params.y ?? 1',
+    others: '[ctx.params.z, ctx.params.none ?? 6]',
+    whole: 'JSON.stringify(ctx.params)',
     everything: 'JSON.stringify(ctx).length',
   },
   Python: {
@@ -24,13 +26,21 @@ const languages = {
     index: 'ctx.item_index',
     remembered: 'kept.setdefault("x", ctx.params["x"])',
     withDefault: 'ctx.params.get("y", 1)',
+    others: '[ctx.params["z"], ctx.params.get("none", 6)]',
+    whole: '{dict: repr}[type(ctx.params)](ctx.params)',
     everything: 'len(vars(ctx))',
   },
 };
 
 function cachedItem(value: string, more: ExecutionOptions = {}): ExecutionOptions {
   const item = { index: 3, value, file: null };
-  return { spec: { name: 'a[3]', cache: true }, params: { x: 1 }, item, ...more };
+  return {
+    spec: { name: 'a[3]', cache: true },
+    params: { x: 1, z: 5 },
+    watchedParams: ['x'],
+    item,
+    ...more,
+  };
 }
 
 function readsOf(outcome: Outcome): string {
@@ -47,9 +57,18 @@ for (const [name, { skip, call, ...code }] of Object.entries(languages))
     const evaluate = (...item: Parameters<typeof cachedItem>): Promise<Outcome> =>
       run(call(cachedItem(...item)));
     assert.equal(readsOf(await evaluate('1')), '');
+    const others = await evaluate(code.others);
+    assert.deepEqual([outputsOf(others), readsOf(others)], [{ got: [5, 6] }, '']);
     assert.equal(readsOf(await evaluate(code.remembered)), 'params');
     assert.equal(readsOf(await evaluate(code.index)), 'params,index', 'earlier reads count');
     assert.equal(readsOf(await evaluate(code.everything)), 'params,needs,names,index');
+
+    assert.equal(readsOf(await evaluate(code.whole, { params: { x: 3 } })), 'params');
+    const secrets = [{ name: 'TOKEN', value: 'a new secret' }];
+    assert.equal(readsOf(await evaluate('1', { secrets })), '', 'a new secret gets a new process');
+    const uncached = { spec: { name: 'a[3]' } };
+    assert.equal(readsOf(await evaluate('1', uncached)), '');
+    assert.equal(readsOf(await evaluate(code.index, uncached)), 'index');
 
     const strict = { params: { x: 2 }, withheld: { params: ['y'], index: true } };
     assert.deepEqual(outputsOf(await evaluate(code.remembered, { params: { x: 2 } })), { got: 2 });

@@ -7,6 +7,7 @@ import {
   type Verdict,
 } from '../../../pipeline/compile/resume-plan.ts';
 import type { DryRunModuleJson } from '../../../io/http/views/dry-run.ts';
+import { subjectOf } from '../../../core/cell/cache/parts.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;
@@ -114,7 +115,9 @@ export function reportLines(
       .filter(({ change, hasMovedItems }) => change === '' && hasMovedItems)
       .map(({ name }) => name),
   );
-  add('Reused results ignore any change to', [...new Set(kept.flatMap(({ ignored }) => ignored))]);
+  add('Reused results ignore any change to', [
+    ...new Set(kept.flatMap(({ ignored, unchecked }) => [...ignored.map(subjectOf), ...unchecked])),
+  ]);
   add(
     'Effectful, and running for each failed, new or changed item',
     effects.map(({ name }) => name),

@@ -311,15 +311,20 @@ function withNames(module: ModuleSpec, current: (name: string) => string): Modul
   return { ...(JSON.parse(text) as ModuleSpec), name: current(module.name) };
 }
 
-function successesOf({ moduleList }: RunJson): Pick<EarlierRun, 'successes' | 'finished'> {
+function successesOf({
+  moduleList,
+}: RunJson): Pick<EarlierRun, 'successes' | 'movable' | 'finished'> {
+  const movable = new Map<string, Set<number>>();
   const successes = new Map<string, Set<number>>();
   const finished = new Set(moduleList.map(({ name, item }) => item?.of ?? name));
-  for (const { name, item, items, phase } of moduleList) {
+  for (const { name, item, items, phase, indexUnread } of moduleList) {
     const module = item?.of ?? name;
+    if (item !== null && indexUnread === true)
+      movable.set(module, (movable.get(module) ?? new Set()).add(item.index));
     if (phase === 'succeeded' || phase === 'cached') {
       if (items === null)
         successes.set(module, (successes.get(module) ?? new Set()).add(item?.index ?? 0));
     } else if (phase !== 'skipped') finished.delete(module);
   }
-  return { successes, finished };
+  return { successes, movable, finished };
 }

@@ -66,24 +66,17 @@ export function specParts(spec: RunSpec, template: number): CachePart[] {
     checkpoint: checkpoint?.folder,
     foreach: itemBase(module) || undefined,
   };
-  // Users change a parameter to make modules run again, unless it decides a list.
-  const countsIfRead = (name: string): boolean =>
-    scope.isFunction &&
-    !scope.namesParam(name) &&
-    module.cacheHints?.listParams.includes(name) === true;
+  // A function can find out that a parameter exists without reading it.
+  const paramParts = (name: string, digest: string): CachePart[] =>
+    scope.watchedParams.includes(name)
+      ? [part('parameter', name, ''), part('parameter', name, digest, CONTEXT_BITS.params)]
+      : [part('parameter', name, digest)];
   const nameParts = (name: string, text: string, isNamed: boolean): CachePart[] =>
     isNamed || scope.isFunction ? [part('name', name, text, isNamed ? 0 : CONTEXT_BITS.names)] : [];
   return [
     part('command', '', jsonText(action)),
     ...sorted({ ...spec.env, ...env }).map(([name, value]) => part('variable', name, value)),
-    ...sorted(scope.visibleParams).map(([name]) =>
-      part(
-        'parameter',
-        name,
-        paramDigest(spec, name),
-        countsIfRead(name) ? CONTEXT_BITS.params : 0,
-      ),
-    ),
+    ...sorted(scope.visibleParams).flatMap(([name]) => paramParts(name, paramDigest(spec, name))),
     ...inputs.flatMap((input) =>
       'param' in input
         ? inputParts(module, input.variable, filesOfParam(spec.params, input.param))
@@ -178,6 +171,10 @@ const subjects: Readonly<Record<CachePart['kind'], (name: string) => string>> = 
 };
 
 /** Names a part to users. */
-export function subjectOf({ kind, name, isWork }: CachePart): string {
+export function subjectOf({
+  kind,
+  name,
+  isWork,
+}: Pick<CachePart, 'kind' | 'name' | 'isWork'>): string {
   return isWork === true ? `the work of dependency ${name}` : subjects[kind](name);
 }

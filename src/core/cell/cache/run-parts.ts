@@ -34,10 +34,17 @@ export function sharedParts(state: CellState, { run, template }: ModuleRecord): 
   const record = run.modules[template]!;
   return [
     ...specParts(run.spec, template),
+    ...receivedParts(state, record),
+    ...workParts(state, record),
+  ];
+}
+
+/** Returns the parts for the values, files and results that a module's dependencies give it. */
+export function receivedParts(state: CellState, record: ModuleRecord): CachePart[] {
+  return [
     ...artifactParts(record),
     ...countingNeeds(specOf(record)).flatMap((need) => dependencyParts(state, record, need)),
     ...orderingParts(record),
-    ...workParts(state, record),
   ];
 }
 
@@ -83,6 +90,7 @@ function artifactParts(record: ModuleRecord): CachePart[] {
     // The files of a `foreach` module are laid out differently, even if it has only one item.
     const isGathered = run.spec.modules[input.module]!.foreach !== undefined;
     const hasher = new Hasher().word(isGathered ? 1 : 0).text(input.output);
+    hasher.word(run.expansions.has(input.module) ? 1 : 0);
     for (const ref of refs) hasher.text(filesText(ref));
     const files = refs.length === 1 ? refs[0] : undefined;
     return { ...part('input', input.variable, hasher.hex()), ...(files && { files }) };
@@ -108,21 +116,13 @@ function dependencyParts(state: CellState, reader: ModuleRecord, need: number): 
   };
   const end = part('dependency', name, jsonText(needEnd(run, need)));
   const isList = module.foreach !== undefined && listModules(run.spec).has(need);
-  if (isList && (foreach === undefined || isPaired(run.spec, template, need)))
-    return [
-      end,
-      part('dependency', name, values(namesValue)),
-      ...(isFunction
-        ? [
-            part(
-              'dependency',
-              name,
-              values(() => true),
-              CONTEXT_BITS.needs,
-            ),
-          ]
-        : []),
-    ];
+  if (isList && (foreach === undefined || isPaired(run.spec, template, need))) {
+    // How the other items of a paired dependency ended matters only to a module that looks.
+    const hasEnd = foreach === undefined || namesValue('result') || namesValue('outcome');
+    const named = [...(hasEnd ? [end] : []), part('dependency', name, values(namesValue))];
+    if (!isFunction) return named;
+    return [...named, part('dependency', name, end.text + values(() => true), CONTEXT_BITS.needs)];
+  }
   // Which values of a failure the module gets depends on `failed-values`.
   const hasFailures = producersOf(run, need).some(({ phase }) => phase !== 'succeeded');
   const whole = valuesDigestOf(state, record).join() + (hasFailures ? values(() => true) : '');
@@ -240,11 +240,19 @@ function isWorkUnknown(record: ModuleRecord): boolean {
   const { run, template, reusedFrom } = record;
   const { resumes } = run.spec;
   if (openNeeds(record) !== 0) return true;
-  if (reusedFrom === 0 || resumes === undefined) return false;
+  if (reusedFrom === 0) return false;
+  // Resumes and reruns take results over without comparing secrets.
+  const takesOver = resumes !== undefined || run.rerunOfId !== '';
+  if (takesOver && specOf(record).secrets !== undefined && record.cacheKey === '') return true;
+  if (resumes === undefined) return false;
   let outdated = outdatedModules.get(run);
   outdated ??= new Set([
     ...(resumes.stale?.oldSource ?? []),
     ...(resumes.stale?.oldParams ?? []),
+    // A file parameter that a module does not refer to is not part of its work.
+    ...(resumes.stale?.ignored ?? []).flatMap(({ kind, name, modules }) =>
+      kind === 'parameter' && filesOfParam(run.spec.params, name) !== undefined ? [] : modules,
+    ),
     ...resumes.modules.filter(({ forced }) => forced).map(({ module }) => module),
   ]);
   outdatedModules.set(run, outdated);

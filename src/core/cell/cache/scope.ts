@@ -84,6 +84,11 @@ export interface CacheScope {
   readonly visibleParams: RunSpec['params'];
   /** Whether the module's definition refers to a parameter. */
   readonly namesParam: (name: string) => boolean;
+  /**
+   * The parameters whose values count only if a function reads one of them. They are those that
+   * decide a list, because users change any other parameter to make modules run again.
+   */
+  readonly watchedParams: readonly string[];
   /** Whether an expression of the module reads its dependencies' output values of this name. */
   readonly namesValue: (name: string) => boolean;
   /** Whether the module is a function, whose runner reports what it reads from its context. */
@@ -145,10 +150,14 @@ export function usesPackages({ action, requires }: ModuleSpec): boolean {
   return action.type === 'python' && Object.hasOwn(requires.tools, 'uv');
 }
 
-/** Whether an item may do other work at another position, as far as its spec shows. */
-export function mayUseIndex(spec: RunSpec, template: number): boolean {
+/**
+ * Whether an item may do other work at another position.
+ * @param isUnread Whether its runner has reported that the function did not read the position.
+ */
+export function mayUseIndex(spec: RunSpec, template: number, isUnread: boolean): boolean {
   const { namesIndex, hidesIndex } = cacheScope(spec, template);
-  return namesIndex || (!hidesIndex && scriptOf(spec.modules[template]!.action) === undefined);
+  const hasContextObject = scriptOf(spec.modules[template]!.action) === undefined;
+  return namesIndex || (hasContextObject && !hidesIndex && !isUnread);
 }
 
 function newScope(spec: RunSpec, template: number): CacheScope {
@@ -172,6 +181,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
     ? readsModule || mentionsIndex(code)
     : namesModule || mentionsIndex(text) || inScripts.includes('index');
   const declared = Object.entries(declaredParams(spec.params));
+  const lists = isFunction && !isStrict ? (module.cacheHints?.listParams ?? []) : [];
   return {
     fields,
     runFields: { ...without(restOf(spec), unhashedRunFields), ...given.runFields },
@@ -179,6 +189,7 @@ function newScope(spec: RunSpec, template: number): CacheScope {
       ? Object.fromEntries(declared.filter(([name]) => namesParam(name)))
       : given.visibleParams,
     namesParam,
+    watchedParams: lists.filter((name) => !namesParam(name)),
     namesValue: namesIn(code, NEEDS_REFERENCE),
     isFunction,
     namesIndex,

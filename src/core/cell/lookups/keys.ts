@@ -20,6 +20,7 @@ import { inputsHashOfModule } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { indexOfItem } from '../spec/foreach-spec.ts';
 import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
+import { earlierResource } from './released-resources.ts';
 
 /** The parts of a key that only the executing node knows. */
 export interface NodeFacts {
@@ -181,17 +182,20 @@ export function gapInReleasedKey(
   const isLevel5 = source.cacheKey.length > HASH_LENGTH;
   const unread = isLevel5 ? Number(source.cacheKey[0]) : 0;
   const hasAllParams = !isLevel5 || (scope.hasParamsFile && (unread & PARAMS_FILE) === 0);
-  const origin = state.runs.get(source.reusedFrom) ?? source.run;
+  const maker = source.reusedFrom === 0 ? source.run : state.runs.get(source.reusedFrom);
+  const origin = maker ?? source.run;
   const isLeftOut = ({ kind, name, isNew }: CachePart): boolean =>
     isNew === true ||
     (kind === 'parameter' && !hasAllParams && !scope.usesParam(name)) ||
     (kind === 'pipeline-file' && (unread & PIPELINE_FILE) !== 0 && !scope.usesPipelineFile) ||
+    (kind === 'index' && isLevel5 && !scope.usesIndex && source.item !== module.item) ||
     (kind === 'name' && name === 'pipeline' && origin.spec.name !== spec.name);
   const gap =
     sharedOf(state, module).parts.find(isLeftOut) ?? ownParts(state, module).find(isLeftOut);
   if (gap !== undefined) return subjectOf(gap);
   // The earlier execution may have had what this one lacks.
-  if (scope.hasParamsFile && (source.outcome?.memoryAsked ?? 0) > 0) return '`requires.memory`';
+  const resource = earlierResource(state, maker, specOf(module).action);
+  if (resource !== undefined) return resource;
   const removed = Object.keys(declaredParams(origin.spec.params)).find(
     (name) => !Object.hasOwn(spec.params, name),
   );

@@ -4,10 +4,10 @@
  * on how keys are computed.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
-import { mayUseIndex, usesPackages } from '../cache/scope.ts';
+import { usesPackages } from '../cache/scope.ts';
 import { REUSE_REQUESTED } from '../images/pins.ts';
 import { basisOf, isCached, LOOKUPS_LEVEL, platformText } from '../rules/cache.ts';
-import { earlierResult, isResumed, type EarlierResult } from '../rules/resume.ts';
+import { isResumed } from '../rules/resume.ts';
 import { canTake, resultForImages } from '../rules/reuse.ts';
 import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
 import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
@@ -29,6 +29,7 @@ import { filesOf } from '../spec/files.ts';
 import { isNeverRebuilt, presentHolders } from '../state/copies.ts';
 import { producersOf } from '../state/foreach.ts';
 import { keyToStore, mustExecute } from './replacing.ts';
+import { resumedResult } from './resumed.ts';
 
 /** The number of claims that are looked up for one log entry. Later ones are planned again. */
 export const LOOKUPS_PER_ENTRY_MAX = 2048;
@@ -59,18 +60,6 @@ export function withLookups(state: CellState, command: Command): Command {
     if (lookup !== undefined) lookups.push({ ...lookup, at });
   });
   return lookups.length === 0 ? command : { ...command, lookups };
-}
-
-/** Returns the result that a module could take from the run that its run resumes. */
-export function resumedResult(
-  state: CellState,
-  module: ModuleRecord,
-  images?: readonly ImagePin[],
-): EarlierResult {
-  if (!isResumed(module)) return undefined;
-  const usesIndex =
-    state.level < LOOKUPS_LEVEL ? undefined : mayUseIndex(module.run.spec, module.template);
-  return earlierResult(state, module, images, usesIndex);
 }
 
 /** Returns the key of the best cached result that a module could take on a session's node. */

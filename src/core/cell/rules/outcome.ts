@@ -39,6 +39,11 @@ import { PACKS_LEVEL } from '../spec/level.ts';
 
 const noValues: Outcome['values'] = {};
 
+/** From this level on, an item keeps `Outcome.unread`, so that `--resume` knows what it read. */
+const UNREAD_LEVEL = 6;
+/** The bits that it keeps. */
+const STORED_UNREAD = 0b11_1100;
+
 export interface KeptOutcome {
   readonly outcome: Outcome;
   readonly valuesBytes: number;
@@ -197,6 +202,8 @@ export function keptOutcome(
   if (reported.beginning !== undefined) Object.assign(outcome, keptBeginning(reported.beginning));
   if (reported.memoryUsed !== undefined)
     Object.assign(outcome, keptMemory(module, reported.memoryUsed));
+  const unread = (reported.unread ?? 0) & STORED_UNREAD;
+  if (unread !== 0 && ok && module.item !== -1 && level >= UNREAD_LEVEL) outcome.unread = unread;
   if (files !== undefined) outcome.files = files;
   if (digests !== undefined) outcome.digests = digests;
   if (names !== undefined) outcome.names = names;

@@ -137,10 +137,14 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
     position < spec.modules.length &&
     producersOf(before, position).some(({ reusedFrom }) => reusedFrom !== 0);
   const { oldSource, oldParams, params } = resumes.stale;
+  const ignored = (resumes.stale.ignored ?? [])
+    .map((part) => ({ ...part, modules: [...new Set(part.modules)].filter(wasReused) }))
+    .filter(({ modules }) => modules.length > 0);
   const stale = {
     oldSource: [...new Set(oldSource)].filter(wasReused),
     oldParams: [...new Set(oldParams)].filter(wasReused),
     params,
+    ...(ignored.length > 0 && { ignored }),
   };
   return { ...rest, resumes: { run: resumes.run, modules: [], stale } };
 }

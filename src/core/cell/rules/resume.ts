@@ -31,7 +31,7 @@ export type EarlierResult = ModuleRecord | 'unusable' | undefined;
 
 const entriesByModule = new WeakMap<Resumes, ReadonlyMap<number, ResumedModule>>();
 
-function entryOf({ run, template }: ModuleRecord): ResumedModule | undefined {
+export function entryOf({ run, template }: ModuleRecord): ResumedModule | undefined {
   const { resumes } = run.spec;
   if (resumes === undefined) return undefined;
   let entries = entriesByModule.get(resumes);
@@ -50,13 +50,13 @@ export function isResumed(module: ModuleRecord): boolean {
 /**
  * @param module A ready module or item, or a claimed one that has not started.
  * @param images The module's images, once they are known.
- * @param usesIndex Whether an item's position counts. The default is the rule of level 5.
+ * @param usesIndex Whether an earlier item's position counts. The default is the rule of level 5.
  */
 export function earlierResult(
   state: CellState,
   module: ModuleRecord,
   images?: readonly ImagePin[],
-  usesIndex?: boolean,
+  usesIndex?: (source: ModuleRecord) => boolean,
 ): EarlierResult {
   const entry = entryOf(module);
   // A later generation exists because the files of the previous result were lost.
@@ -84,7 +84,7 @@ export function earlierResult(
   const isWhole = source.outcome !== null && source.outcome.valuesCut !== true;
   const hasMoved = entry.items === undefined && module.item !== -1 && item !== module.item;
   const readsIndex = (spec: ModuleSpec): boolean =>
-    usesIndex ?? (seesItsPlace(spec) || outputsReadIndex(spec));
+    usesIndex?.(source) ?? (seesItsPlace(spec) || outputsReadIndex(spec));
   const isSameWork =
     comparison.hasSameInputs && !isOutdated(source) && !(hasMoved && readsIndex(specOf(module)));
   // An answer is reused only if none of the dependencies ran again, even with equal outputs.

@@ -63,16 +63,17 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
 /** Encodes the optional trailing fields of an outcome, up to the last one that is set. */
 function lastPlain(outcome: Outcome): EncodedValue[] {
   const { beginning, names, memoryUsed, memoryAsked = 0, logIndex } = outcome;
-  const { packedValues, packedLog } = outcome;
-  const isPacked = packedValues !== undefined || packedLog !== undefined;
-  if (logIndex !== undefined || isPacked)
+  const { packedValues, packedLog, unread } = outcome;
+  const isLevel6 = (packedValues ?? packedLog ?? unread) !== undefined;
+  if (logIndex !== undefined || isLevel6)
     return [
       encodeBeginning(beginning),
       names === undefined ? null : sortedPairs(names),
       memoryUsed ?? 0,
       memoryAsked,
       logIndex ?? '',
-      ...(isPacked ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
+      ...(isLevel6 ? [encodePackRef(packedValues), encodePackRef(packedLog)] : []),
+      ...(unread === undefined ? [] : [unread]),
     ];
   const isNamed = names !== undefined || memoryUsed !== undefined;
   return [
@@ -135,6 +136,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
   const hasIndex = logIndex !== undefined && (logIndex !== '' || reader.remaining === 0);
   const packedValues = readPackRef(reader);
   const packedLog = readPackRef(reader);
+  const unread = reader.remaining === 0 ? 0 : reader.count();
   reader.end();
   return {
     ok,
@@ -155,6 +157,7 @@ export function readOutcome(reader: EncodedReader): Outcome {
     ...(hasIndex && { logIndex }),
     ...(packedValues && { packedValues }),
     ...(packedLog && { packedLog }),
+    ...(unread !== 0 && { unread }),
   };
 }
 

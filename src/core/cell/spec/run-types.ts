@@ -229,8 +229,8 @@ export interface Outcome {
    */
   readonly memoryAsked?: number;
   /**
-   * The members of its context that a cached function never read, as bits (`CONTEXT_BITS`). Nodes
-   * of level 5 report files in the two lowest bits, which later levels ignore.
+   * The members of its context that a cached function or an item never read (`CONTEXT_BITS`).
+   * Nodes of level 5 report files in the two lowest bits, which later levels ignore.
    * @default it may have read all of them
    */
   readonly unread?: number;

@@ -57,14 +57,15 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
 }
 
-/** Adds what the runner of a cached function has reported for its cache key. */
+/** Adds what the runner of a function has reported for its cache key and for `--resume`. */
 export function withKeyFacts(
   outcome: Outcome,
   line: Line,
-  { spec, checkpoint, reusablePackages }: Execution,
+  { spec, item, checkpoint, reusablePackages }: Execution,
 ): Outcome {
   const mayReuse = reusablePackages !== undefined && outcome.error?.code === 'MODULE_CANCELLED';
-  if (spec.cache !== true || !(outcome.ok || mayReuse)) return outcome;
+  const isWatched = spec.cache === true || (item !== undefined && 'bundle' in spec.action);
+  if (!isWatched || !(outcome.ok || mayReuse)) return outcome;
   const { read, packages } = record(JSON.parse(line.head));
   const digest = textOf(packages, PACKAGES_BYTES_MAX);
   if (mayReuse)

@@ -203,7 +203,7 @@ export interface EndHead {
   readonly step?: string;
   /** The path to which the working directory of a failed module was moved. */
   readonly keptDirectory?: string;
-  /** What the process of a cached function has read from any context so far (`CONTEXT_BITS`). */
+  /** What the process of a function has read from watched contexts so far (`CONTEXT_BITS`). */
   readonly read?: number;
   /** See `Outcome.packages`. */
   readonly packages?: string;

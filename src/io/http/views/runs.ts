@@ -193,6 +193,9 @@ const moduleView = z.strictObject({
   holders: z
     .array(z.strictObject({ node: z.string(), nodeId: z.string(), alive: z.boolean() }))
     .meta({ description: 'Nodes that have the artifacts' }),
+  indexUnread: z.literal(true).exactOptional().meta({
+    description: "Set if a function made this item's result without reading its index",
+  }),
   generation: count,
   note: z.string(),
   priority: count,

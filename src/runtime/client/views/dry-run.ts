@@ -5,8 +5,9 @@
 import { bypassesCache } from '../../../core/cell/cache/bypass.ts';
 import { usesPackages } from '../../../core/cell/cache/scope.ts';
 import { usesImages } from '../../../core/cell/images/pins.ts';
-import { cachedResults, resumedResult } from '../../../core/cell/lookups/lookups.ts';
+import { cachedResults } from '../../../core/cell/lookups/lookups.ts';
 import { mustExecute } from '../../../core/cell/lookups/replacing.ts';
+import { resumedResult } from '../../../core/cell/lookups/resumed.ts';
 import { isCached } from '../../../core/cell/rules/cache.ts';
 import { applyDecision } from '../../../core/cell/rules/decide.ts';
 import { begin, endModule, releaseBehind } from '../../../core/cell/rules/finish.ts';

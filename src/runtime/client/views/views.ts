@@ -42,6 +42,7 @@ import {
   TAIL_LENGTH_MAX,
 } from '../../../core/cell/spec/limits.ts';
 import { storedLength } from '../../../core/cell/state/execution-log.ts';
+import { isIndexUnread } from '../../../core/cell/cache/context-bits.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -291,6 +292,7 @@ export function moduleView(
       nodeId: holder,
       alive: state.sessionOfNode.has(holder),
     })),
+    ...(isIndexUnread(outcome) && { indexUnread: true as const }),
     generation: module.generation,
     note:
       open && !isRunFinal(run.phase)

@@ -26,7 +26,7 @@ import { progressOf } from '../../workdir/progress-file.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
 import type { CallHead, CallPlace } from './messages.ts';
-import { contextReads, watchContext } from './watched-context.ts';
+import { contextReads, watchContext, watchParams } from './watched-context.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -208,7 +208,8 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
     },
     capture,
   );
-  if (head.cached !== undefined) watchContext(context, plain.params, head.cached.withheld);
+  if (head.cached !== undefined || plain.itemIndex !== undefined) watchContext(context);
+  if (head.cached !== undefined) watchParams(plain.params, head.cached);
   current = { id, context, startedAt: performance.now() };
   if (exports === undefined) {
     const problem = await loading;

@@ -31,6 +31,8 @@ export interface CallHead extends JobHead {
 export interface CachedCall {
   /** The digest of the values that the function is given, apart from its item. */
   readonly given: string;
+  /** The parameters that `CONTEXT_BITS.params` stands for. */
+  readonly watched: readonly string[];
   /** The parameters that `cache: strict` withholds. Reading one is an error. */
   readonly withheld: readonly string[];
   /**

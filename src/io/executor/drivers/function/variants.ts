@@ -15,9 +15,12 @@ export function cachedCallOf({ execution, needs }: Task): CachedCall {
   const isPerRun = Object.values(execution.needs).some(
     (values) => Object.keys(values).length === 0,
   );
+  const watched = (execution.watchedParams ?? []).filter((name) => Object.hasOwn(params, name));
   const given = [
     (isPerRun || execution.replacesResults === true) && execution.runId,
     params,
+    watched,
+    execution.secrets,
     needs(),
     runName,
     env,
@@ -27,6 +30,7 @@ export function cachedCallOf({ execution, needs }: Task): CachedCall {
   ];
   return {
     given: hash('sha256', JSON.stringify(given)),
+    watched,
     withheld: withheld?.params ?? [],
     ...(usesPackages(spec) && { packages: reusablePackages }),
   };

@@ -1,10 +1,10 @@
-/** Records which members of their contexts the cached functions of this process have read. */
+/** Records what the cached functions and the items of this process have read from their contexts. */
 import { inspect } from 'node:util';
 import { CONTEXT_BITS } from '../../../../core/cell/cache/context-bits.ts';
 import type { EndHead } from '../../shared/messages.ts';
+import type { CachedCall } from './messages.ts';
 
 const bitsByMember = Object.entries({
-  params: CONTEXT_BITS.params,
   needs: CONTEXT_BITS.needs,
   runName: CONTEXT_BITS.names,
   // The name of an item ends in its index.
@@ -19,23 +19,33 @@ export function contextReads(): Pick<EndHead, 'read'> {
   return read === undefined ? {} : { read };
 }
 
-/** @param withheld The parameters that throw when they are read, instead of being undefined. */
-export function watchContext(context: object, params: object, withheld: readonly string[]): void {
+export function watchContext(context: object): void {
+  watch(context, bitsByMember);
+}
+
+function watch(target: object, members: readonly (readonly [name: string, bits: number])[]): void {
   read ??= 0;
-  for (const [member, bits] of bitsByMember) {
-    if (!Object.hasOwn(context, member)) continue;
-    let value: unknown = Reflect.get(context, member);
-    Object.defineProperty(context, member, {
+  for (const [member, bits] of members) {
+    if (!Object.hasOwn(target, member)) continue;
+    let value: unknown = Reflect.get(target, member);
+    Object.defineProperty(target, member, {
       get() {
         read = (read ?? 0) | bits;
         return value;
       },
-      set(next: unknown) {
-        value = next;
-      },
+      set: (next: unknown) => void (value = next),
     });
   }
-  Object.defineProperty(context, inspect.custom, { value: () => ({ ...context }) });
+  Object.defineProperty(target, inspect.custom, { value: () => ({ ...target }) });
+}
+
+/** Also makes withheld parameters throw when they are read, instead of being undefined. */
+export function watchParams(params: object, { watched, withheld }: CachedCall): void {
+  if (watched.length > 0)
+    watch(
+      params,
+      watched.map((name) => [name, CONTEXT_BITS.params]),
+    );
   if (withheld.length === 0) return;
   const guards = withheld.map((name) => [name, { get: () => refuse(name) }] as const);
   Object.setPrototypeOf(params, Object.defineProperties({}, Object.fromEntries(guards)));

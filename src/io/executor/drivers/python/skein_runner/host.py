@@ -25,7 +25,7 @@ from .leftovers import Leftovers
 from .loader import Bundle, function_of, import_entry
 from .source_copy import SourceCopy
 from .values import encode_outputs
-from .watched_context import StrictParams, WatchedContext, context_reads
+from .watched_context import StrictParams, WatchedContext, context_reads, watched_params
 
 NO_PLACE = {"workDir": "", "inputs": {}, "checkpointDir": "", "hasSource": False}
 
@@ -69,7 +69,10 @@ class Host:
         cached = head.get("cached")
         if cached and cached["withheld"]:
             data["params"] = StrictParams(data["params"], cached["withheld"])
-        kind = WatchedContext if cached else Context
+        if cached:
+            watched_params.update(cached["watched"])
+        is_watched = cached is not None or "itemIndex" in data
+        kind = WatchedContext if is_watched else Context
         context = kind(call_id, data, place, self._channel, cancellation)
         shadowed = {name: os.environ.get(name) for name in (*place["inputs"], "TRACEPARENT")}
         streams = sys.stdout, sys.stderr
@@ -101,7 +104,7 @@ class Host:
         )
         if is_spent:
             self._channel.send("spent", call_id)
-        facts = self._key_facts() if cached else {}
+        facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
 
     def _has_cached_result(self, head: dict[str, Any]) -> bool:

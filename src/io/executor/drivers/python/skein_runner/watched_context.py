@@ -1,17 +1,18 @@
-"""The context of a cached function, which records what this process reads from it."""
+"""The context of a cached function or an item, which records what this process reads from it."""
 
 from __future__ import annotations
 
 import mmap
+import sys
 from typing import Any, NoReturn
 
 from .context import Context
+from .single_lookup import is_single_lookup
 
 # The values of `CONTEXT_BITS` in src/core/cell/cache/context-bits.ts.
 PARAMS, NEEDS, NAMES, INDEX = 4, 8, 16, 32
 BITS = (PARAMS, NEEDS, NAMES, INDEX)
 BITS_BY_ATTRIBUTE: dict[str, tuple[int, ...]] = {
-    "params": (PARAMS,),
     "needs": (NEEDS,),
     "run_name": (NAMES,),
     # The name of an item ends in its index.
@@ -24,6 +25,8 @@ BITS_BY_ATTRIBUTE: dict[str, tuple[int, ...]] = {
 # One byte for each bit, which forked children share. It is never reset, because a function can
 # keep what it read for later calls.
 _read = mmap.mmap(-1, max(BITS) + 1)
+# The parameters that PARAMS stands for. All calls of a process have the same ones.
+watched_params: set[str] = set()
 
 
 def context_reads() -> int:
@@ -34,7 +37,31 @@ class WatchedContext(Context):
     def __getattribute__(self, name: str) -> Any:
         for bit in BITS_BY_ATTRIBUTE.get(name, ()):
             _read[bit] = 1
-        return super().__getattribute__(name)
+        value = super().__getattribute__(name)
+        if name == "params" and watched_params and not _read[PARAMS]:
+            caller = sys._getframe().f_back
+            if caller and is_single_lookup(caller.f_code, caller.f_lasti):
+                return _ParamsLookup(value)
+            _read[PARAMS] = 1
+        return value
+
+
+class _ParamsLookup:
+    """Stands for `ctx.params` during one lookup. The function never gets hold of it."""
+
+    def __init__(self, params: dict[str, Any]) -> None:
+        self._params = params
+
+    def __getitem__(self, name: str) -> Any:
+        return self._reading(name)[name]
+
+    def get(self, name: str, default: Any = None, /) -> Any:
+        return self._reading(name).get(name, default)
+
+    def _reading(self, name: str) -> dict[str, Any]:
+        if name in watched_params:
+            _read[PARAMS] = 1
+        return self._params
 
 
 class StrictParams(dict[str, Any]):
