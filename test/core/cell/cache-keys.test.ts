@@ -61,6 +61,11 @@ test('a change of what a module is given is a miss, and any other change is a hi
       0,
       true,
     ],
+    'the memory of a dependency without outputs': [
+      (n) => [[module('setup', [], { requires: { memory: 1 + n } }), cached('a', [0])], {}],
+      0,
+      true,
+    ],
     'a chain without outputs': [setup, 0, true],
     'parameters that were read': [rate(script), reads(CONTEXT_BITS.params), true],
     'parameters that were not': [rate(script), CONTEXT_BITS.params, false],

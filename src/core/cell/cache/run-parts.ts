@@ -216,7 +216,10 @@ function workOf(state: CellState, wanted: ModuleRecord): string {
       const missing = first.filter((other) => !digests.has(other));
       for (const other of missing) stack.push(other);
       if (missing.length > 0) continue;
-      const parts = record === template ? sharedParts(state, record) : ownParts(state, record);
+      const parts = [
+        ...(record === template ? sharedParts(state, record) : []),
+        ...ownParts(state, record),
+      ];
       const hasher = new Hasher().text(digests.get(template) ?? surroundingsOf(state, template));
       digests.set(record, hashParts(parts.filter(describesWorkOf(record)), hasher));
     }
