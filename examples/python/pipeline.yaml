@@ -19,5 +19,5 @@ modules:
     cache: strict
   report:
     needs: [train]
-    uses: ./steps.py#report
+    uses: ./report.py#report
     outputs: { report: report.txt }

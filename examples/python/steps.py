@@ -1,4 +1,4 @@
-"""The functions of pipeline.yaml. They need only the standard library."""
+"""The cached functions of pipeline.yaml. They need only the standard library."""
 
 import json
 import random
@@ -22,10 +22,3 @@ def train(ctx: Any) -> dict[str, float]:
     loss = mean_squared_error(points, slope, offset)
     print(f"rate {ctx.item}: loss {loss:.4f}")
     return {"slope": slope, "loss": loss}
-
-
-def report(ctx: Any) -> dict[str, float]:
-    fits = ctx.needs["train"]["outputs"]
-    slope = fits["slope"][fits["loss"].index(min(fits["loss"]))]
-    Path(ctx.work_dir, "report.txt").write_text(f"The slope is {slope:.1f}.\n")
-    return {"slope": round(slope, 1)}

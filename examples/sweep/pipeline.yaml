@@ -4,7 +4,7 @@
 #   skein runs results latest --sort loss
 #   skein run examples/sweep -p 'rates=[0.01,0.1,0.5]'    runs only the new combinations
 name: sweep
-source: [fit.py]
+source: ['*.py']
 params:
   rates: { default: '[0.01, 0.1]', description: Learning rates as a JSON list }
 modules:
@@ -15,5 +15,7 @@ modules:
         epochs: [10, 100]
       fail-fast: false
     requires: { tools: [python3] }
+    # Neither a new rate nor an edit of any other file repeats a fit.
     cache: strict
+    source: [fit.py]
     run: python3 fit.py --rate ${{ matrix.rate }} --epochs ${{ matrix.epochs }} >> "$SKEIN_OUTPUT"

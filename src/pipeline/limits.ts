@@ -96,7 +96,7 @@ export const SOURCE_PATTERNS_MAX = 256;
 export const SOURCE_FILES_MAX = 50_000;
 /** Total size of the source files. @limit pipeline */
 export const SOURCE_BYTES_MAX = 2 * 1024 ** 3;
-/** Distinct source directories that the modules of one run use. @limit pipeline */
+/** Distinct values of `source` among the modules of one run. @limit pipeline */
 export const SOURCE_DIRECTORIES_MAX = 100;
 /** The length of the pattern of `matches`, in characters. */
 export const MATCH_PATTERN_LENGTH_MAX = 2000;

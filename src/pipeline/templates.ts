@@ -85,7 +85,8 @@ modules:
         rate: [0.01, 0.1, 0.3]
         momentum: [0, 0.5]
       fail-fast: false
-    # After you add a value above, only the new combinations run.
+    # After you add a value above, only the new combinations run. With source files, add
+    # "source: [train.py]" here too, so that editing your other files repeats nothing.
     cache: strict
     env:
       RATE: \${{ matrix.rate }}

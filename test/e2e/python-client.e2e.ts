@@ -56,6 +56,7 @@ async function checkExample(cluster: Cluster, step: Step): Promise<void> {
   await step(
     'the command line reuses the results of the client until a neighbour changes',
     async () => {
+      edit('report.py', (text) => text.replace('The slope', 'The best slope'));
       assert.equal(await run(), 'cached,cached,cached');
       edit('regression.py', (text) => text.replace('300', '301'));
       assert.equal(await run(), 'succeeded,succeeded,succeeded');

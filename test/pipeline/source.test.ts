@@ -20,6 +20,10 @@ import { largestDirectory } from '../../src/pipeline/files/largest-directory.ts'
 import { testBlobs } from '../support/node-blobs.ts';
 import { lacks } from '../support/portable.ts';
 import { failure, folderWith } from './helpers.ts';
+import { specParts } from '../../src/core/cell/cache/parts.ts';
+import { hashParts } from '../../src/core/cell/cache/run-parts.ts';
+import { attachedFilesOf } from '../../src/pipeline/compile/origin.ts';
+import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';
 
 interface Bed {
   readonly folder: string;
@@ -291,3 +295,41 @@ const commands: readonly (readonly [string, readonly string[]])[] = [
 for (const [command, files] of commands)
   test(`what a command reads first: ${JSON.stringify(command)}`, () =>
     assert.deepEqual(filesReadFirst(command), files));
+
+test("a module's own patterns select its files, and other files do not change it", async (t) => {
+  const files = { 'train.py': '', 'plot.py': '', 'lib/a.py': '', 'lib/[id].txt': '' };
+  const { folder, place, trees, compile } = await bed(t, files);
+  const only = (source: string, run = 'a'): Promise<RunSpec> =>
+    compile('.', `modules: { a: { run: ${run}, cache: strict, source: ${source} } }`);
+  const cases = {
+    '[./train.py, lib/]': 'lib/[id].txt lib/a.py train.py',
+    "['**/*.py', '!plot.py']": 'lib/a.py train.py',
+    "[., '!lib', '!p*']": 'train.py',
+    "{ folder: lib, paths: '[id].txt' }": '[id].txt',
+  };
+  for (const [source, expected] of Object.entries(cases)) {
+    const spec = await only(source);
+    assert.equal(specProblem(spec), undefined);
+    assert.equal(
+      trees
+        .at(-1)!
+        .files.map((file) => file.path)
+        .toSorted()
+        .join(' '),
+      expected,
+    );
+    const printed = pipelineToJson(await loadPipeline(path.join(folder, 'p.yaml')));
+    const again = await loadPipeline({ text: JSON.stringify(printed), directory: folder });
+    const repeated = await compileRun(again, {}, { place, beside: attachedFilesOf(spec) });
+    assert.deepEqual(repeated.params, spec.params);
+  }
+  const keyAfter = async (file: string): Promise<string> => {
+    writeFileSync(path.join(folder, file), '# SKEIN_MODULE');
+    return hashParts(specParts(await only('[train.py]'), 0));
+  };
+  const key = hashParts(specParts(await only('[train.py]'), 0));
+  assert.equal(await keyAfter('plot.py'), key);
+  assert.notEqual(await keyAfter('train.py'), key);
+  await assert.rejects(only('[lib, trian.py]'), /has no files for `trian.py`/);
+  await assert.rejects(only('[lib]', 'python3 train.py'), /include it in the module's `source`/);
+});

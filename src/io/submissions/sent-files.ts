@@ -1,5 +1,4 @@
 /** Turns the files that arrived with a pipeline's text into its bundles and source files. */
-import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import type { SentFiles } from '../../pipeline/compile/compile.ts';
@@ -17,6 +16,8 @@ import { Problems, quote, type Span } from '../../pipeline/text/problems.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { inParallel } from '../in-parallel.ts';
 import { SentPythonFiles, type LocalFiles } from './local-files.ts';
+import { selectionsOf } from '../../pipeline/fields/module/source.ts';
+import { selectedTree } from '../../pipeline/files/source-selection.ts';
 
 /** The node has not read the source files, so their code may read anything about the run. */
 const unreadSource = {
@@ -128,9 +129,9 @@ async function sourcesOf(
 ): Promise<Record<string, Json>> {
   const fail = (message: string): void =>
     refuse(pipeline, pipeline.origin.sourceSpan, `\`source\` ${message}`);
-  const folders = new Set(pipeline.modules.flatMap(({ source }) => source ?? []));
-  if (folders.size > SOURCE_DIRECTORIES_MAX)
-    fail(`has ${folders.size} working directories; the limit is ${SOURCE_DIRECTORIES_MAX}`);
+  const selections = selectionsOf(pipeline.modules);
+  if (selections.length > SOURCE_DIRECTORIES_MAX)
+    fail(`has ${selections.length} working directories; the limit is ${SOURCE_DIRECTORIES_MAX}`);
   const blobs = new Map<string, NamedBlob>();
   await inParallel(sent.files, async ({ path, cid }) => {
     const blob = await place.fetch(cid);
@@ -150,13 +151,13 @@ async function sourcesOf(
     links: new Map(sent.links.map(({ path, to }) => [path, to])),
   };
   const params: Record<string, Json> = {};
-  for (const folder of folders) {
-    const tree = sourceTree(folder, found, blobs);
+  for (const { param, folder, paths } of selections) {
+    const tree = selectedTree(sourceTree(folder, found, blobs), paths, fail);
     if (tree.files.length === 0) fail(`has no files in ${quote(folder || '.')}`);
     const ref = await putTree(tree, place);
     // Reading the list back refuses conflicting paths now, instead of on the worker.
     await place.files(ref.cid);
-    params[sourceParam(folder)] = { ...ref };
+    params[param] = { ...ref };
   }
   return params;
 }

@@ -6,7 +6,6 @@
 import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { digestsOfFiles, filesOfParam } from '../../core/cell/spec/files.ts';
-import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { BlobFile, FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { own } from '../../core/lib/own.ts';
@@ -22,6 +21,8 @@ import type { ParamFiles } from '../files/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { pythonReads } from '../python/context-reads.ts';
 import { listParamsOf } from './list-params.ts';
+import { selectionOf, selectionsOf, type SourceSelection } from '../fields/module/source.ts';
+import { selects } from '../files/source-selection.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -65,18 +66,22 @@ export async function cacheHintsOf(
   const { modules, origin } = pipeline;
   const listParams = modules.some(({ cache }) => cache) ? listParamsOf(pipeline) : [];
   const file = path.resolve(origin.directory ?? '', path.basename(origin.file));
-  const ofFolder = once((folder) => sourceHints(folder, file, sources));
-  const inLargeFiles = once((folder) =>
+  const selections = new Map(selectionsOf(modules).map((each) => [each.param, each]));
+  const ofSource = once((param) => sourceHints(selections.get(param)!, file, sources));
+  const inLargeFiles = once((param) =>
     variablesMentioned(
-      filesIn(folder, sources).flatMap((one) => (one.size > SEARCHED_BYTES_MAX ? one.file : [])),
+      filesIn(selections.get(param)!, sources).flatMap((one) =>
+        one.size > SEARCHED_BYTES_MAX ? one.file : [],
+      ),
     ),
   );
-  const byContent = once((folder) => pipelineFileByContent(folder, origin.text, sources));
+  const byContent = once((param) => pipelineFileByContent(param, origin.text, sources));
   const ofList = once((param) => itemDigestsOf(param, sources));
   const all = new Map<string, CacheHints>();
   for (const module of modules) {
-    const { source: folder, foreach } = module;
-    if (!module.cache && !(sources.isResumed && foreach !== null && folder !== null)) continue;
+    const { foreach } = module;
+    const tree = selectionOf(module)?.param;
+    if (!module.cache && !(sources.isResumed && foreach !== null && tree !== undefined)) continue;
     const list = listParam(module, sources);
     const action = fileActionOf(module.action);
     if (
@@ -86,24 +91,22 @@ export async function cacheHintsOf(
       listParams.length === 0
     )
       continue;
-    const files = module.source === null ? noCode : await ofFolder(module.source);
+    const files = tree === undefined ? noCode : await ofSource(tree);
     const bundle = action && sources.bundles?.get(action.file);
     let reads = files.reads;
     if (action !== undefined && isPythonPath(action.file))
-      reads = pythonReads(bundle?.source, list, folder !== null);
+      reads = pythonReads(bundle?.source, list, tree !== undefined);
     else if (action !== undefined) reads = functionReads(bundle?.source, list);
-    else if (foreach !== null && folder !== null) {
+    else if (foreach !== null && tree !== undefined) {
       // Any other mention would change which parameters the module is given.
-      const more = (await inLargeFiles(folder)).filter(
-        (what) => what === 'index' || what === 'name',
-      );
+      const more = (await inLargeFiles(tree)).filter((what) => what === 'index' || what === 'name');
       reads = [...new Set([...reads, ...more])].sort();
     }
     const code = own(sources.earlier, module.name) ?? { ...files, reads };
-    const lacksFile = module.strictCache === true && folder !== null && code.pipelineFile === '';
+    const lacksFile = module.strictCache === true && tree !== undefined && code.pipelineFile === '';
     all.set(module.name, {
       ...code,
-      ...(lacksFile && (await byContent(folder))),
+      ...(lacksFile && (await byContent(tree))),
       itemDigests: list === undefined || !module.cache ? '' : await ofList(list),
       listParams,
     });
@@ -139,13 +142,14 @@ function functionReads(code: string | undefined, list: string | undefined): Read
 }
 
 async function sourceHints(
-  folder: string,
+  selection: SourceSelection,
   pipelineFile: string,
   { params, source, place }: HintSources,
 ): Promise<CodeHints> {
-  const tree = filesOfParam(params, sourceParam(folder));
+  const { param, folder } = selection;
+  const tree = filesOfParam(params, param);
   if (source === undefined || tree === undefined || place === undefined) return noCode;
-  const files = filesIn(folder, { source });
+  const files = filesIn(selection, { source });
   const searched = files.filter(
     ({ file, size }) =>
       file !== pipelineFile && size <= SEARCHED_BYTES_MAX && !file.endsWith('.md'),
@@ -161,8 +165,15 @@ async function sourceHints(
   };
 }
 
-function filesIn(folder: string, { source }: Pick<HintSources, 'source'>): LocalFile[] {
-  return [...(source?.files.values() ?? [])].filter((file) => isIn(file.path, folder));
+function filesIn(
+  { folder, paths }: SourceSelection,
+  { source }: Pick<HintSources, 'source'>,
+): LocalFile[] {
+  const isSelected = selects(paths);
+  const start = folder === '' ? 0 : folder.length + 1;
+  return [...(source?.files.values() ?? [])].filter(
+    (file) => isIn(file.path, folder) && isSelected(file.path.slice(start)),
+  );
 }
 
 /** Returns the digest of a tree without the content of one of its files. */
@@ -178,11 +189,11 @@ function digestWithout(where: string, tree: FilesRef, files: readonly BlobFile[]
 
 /** Finds the pipeline file among source files that were sent or fetched, so that its path is unknown. */
 async function pipelineFileByContent(
-  folder: string,
+  param: string,
   text: string,
   { params, place }: HintSources,
 ): Promise<Omit<CodeHints, 'reads'> | undefined> {
-  const tree = filesOfParam(params, sourceParam(folder));
+  const tree = filesOfParam(params, param);
   if (text === '' || tree === undefined || place === undefined) return undefined;
   // Without the list, the module is given the pipeline file, which is then part of its key.
   const files = await place.files(tree.cid).catch((): readonly BlobFile[] => []);

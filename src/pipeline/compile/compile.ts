@@ -2,7 +2,7 @@
  * Compiles a checked pipeline and its parameters into the run specification that a node accepts.
  */
 import { fileNames } from '../../core/cell/spec/file-names.ts';
-import { sourceParam } from '../../core/cell/spec/source.ts';
+import { selectionOf } from '../fields/module/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { warnProcess } from '../../terminal/process-warning.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
@@ -348,7 +348,8 @@ function takenFrom(
   const bundles = new Map<string, AttachedBundle>();
   const sources: Record<string, Json> = {};
   const problems = new Problems(origin.file, origin.text);
-  for (const { name, action, source } of modules) {
+  for (const module of modules) {
+    const { name, action, source } = module;
     const refuse = (what: string): void =>
       problems.add(
         origin.actionSpans.get(name) ?? NOWHERE,
@@ -362,7 +363,7 @@ function takenFrom(
       else bundles.set(file, bundle);
     }
     if (source === null || !takesSources) continue;
-    const param = sourceParam(source);
+    const { param } = selectionOf(module)!;
     if (Object.hasOwn(beside.sources, param)) sources[param] = beside.sources[param]!;
     else refuse(source === '' ? '`source`' : `the source directory ${quote(source)}`);
   }

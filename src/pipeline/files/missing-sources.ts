@@ -11,6 +11,7 @@ import { programOf } from '../fields/module/action/shell.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
+import { selects } from './source-selection.ts';
 
 /** Programs that run the file named by their first non-option argument. */
 const interpreters =
@@ -69,7 +70,12 @@ function hintFor(
   if (source === undefined || module.source === null)
     return 'remove `source: false` from the module';
   const by = source.excludedBy(where);
-  if (by === undefined) return undefined;
+  if (by === undefined) {
+    const own = path.posix.relative(module.source, where);
+    return selects(module.sourcePaths ?? [])(own)
+      ? undefined
+      : "include it in the module's `source`";
+  }
   const named = JSON.stringify([...patterns, where])
     .replaceAll(/"([\w./-]+)"/g, '$1')
     .replaceAll(',', ', ');

@@ -1,6 +1,5 @@
 /** Provides the source files of a pipeline whose `source` names a remote repository. */
 import path from 'node:path';
-import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../records/json.ts';
 import { SkeinError } from '../../errors.ts';
 import { withCheckout, type Checkout, type CheckoutRequest } from '../git/remote-checkout.ts';
@@ -12,6 +11,7 @@ import { clashText, findClashes, foldedPath, withParents } from './name-clashes.
 import type { BlobPlace } from './param-files.ts';
 import { SourceProblem } from './source-problem.ts';
 import { putTree } from './submit-files.ts';
+import { selectionsOf } from '../fields/module/source.ts';
 
 /** What to fetch instead of the pipeline's `ref`, and how. The URL is always the pipeline's. */
 export type FetchOptions = Partial<Omit<CheckoutRequest, 'url' | 'depth'>>;
@@ -80,7 +80,5 @@ export async function unfetchedSources(
 ): Promise<Record<string, Json>> {
   if (place === undefined) return {};
   const empty = { ...(await putTree({ files: [], folders: [] }, place)) };
-  return Object.fromEntries(
-    modules.flatMap(({ source }) => (source === null ? [] : [[sourceParam(source), empty]])),
-  );
+  return Object.fromEntries(selectionsOf(modules).map(({ param }) => [param, empty]));
 }

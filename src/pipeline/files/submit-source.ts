@@ -1,5 +1,4 @@
 /** Finds a pipeline's source files before anything is uploaded, then uploads each of them once. */
-import { sourceParam } from '../../core/cell/spec/source.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SOURCE_DIRECTORIES_MAX } from '../limits.ts';
@@ -12,6 +11,8 @@ import { SourceProblem } from './source-problem.ts';
 import { withRepository } from './source-repository.ts';
 import { isIn, sourceTree } from './source-tree.ts';
 import { putTree, type SourceProgress } from './submit-files.ts';
+import { selectionsOf } from '../fields/module/source.ts';
+import { selectedTree } from './source-selection.ts';
 
 export type { SourceProgress };
 
@@ -83,20 +84,18 @@ async function putFound(
   place: BlobPlace | undefined,
   told: (progress: SourceProgress) => void,
 ): Promise<Record<string, Json>> {
-  const folders = new Set(
-    pipeline.modules.map(({ source }) => source).filter((each) => each !== null),
-  );
-  if (found === undefined || folders.size === 0) return {};
+  const selections = selectionsOf(pipeline.modules);
+  if (found === undefined || selections.length === 0) return {};
   if (place === undefined)
     return refuse(pipeline, 'refers to files, but there is no node to upload them to');
-  if (folders.size > SOURCE_DIRECTORIES_MAX)
+  if (selections.length > SOURCE_DIRECTORIES_MAX)
     return refuse(
       pipeline,
-      `has ${folders.size} different directories that modules use as their working directory; the limit is ${SOURCE_DIRECTORIES_MAX}`,
+      `has ${selections.length} different directories that modules use as their working directory; the limit is ${SOURCE_DIRECTORIES_MAX}`,
     );
   // Symlinks may point outside a module's directory, so upload everything if there are any.
   const wanted = [...found.files.values()].filter(
-    ({ path }) => found.links.size > 0 || [...folders].some((folder) => isIn(path, folder)),
+    ({ path }) => found.links.size > 0 || selections.some(({ folder }) => isIn(path, folder)),
   );
   const bytes = wanted.reduce((sum, { size }) => sum + size, 0);
   const { leftOut } = found;
@@ -104,14 +103,16 @@ async function putFound(
   try {
     const named = await putAll(found.root, wanted, place, tell);
     const params: Record<string, Json> = {};
-    for (const folder of folders) {
-      const tree = sourceTree(folder, found, named);
+    for (const { param, folder, paths } of selections) {
+      const tree = selectedTree(sourceTree(folder, found, named), paths, (message) =>
+        refuse(pipeline, message),
+      );
       if (tree.files.length === 0)
         refuse(
           pipeline,
           `has no files in ${quote(folder)}, which a module selects with \`folder\``,
         );
-      params[sourceParam(folder)] = { ...(await putTree(tree, place)) };
+      params[param] = { ...(await putTree(tree, place)) };
     }
     return params;
   } catch (error) {

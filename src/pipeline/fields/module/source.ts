@@ -1,4 +1,5 @@
 /** Reads a module's `source`, which selects the source files that the module receives. */
+import { hash } from 'node:crypto';
 import { FILES_PER_MODULE_MAX, PATTERN_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { SOURCE_VARIABLE, sourceParam } from '../../../core/cell/spec/source.ts';
 import type { InputNode } from '../../text/input.ts';
@@ -6,39 +7,78 @@ import type { Fields } from '../../text/map-reader.ts';
 import type { Problems } from '../../text/problems.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
+import { SOURCE_PATTERNS_MAX } from '../../limits.ts';
+
+export interface SourceSelection {
+  /** The run parameter that holds the files. */
+  readonly param: string;
+  /** The directory that becomes the working directory, or '' for the root. */
+  readonly folder: string;
+  /** The patterns that select files within `folder`, or none for all of them. */
+  readonly paths: readonly string[];
+}
 
 export interface SourceDirectory {
   /** The source directory that becomes the working directory: '' for the root, null for none. */
   readonly source: string | null;
+  /** The paths and patterns within it that the module receives. The default is everything. */
+  readonly sourcePaths?: readonly string[];
 }
 
+export function selectionOf(module: SourceDirectory): SourceSelection | undefined {
+  const { source: folder, sourcePaths: paths = [] } = module;
+  if (folder === null) return undefined;
+  if (paths.length === 0) return { param: sourceParam(folder), folder, paths };
+  // No `folder` contains a backslash.
+  const name = `\\${hash('sha256', JSON.stringify(paths)).slice(0, 16)}`;
+  return { param: sourceParam(folder === '' ? name : `${folder}/${name}`), folder, paths };
+}
+
+/** Returns the distinct selections of some modules. */
+export function selectionsOf(modules: readonly SourceDirectory[]): SourceSelection[] {
+  const all = modules.flatMap((module) => selectionOf(module) ?? []);
+  return [...new Map(all.map((each) => [each.param, each])).values()];
+}
+
+const pathType = types.text({ maxLength: PATTERN_LENGTH_MAX + 1 });
+const pathCount = { minItems: 1, maxItems: SOURCE_PATTERNS_MAX };
 const folderType = types.map({
   folder: {
     type: types.text({ maxLength: PATTERN_LENGTH_MAX }),
     description: 'The subdirectory of the source files that becomes the working directory.',
-    required: true,
+    default: '`.`',
+  },
+  paths: {
+    type: types.oneOrList(pathType, pathCount),
+    description: 'The paths and patterns within `folder` that the module receives.',
+    default: '`.`',
   },
 });
 
 export const sourceField = defineField({
   keys: {
     source: {
-      type: types.anyOf(types.boolean, folderType),
+      type: types.anyOf(types.boolean, types.list(pathType, pathCount), folderType),
       description:
-        "Selects which of the pipeline's source files the module receives. With `false`, its working directory starts empty.",
+        "Selects which of the pipeline's source files the module receives. With `false`, its working directory starts empty. A list is short for `paths`.",
       default: 'all source files',
     },
   },
-  read: (fields, problems, { pipeline }): SourceDirectory => ({
-    source: checkModuleSource(fields, pipeline.source, problems),
-  }),
-  compile({ source }, _context, { files = { inputs: [], outputs: [] } }) {
-    if (source === null) return {};
-    const input = { variable: SOURCE_VARIABLE, param: sourceParam(source) };
+  read: (fields, problems, { pipeline }): SourceDirectory => {
+    const source = checkModuleSource(fields, pipeline.source, problems);
+    const sourcePaths = source === null ? [] : checkPaths(fields);
+    return { source, ...(sourcePaths.length > 0 && { sourcePaths }) };
+  },
+  compile(module, _context, { files = { inputs: [], outputs: [] } }) {
+    const selection = selectionOf(module);
+    if (selection === undefined) return {};
+    const input = { variable: SOURCE_VARIABLE, param: selection.param };
     return { files: { ...files, inputs: [...files.inputs, input] } };
   },
-  toJson: ({ source }, pipeline) =>
-    pipeline.source.length === 0 ? {} : { source: source === null ? false : { folder: source } },
+  toJson: ({ source, sourcePaths: paths }, pipeline) =>
+    pipeline.source.length === 0
+      ? {}
+      : { source: source === null ? false : { folder: source, ...(paths && { paths }) } },
 });
 
 /**
@@ -72,8 +112,8 @@ function checkModuleSource(
   const folder = folderOf(node);
   if (folder === undefined)
     return (
-      fields.wrong(node, 'source', 'must be false or a map with `folder`', {
-        allowed: 'false, or { folder: PATH }',
+      fields.wrong(node, 'source', 'must be false, a list or a map with `folder` or `paths`', {
+        allowed: 'false, [PATH], or { folder: PATH, paths: [PATH] }',
         hint: 'to choose which files are uploaded, set `source` on the pipeline',
       }) ?? null
     );
@@ -105,13 +145,42 @@ function checkModuleSource(
 
 function folderOf(node: InputNode): string | undefined {
   if (node.kind === 'scalar') return node.value === true ? '' : undefined;
-  if (node.kind !== 'map' || node.entries.length !== 1) return undefined;
-  const [entry] = node.entries;
-  return entry?.key === 'folder' &&
-    entry.value.kind === 'scalar' &&
-    typeof entry.value.value === 'string'
-    ? entry.value.value
-    : undefined;
+  if (node.kind === 'list') return '';
+  const { entries } = node;
+  if (entries.length === 0 || entries.some(({ key }) => key !== 'folder' && key !== 'paths'))
+    return undefined;
+  const folder = entries.find(({ key }) => key === 'folder')?.value;
+  return folder === undefined ? '' : stringOf(folder);
+}
+
+function stringOf(node: InputNode): string | undefined {
+  return node.kind === 'scalar' && typeof node.value === 'string' ? node.value : undefined;
+}
+
+/** Returns the module's own patterns, normalised, or none if it receives its whole directory. */
+function checkPaths(fields: Fields): string[] {
+  const given = fields.get('source');
+  if (given === undefined || given.kind === 'scalar') return [];
+  const node =
+    given.kind === 'list' ? given : given.entries.find(({ key }) => key === 'paths')?.value;
+  if (node === undefined) return [];
+  const items = node.kind === 'list' ? node.items : [node];
+  const allowed = `up to ${SOURCE_PATTERNS_MAX} paths and patterns, such as [train.py, lib] or [., "!plot.py"]`;
+  if (items.length > SOURCE_PATTERNS_MAX)
+    fields.wrong(node, 'source', `has ${items.length} paths`, { allowed });
+  if (items.every((item) => stringOf(item)?.startsWith('!') === true))
+    fields.wrong(node, 'source', 'includes no files', { allowed });
+  return items.flatMap((item) => {
+    const text = stringOf(item);
+    if (text === undefined)
+      return fields.wrong(item, 'source', 'must list strings', { allowed }) ?? [];
+    const path = text.replace(/^!/, '');
+    const fault = path.split('/').includes('..')
+      ? 'points outside the working directory'
+      : pathFault(path, fields);
+    if (fault !== undefined) fields.wrong(item, 'source', fault, { allowed });
+    return (path === text ? '' : '!') + (normalizeRelativePath(path) || '.');
+  });
 }
 
 export function pathFault(text: string, fields: Fields): string | undefined {
