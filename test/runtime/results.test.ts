@@ -10,6 +10,7 @@ import type { ProposalDone } from '../../src/runtime/member/proposals.ts';
 import type { Replica } from '../../src/runtime/member/replica.ts';
 import { ResultIntake } from '../../src/runtime/leader/result-intake.ts';
 import { ResultOutbox } from '../../src/runtime/worker/result-outbox.ts';
+import { TestCell } from '../core/cell/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
 const leader = nodeId('leader');
@@ -131,6 +132,7 @@ function intakes(): Intake {
   const proposed: Intake['proposed'] = [];
   const told: string[] = [];
   const replica = {
+    state: new TestCell().state,
     stamp: () => 1,
     propose: (command: Command, done: ProposalDone) => {
       assert.ok(command.type === 'results');
