@@ -3,14 +3,15 @@
  * readable and reusable, although commands are duplicated and nodes fail.
  */
 import { TAIL_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
-import type { Json, ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { packsOfRun } from '../../src/core/cell/state/packs/refs.ts';
-import type { RunResults, RunView } from '../../src/runtime/api.ts';
+import type { DryRun, RunResults, RunView } from '../../src/runtime/api.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { SimNode } from '../sim-node.ts';
 import { outputOf, TEXT_VARIABLE, textOutput } from '../workload/behaviour.ts';
 import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';
+import { encodeSpec } from '../../src/protocol/spec-codec.ts';
 
 export const largeResults: Scenario = {
   name: 'large-results',
@@ -43,6 +44,7 @@ export const largeResults: Scenario = {
       demandWhole(scene, scene.leader, again, taken);
     };
     const few = modules.slice(1, 4);
+    demandPredictedReuse(scene, { modules: few });
     demandReuse(scene.submit(few, { key: 'cached' }), few, 0);
     const plain = sweep(4, 2100).slice(1);
     const resumes = {
@@ -50,6 +52,7 @@ export const largeResults: Scenario = {
       modules: plain.map((_, at) => ({ module: at, earlier: at + 1, forced: false })),
     };
     const spec = { name: 'drill', params: {}, env: {}, bundles: {}, modules: plain, resumes };
+    demandPredictedReuse(scene, spec);
     demandReuse(scene.submitRun(spec, { key: 'resumed' }), plain, 0);
     const rerun = {
       type: 'rerun',
@@ -106,10 +109,23 @@ function duplicatePackCommands(scene: Scene): void {
 }
 
 function read(scene: Scene, node: SimNode, query: string, key: string): Json | Error | undefined {
+  return ask(scene, node, query, scene.runOf(key)!.runId);
+}
+
+function demandPredictedReuse(scene: Scene, spec: Pick<RunSpec, 'modules' | 'resumes'>): void {
+  const encoded = encodeSpec({ name: 'drill', params: {}, env: {}, bundles: {}, ...spec });
+  const answer = ask(scene, scene.leader, 'dryRun', { bytes: String.fromCharCode(...encoded) });
+  if (answer instanceof Error) return scene.demand('S24', false, answer.message);
+  for (const { name, action, reason } of (answer as unknown as DryRun).modules)
+    scene.demand('S24', action === 'reuse', `a dry run would not reuse ${name}: ${reason}`);
+}
+
+function ask(scene: Scene, node: SimNode, query: string, argument: Json): Json | Error | undefined {
   let answer: Json | Error | undefined;
   const { process, runtime } = node.incarnation!;
-  const { runId } = scene.runOf(key)!;
-  process.run(() => runtime.read(query, runId, false, (error, value) => (answer = error ?? value)));
+  process.run(() =>
+    runtime.read(query, argument, false, (error, value) => (answer = error ?? value)),
+  );
   scene.until('the answer', () => answer !== undefined, 20_000, 5);
   return answer;
 }

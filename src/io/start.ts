@@ -71,6 +71,7 @@ import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
 import type { ElasticInit } from '../ports/elastic.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
+import { LibraryApi } from './submissions/library-api.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -263,7 +264,7 @@ async function assemble(
     });
   const closed = exit.promise.then(() => closeAll(parts));
   return {
-    api,
+    api: new LibraryApi(runtime),
     blobs,
     nodeId: basis.identity.nodeId,
     name,

@@ -138,6 +138,8 @@ const resumes = struct({
     6,
     list(struct({ module: position, earlier: position }), limits.MODULES_PER_RUN_MAX),
   ),
+  /** Whether this is a rerun, in which an effectful module runs again if its inputs have changed. */
+  isRerun: added(6, flag),
 });
 
 const repeatedModule = struct({

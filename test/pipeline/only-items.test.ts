@@ -167,3 +167,13 @@ test('items of which only some have a field `index` are not chosen together wher
   const both = compileRun(pipeline, {}, { only: ['t[1]', 't[2]'] });
   assert.match((await failure(both, 'OPTION_INVALID')).message, /only some of the selected items/);
 });
+
+test('a warning gives the name that a selected item has in the run', async () => {
+  const warnings: string[] = [];
+  const onDoubt = (warning: string): void => void warnings.push(warning);
+  await compileRun(await load(text), {}, { only: ['test[0]', 'test[3]', 'same[0]'], onDoubt });
+  assert.match(
+    warnings.join('\n'),
+    /^--only: test\[3\] keeps its index, but is named test\[1\].*$/,
+  );
+});

@@ -34,6 +34,8 @@ import { downloadBeforeExit } from '../local/artifacts.ts';
 import { localOption, prepareLocalRun, withClient, type LocalFlags } from '../local/local-node.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
 import type { ResumeFlags, Resumption } from './resume/resume.ts';
+import { HashedFiles } from '../../io/blobs/hashed-files.ts';
+import { sendWithFallback } from '../../pipeline/compile/fallback.ts';
 
 interface RunFlags extends ParamFlags, LocalFlags, PolicyOverrides, ResumeFlags {
   /** It is false with `--no-cache`. */
@@ -210,7 +212,8 @@ async function submit(
     const spec = await prepare();
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     try {
-      return { accepted: await postRun(client, spec, headers), spec };
+      const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, headers);
+      return { accepted: await sendWithFallback(spec, send, warnerOf(io)), spec };
     } catch (error) {
       if (
         left === 0 ||
@@ -227,11 +230,19 @@ async function dryRun(client: Client, io: CliIo, file: string, flags: RunFlags):
   const prepare = await preparer(client, io, file, flags);
   const spec = await prepare();
   for (const text of unplaceableLines(spec.unplaceable)) line(io.stderr, text);
-  printDryRun(io, flags.output, await dryRunOf(client, spec));
+  const predicted = await sendWithFallback(spec, (known) => dryRunOf(client, known), warnerOf(io));
+  printDryRun(io, flags.output, predicted);
   return exitCodes.ok;
 }
 
-/** Returns a function that compiles the run and uploads its files. It may be called repeatedly. */
+function warnerOf(io: CliIo): (warning: string) => void {
+  return (warning) => line(io.stderr, `warning: ${oneLine(warning)}`);
+}
+
+/**
+ * Returns a function that compiles the run and, except in a dry run, uploads its files. It may be
+ * called repeatedly.
+ */
 async function preparer(
   client: Client,
   io: CliIo,
@@ -247,7 +258,9 @@ async function preparer(
       : await (await import('./resume/resume.ts')).Resumption.of(io, client, flags.resume, flags);
   return async () => {
     const meter = new UploadMeter(io);
-    const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
+    const [node, hashes] = [remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files')];
+    const unsent = flags.dryRun === true ? new HashedFiles(node, hashes) : undefined;
+    const place = unsent ?? new Uploads(node, hashes);
     const onSource = meter.source.bind(meter);
     const out = flags.out === undefined ? {} : { out: resolve(io.cwd, flags.out) };
     const options = { place, onSource, only: flags.only ?? [], recordsGit: true, ...out };
@@ -257,7 +270,7 @@ async function preparer(
     );
     const placeable =
       flags.skipUnplaceable === true ? await placeableOf(client, compiled) : compiled;
-    return (await resumption?.link(placeable)) ?? placeable;
+    return (await resumption?.link(placeable, unsent)) ?? placeable;
   };
 }
 

@@ -282,7 +282,7 @@ async function compileWith(
               ...compileModule(module, context),
               ...(cacheHints && { cacheHints }),
             };
-            return withOnlyItems(compiled, module, items.get(module.name), standIns);
+            return withOnlyItems(compiled, module, items.get(module.name), standIns, onDoubt);
           }),
           paths,
         ),

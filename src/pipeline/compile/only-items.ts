@@ -4,7 +4,7 @@
  */
 import type { ForeachSource } from '../../core/cell/spec/foreach-spec.ts';
 import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import type { Json, ModuleSpec } from '../../core/cell/spec/types.ts';
+import type { Json, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
 import { legacyValueName, valueNames } from '../../core/cell/state/names/value-names.ts';
 import { SkeinError } from '../../errors.ts';
@@ -18,6 +18,8 @@ import type { PipelineModule } from '../model.ts';
 import type { Params } from '../params/spec.ts';
 import { quote } from '../text/problems.ts';
 import { availableNamesHint, type SelectedItems } from './only.ts';
+import { ITEM_INDEXES_TOOL } from '../../core/cell/spec/builtin-tools.ts';
+import { mapStrings } from '../../records/http-workers.ts';
 
 type List = Extract<ForeachSource, { type: 'list' }>;
 
@@ -31,6 +33,7 @@ export function withOnlyItems(
   written: PipelineModule,
   wanted: SelectedItems | undefined,
   standIns: Params,
+  warn?: (warning: string) => void,
 ): ModuleSpec {
   const { foreach } = module;
   if (
@@ -43,7 +46,13 @@ export function withOnlyItems(
   if (source.type !== 'list') throw notKnown(module.name, wanted.names[0]!, source);
   // Look up the names even if all items will run, so that a typo is reported.
   const places = placesOf(module.name, source, wanted.names);
-  return wanted.isWhole ? module : withItems(module, source, places);
+  if (wanted.isWhole) return module;
+  const moved = places.findIndex((place, at) => place !== at);
+  if (moved !== -1)
+    warn?.(
+      `--only: ${module.name}[${places[moved]!}] keeps its index, but is named ${module.name}[${moved}] in this run, because names count only the selected items`,
+    );
+  return withItems(module, source, places);
 }
 
 /**
@@ -112,9 +121,14 @@ function titlesOf(module: string, names: readonly string[]): string[] {
  * Whether rewriting a module's text gives its items their indexes, which works on nodes of every
  * version. Any other module gets `indexes`. A cached one must keep the text that is in its key.
  */
-function isRewritable({ action, cache, container, serviceContainers }: ModuleSpec): boolean {
+function isRewritable(module: ModuleSpec): boolean {
+  return module.cache !== true && hasIndexOnlyInText(module);
+}
+
+/** Whether a module can get its item's index only through text that can be rewritten. */
+export function hasIndexOnlyInText({ action, container, serviceContainers }: ModuleSpec): boolean {
   const others = JSON.stringify([container, serviceContainers]);
-  return scriptOf(action) !== undefined && cache !== true && !/index/i.test(others);
+  return scriptOf(action) !== undefined && !/index/i.test(others);
 }
 
 /**
@@ -128,17 +142,8 @@ function withIndexes(
   values: readonly Json[],
 ): ModuleSpec {
   if (places.every((place, at) => place === at)) return module;
-  const { action, env, caches, condition, files } = module;
-  // If an item is a map with a field named `index`, `item.index` means that field rather than the
-  // item's position.
-  const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
-  const text = `fromJSON('[${places.join(',')}]')[item.index]`;
-  const rename: Rename = (context, [field]) => {
-    if (context !== 'item' || field?.toLowerCase() !== 'index' || own === values.length)
-      return undefined;
-    if (own > 0) throw twoMeanings(module.name);
-    return { text, parts: 1 };
-  };
+  const { condition } = module;
+  const rename = indexRename(module, places, values);
   // The leader evaluates a condition with the positions in the run's own list.
   const decided = {
     ...module,
@@ -146,10 +151,50 @@ function withIndexes(
       condition: { written: condition.text, ...condition, text: renamed(condition.text, rename) },
     }),
   };
-  if (!isRewritable(module)) return decided;
+  return isRewritable(module) ? rewritten(decided, places, rename) : decided;
+}
+
+/** Replaces the `indexes` of a module by rewriting its text, as far as that is possible. */
+export function withIndexesInText(module: ModuleSpec): ModuleSpec {
+  const { foreach } = module;
+  if (foreach?.source.type !== 'list') return module;
+  const { indexes, ...list } = foreach.source;
+  if (indexes === undefined) return module;
+  const source = { ...list, ...(list.requires && { requires: list.requires.map(withoutTool) }) };
+  return {
+    ...rewritten(module, indexes, indexRename(module, indexes, list.values)),
+    requires: withoutTool(module.requires),
+    foreach: { ...foreach, source },
+  };
+}
+
+function withoutTool(requires: Requires): Requires {
+  const { [ITEM_INDEXES_TOOL]: _version, ...tools } = requires.tools;
+  return { ...requires, tools };
+}
+
+function indexRename(
+  module: ModuleSpec,
+  places: readonly number[],
+  values: readonly Json[],
+): Rename {
+  // If an item is a map with a field named `index`, `item.index` means that field rather than the
+  // item's position.
+  const own = values.filter((value) => Object.hasOwn(Object(value) as object, 'index')).length;
+  const text = `fromJSON('[${places.join(',')}]')[item.index]`;
+  return (context, [field]) => {
+    if (context !== 'item' || field?.toLowerCase() !== 'index' || own === values.length)
+      return undefined;
+    if (own > 0) throw twoMeanings(module.name);
+    return { text, parts: 1 };
+  };
+}
+
+function rewritten(module: ModuleSpec, places: readonly number[], rename: Rename): ModuleSpec {
+  const { action, env, caches, files } = module;
   const inText = (template: string): string => renamedTemplate(template, rename);
   return {
-    ...decided,
+    ...module,
     action: withPrefix(action, itemIndexPrefix(places), inText),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inText(value)])),
     ...(files === undefined
@@ -171,6 +216,11 @@ function withPrefix(
   rewrite: (template: string) => string,
 ): ModuleSpec['action'] {
   if (action.type === 'run') return { ...action, command: prefix + action.command };
+  if (action.type === 'worker')
+    return {
+      ...action,
+      with: JSON.stringify(mapStrings(JSON.parse(action.with) as Json, rewrite)),
+    };
   if (action.type !== 'steps') return action;
   const steps = action.steps.map((step) => ({ ...step, command: prefix + step.command }));
   const services = action.services === '' ? '' : prefix + action.services;

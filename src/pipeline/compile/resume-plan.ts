@@ -1,5 +1,5 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
-import { mayUseIndex } from '../../core/cell/cache/scope.ts';
+import { cacheScope, mayUseIndex } from '../../core/cell/cache/scope.ts';
 import { contentText, filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
@@ -140,8 +140,11 @@ export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overri
     // An item that can read its index may do other work at another index.
     const keepsPlace = (item: number): boolean =>
       !forced && mayUseIndex(now.spec, position, then.movable?.get(name)?.has(item) === true);
+    const hasMoved = (from: number, to: number): boolean =>
+      indexOfItem(old, from) !== indexOfItem(module, to) ||
+      (from !== to && cacheScope(now.spec, position).namesModule);
     const items = matched?.map((item, at) =>
-      keepsPlace(item - 1) && indexOfItem(old, item - 1) !== indexOfItem(module, at) ? 0 : item,
+      keepsPlace(item - 1) && hasMoved(item - 1, at) ? 0 : item,
     );
     const isEffectful = module.effectful || old.effectful;
     const compared = compareModules(now.spec, position, then.spec, earlier, changed);

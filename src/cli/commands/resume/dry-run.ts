@@ -4,9 +4,16 @@ import type { DryRunJson, DryRunModuleJson } from '../../../io/http/views/dry-ru
 import type { Client } from '../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { isHumanReadable, printList, type Format } from '../../output/output.ts';
+import { needsNewer } from '../../../core/cell/spec/versioned-fields.ts';
+import { isSkeinError } from '../../../errors.ts';
 
-export function dryRunOf(client: Client, spec: RunSpec): Promise<DryRunJson> {
-  return client.post<DryRunJson>('/api/v1/runs:preview', { body: { spec } });
+export async function dryRunOf(client: Client, spec: RunSpec): Promise<DryRunJson> {
+  try {
+    return await client.post<DryRunJson>('/api/v1/runs:preview', { body: { spec } });
+  } catch (error) {
+    const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
+    throw lacksRoute ? needsNewer('`--dry-run`') : error;
+  }
 }
 
 const totals: Readonly<Record<DryRunModuleJson['action'], string>> = {

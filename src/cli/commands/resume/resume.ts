@@ -30,6 +30,7 @@ import type { DryRunJson } from '../../../io/http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
 import { getAvailable, reportUnavailable } from '../../client/available.ts';
+import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
@@ -139,9 +140,10 @@ export class Resumption {
 
   /**
    * Adds the results to reuse to a compiled run, and prints them.
+   * @param unsent The files of a dry run, which no node has.
    * @throws SkeinError OPTION_INVALID, MODULE_NOT_FOUND
    */
-  async link(spec: RunSpec): Promise<RunSpec> {
+  async link(spec: RunSpec, unsent?: HashedFiles): Promise<RunSpec> {
     const { runId, shortId } = this.#view;
     this.#useNamesOf(spec);
     this.#check(spec);
@@ -151,7 +153,7 @@ export class Resumption {
       ...(await this.#compared(this.#spec)),
     };
     this.#checkUnreached(spec, earlier);
-    const verdicts = planResume(await this.#compared(spec), earlier, this.#overrides);
+    const verdicts = planResume(await this.#compared(spec, unsent), earlier, this.#overrides);
     checkEffects(verdicts, shortId, this.#overrides);
     const stale = staleRecord(spec, earlier, verdicts);
     const modules = verdicts.flatMap(({ entry }) => entry ?? []);
@@ -260,6 +262,7 @@ export class Resumption {
    */
   #checkUnreached({ modules }: RunSpec, { successes }: EarlierRun): void {
     const { resumes } = this.#spec;
+    if (resumes?.isRerun === true) return;
     const names = new Set(modules.map(({ name }) => name));
     for (const { module, items } of resumes?.modules ?? []) {
       const { name, effectful } = this.#spec.modules[module]!;
@@ -275,15 +278,21 @@ export class Resumption {
     }
   }
 
-  async #compared(spec: RunSpec): Promise<Pick<EarlierRun, 'spec' | 'files'>> {
+  async #compared(
+    spec: RunSpec,
+    unsent?: HashedFiles,
+  ): Promise<Pick<EarlierRun, 'spec' | 'files'>> {
     const files = new Map<string, readonly string[]>();
     for (const { foreach } of spec.modules) {
       if (foreach?.source.type !== 'param' || files.has(foreach.source.param)) continue;
       const ref = filesOfParam(spec.params, foreach.source.param)!;
       // The plain list has the order of the items, and the details add the modes.
       const { details, ...plain } = ref;
-      const list = (await treeOf(this.#client, plain)).files;
-      const detailed = details === undefined ? list : (await treeOf(this.#client, ref)).files;
+      const list = (unsent?.treeOf(plain) ?? (await treeOf(this.#client, plain))).files;
+      const detailed =
+        details === undefined
+          ? list
+          : (unsent?.treeOf(ref) ?? (await treeOf(this.#client, ref))).files;
       const marks = new Map(detailed.map((file) => [file.path, file.marks]));
       files.set(
         foreach.source.param,

@@ -163,6 +163,7 @@ const features: readonly VersionedFeature[] = [
     name: '`--resume` of a run whose modules an earlier version named differently',
     usage: ({ resumes }) => (resumes?.renamed === true ? true : undefined),
   },
+  { since: 6, name: '`--resume` from a checkpoint', usage: ({ resumes }) => resumes?.checkpoints },
   { since: 6, name: '`--no-cache`', usage: ({ noCache }) => (noCache === true ? true : undefined) },
   {
     since: 6,

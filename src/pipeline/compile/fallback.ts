@@ -1,0 +1,55 @@
+/** Keeps `--only` and `--resume` working in a cluster that has not reached level 6. */
+import { needsIndexes } from '../../core/cell/spec/foreach-spec.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { isSkeinError } from '../../errors.ts';
+
+/**
+ * Sends a run, and sends it again in the form of level 5 if the cluster is too old for it. The same
+ * applies if its request key is taken, because it may have been submitted in that form before.
+ * @param warn Receives what the older form does differently.
+ */
+export async function sendWithFallback<T>(
+  spec: RunSpec,
+  send: (spec: RunSpec) => Promise<T>,
+  warn: (warning: string) => void,
+): Promise<T> {
+  try {
+    return await send(spec);
+  } catch (error) {
+    const code = isSkeinError(error) ? error.code : '';
+    if (code !== 'VERSION_MISMATCH' && code !== 'REQUEST_KEY_USED') throw error;
+    const losses: string[] = [];
+    const older = withOlderResume(await withOlderItems(spec, losses), losses);
+    if (older === spec) throw error;
+    const answer = await send(older);
+    if (code === 'VERSION_MISMATCH')
+      for (const loss of losses) warn(`until every node is upgraded, ${loss}`);
+    return answer;
+  }
+}
+
+async function withOlderItems(spec: RunSpec, losses: string[]): Promise<RunSpec> {
+  if (!spec.modules.some(needsIndexes)) return spec;
+  // The expression parser is large, so it is imported on demand.
+  const { hasIndexOnlyInText, withIndexesInText } = await import('./only-items.ts');
+  const modules = spec.modules.map((module) => {
+    if (!needsIndexes(module)) return module;
+    if (!hasIndexOnlyInText(module))
+      losses.push(
+        `the function, worker or container of ${module.name} gets an item index that counts only the selected items`,
+      );
+    return withIndexesInText(module);
+  });
+  return { ...spec, modules };
+}
+
+function withOlderResume(spec: RunSpec, losses: string[]): RunSpec {
+  if (spec.resumes === undefined) return spec;
+  const { repeats, ...rest } = spec;
+  const { checkpoints, ...resumes } = spec.resumes;
+  if (repeats === undefined && checkpoints === undefined) return spec;
+  if (repeats !== undefined)
+    losses.push('`--rerun` does not execute a module that has a cached result');
+  if (checkpoints !== undefined) losses.push('`--resume` does not continue from checkpoints');
+  return { ...rest, resumes };
+}
