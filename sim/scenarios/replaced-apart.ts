@@ -15,12 +15,20 @@ export const replacedApart: Scenario = {
       (module) => ({ ...module, env: { NAME: module.name } }),
     );
     const spec = { name: 'drill', params: {}, env: {}, bundles: {}, modules };
-    scene.demandSuccess(scene.submitRun(spec), 5000);
+    const { number: run } = scene.demandSuccess(scene.submitRun(spec), 5000);
     partition(scene, sides[1]);
-    const keys = sides.map((node, module) => {
-      const again = { ...spec, repeats: [{ module }] };
-      return scene.submitRun(again, { node, key: scene.submitRun(again, { node }) });
-    });
+    // One side uses `run --rerun` and the other `runs rerun --module`. Each request is sent twice.
+    const keys = ['submitted', 'rerun'] as const;
+    const rerun = { run, failedOnly: false, modules: [1], requestKey: keys[1] };
+    const { process, runtime } = sides[1].incarnation!;
+    for (let sent = 0; sent < 2; sent++) {
+      scene.submitRun({ ...spec, repeats: [{ module: 0 }] }, { node: sides[0], key: keys[0] });
+      process.run(() =>
+        runtime.rerun(rerun, (_error, answer) => {
+          if (answer !== undefined) scene.cluster.checkers.requests.answered(keys[1], answer.runId);
+        }),
+      );
+    }
     const hasEnded = (key: string, at: number): boolean =>
       scene.runOf(key, sides[at])?.phase === 'succeeded';
     scene.until('both replacements', () => keys.every(hasEnded), 60_000, 10);

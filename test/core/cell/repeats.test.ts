@@ -15,7 +15,9 @@ import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { dryRun } from '../../../src/runtime/client/views/dry-run.ts';
 import { failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { cids, list, over, valueOf } from './foreach-cells.ts';
-import { copyOf, goOn, handOver, isWhole } from './halves.ts';
+import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
+import { ownTools } from '../../../src/core/cell/spec/builtin-tools.ts';
+import { chain, Files, left, makes, takes } from './files-cells.ts';
 
 function newCell(level = 6): TestCell {
   const cell = new TestCell();
@@ -50,6 +52,7 @@ function rerun(cell: TestCell, run: number, ...modules: number[]): number {
 }
 
 const lastSession = ({ state }: TestCell): number => [...state.sessions.keys()].at(-1)!;
+const lastRun = ({ state }: TestCell): number => [...state.runs.keys()].at(-1)!;
 
 /** Claims every module that becomes ready, and returns the names of those that executed. */
 function finish(
@@ -135,6 +138,65 @@ test('an execution that began before a replacement does not overwrite it', () =>
   assert.equal(answer(cell, 'fresh'), 'new');
 });
 
+test('an earlier replacement that ends last does not bring back what it read', () => {
+  const cell = newCell();
+  const slow = submit(cell, work, { noCache: true });
+  const fence = cell.claim(slow, 0, lastSession(cell));
+  answer(cell, 'new', { noCache: true });
+  cell.result(slow, 0, fence, succeeded({ value: 'old' }));
+  assert.equal(answer(cell, 'fresh'), 'fresh');
+});
+
+test('a result replaces the old one although its node has left', () => {
+  const cell = newCell();
+  answer(cell, 'old');
+  const other = copyOf(cell);
+  goOn(other, ['a']);
+  other.open('c');
+  const session = cell.open('b');
+  const run = submit(cell, work, { noCache: true });
+  const fence = cell.claim(run, 0, session);
+  cell.apply({ type: 'sessionExpire', session, reason: 'silent' });
+  for (const verdict of ['accepted', 'duplicate'])
+    assert.equal(cell.result(run, 0, fence, succeeded({ value: 'new' })), verdict);
+  assert.equal(answer(other, 'fresh'), 'old');
+  handOver(other.state, cell);
+  assert.equal(answer(cell, 'fresh'), 'fresh');
+  assert.equal(answer(cell, 'later'), 'fresh');
+});
+
+test('a replacement that ends while its input is rebuilt runs again', () => {
+  const cell = new Files('ab');
+  cell.apply({ type: 'level', level: 6 });
+  const modules = [chain[0]!, module('w', [0], { cache: true, ...makes([takes(0)]) }), chain[1]!];
+  const run = submit(cell, modules, { noCache: true });
+  cell.done(run, 0, 'a', left('o'), 'ab');
+  const fence = cell.claim(run, 1, cell.open('c'));
+  const inputsHash = inputsHashOf(cell.state, run, 1);
+  for (const holder of 'ab') cell.gone(holder);
+  cell.lose(run, 0);
+  cell.result(run, 1, fence, succeeded(), { inputsHash });
+  assert.equal(cell.phases(run), 'ready waiting waiting');
+});
+
+test('a replacement survives although the merge discards the record that has its key', () => {
+  for (const replacing of [0, 1]) {
+    const target = newCell();
+    answer(target, 'old');
+    const shared = submit(target, [...work, module('last', [0])]);
+    const sides = [target, copyOf(target)];
+    goOn(sides[1]!, ['a']);
+    sides[1]!.open('b');
+    answer(sides[replacing]!, 'new', { noCache: true });
+    // The record that succeeded is kept.
+    finish(sides[replacing]!, shared, { last: failed() });
+    finish(sides[1 - replacing]!, shared);
+    assert.equal(answer(sides[1 - replacing]!, 'fresh'), 'old');
+    handOver(sides[1]!.state, target);
+    assert.equal(answer(target, 'fresh'), 'fresh');
+  }
+});
+
 test('a resumed run replaces the results of all items that end in one log entry', () => {
   const cell = newCell();
   const modules = [module('m', [], { cache: true, ...over(list('a', 'b')) })];
@@ -192,20 +254,55 @@ test('a rerun of failures repeats no effectful item of a list that grows', () =>
     assert.deepEqual(finish(cell, rerun(cell, before, named)), ['make[0]', 'send[0]', 'send[1]']);
 });
 
-test('an effect behind a failure is repeated only on request, but a clean-up always is', () => {
-  const cell = newCell();
+test('an effect runs again behind a dependency that has now succeeded, even after a merge', () => {
   const condition = { text: 'always()', under: SUCCESS | FAILURE, open: false };
-  const before = submit(cell, [
-    module('lint', [], { continueOnError: true }),
-    module('deploy', [0], { effectful: true }),
-    module('tidy', [0], { effectful: true, condition }),
-  ]);
-  finish(cell, before, { lint: failed() });
-  const run = rerun(cell, before);
-  assert.deepEqual(finish(cell, run), ['lint', 'tidy']);
-  assert.equal(cell.phase(run), 'failed');
+  for (const isMerged of [false, true]) {
+    const target = newCell();
+    const before = submit(target, [
+      module('check', [], { continueOnError: true }),
+      module('publish', [0], { effectful: true }),
+      module('tidy', [0], { effectful: true, condition }),
+      module('unlock', [0], { effectful: true, after: [0] }),
+    ]);
+    const all = finish(target, before, { check: failed() });
+    assert.equal(all.length, 4);
+    const cell = isMerged ? copyOf(target) : target;
+    if (isMerged) goOn(cell, []);
+    rerun(cell, before);
+    if (isMerged) {
+      handOver(cell.state, target);
+      for (const to of ['over', 'gone'] as const)
+        target.apply({ type: 'rival', cell: successor, to });
+    }
+    assert.deepEqual(finish(target, lastRun(target)), all);
+    assert.equal(target.phase(lastRun(target)), 'succeeded');
+  }
+});
+
+test('a rerun repeats an effect that `--resume` refused to repeat only if it is named', () => {
+  const cell = newCell();
+  const modules = [module('build'), module('deploy', [0], { effectful: true })];
+  const before = submit(cell, modules);
+  finish(cell, before);
+  const { runId } = cell.state.runs.get(before)!;
+  const resumes = { run: runId, modules: [{ module: 1, earlier: 1, forced: false }] };
+  const run = submit(cell, modules, { resumes });
+  assert.deepEqual(finish(cell, run, { build: succeeded({ v: 2 }) }), ['build']);
   assert.throws(() => rerun(cell, run), /deploy is effectful and succeeded in run/);
   assert.deepEqual(finish(cell, rerun(cell, run, 1)), ['deploy']);
+});
+
+test('a selected item shares no cached result that may contain its other name', async () => {
+  const text = `modules:
+  named: { cache: true, foreach: [a, b], run: 'echo $SKEIN_MODULE' }
+  indexed: { cache: true, foreach: [a, b], run: 'echo $SKEIN_ITEM_INDEX' }`;
+  const pipeline = await loadPipeline({ text, directory: null });
+  const cell = newCell();
+  cell.open('b', { capabilities: { tools: ownTools } });
+  const execute = async (...only: string[]): Promise<string[]> =>
+    finish(cell, submit(cell, [], await compileRun(pipeline, {}, { only })));
+  await execute('named[1]', 'indexed[1]');
+  assert.deepEqual(await execute(), ['named[0]', 'named[1]', 'indexed[0]']);
 });
 
 test('a resumed module continues from its checkpoint if its inputs are the same', () => {

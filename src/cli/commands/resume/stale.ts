@@ -15,7 +15,7 @@ export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleRes
 
 /**
  * Warns about the stale results that a rerun has taken over from a resumed run or may take from the
- * cache.
+ * cache, and about the side effects that it may repeat.
  * @param named The values of `--module`.
  */
 export async function warnOfStaleResults(
@@ -31,6 +31,11 @@ export async function warnOfStaleResults(
     const { oldSource, params } = staleResultsOf(view, spec);
     for (const text of staleWarnings([...oldSource], params, '--module'))
       line(io.stderr, oneLine(text));
+    for (const { module } of spec.resumes?.modules ?? [])
+      line(
+        io.stderr,
+        `warning: ${oneLine(spec.modules[module]!.name)} is effectful and has succeeded, but runs again unless its dependencies give the same results`,
+      );
     if (named.length > 0 && spec.repeats === undefined && spec.modules.some(({ cache }) => cache))
       line(
         io.stderr,

@@ -63,6 +63,7 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   return [
     part('item', '', itemTextOf(module)),
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
+    ...selectedNameParts(module),
     ...resources,
     ...pairedParts(state, module),
     ...workParts(state, module),
@@ -271,4 +272,13 @@ function describesWorkOf({ run, template }: ModuleRecord): (part: CachePart) => 
     kind === 'parameter'
       ? namesParam(name) || filesOfParam(run.spec.params, name) === undefined
       : kind !== 'item' && unless !== CONTEXT_BITS.index;
+}
+
+/** The name of an item that `--only` selected has its position in the run, and not its index. */
+function selectedNameParts(module: ModuleRecord): CachePart[] {
+  const { run, template, item } = module;
+  if (indexOfItem(specOf(module), item) === item) return [];
+  const { namesModule, hidesIndex, isFunction } = cacheScope(run.spec, template);
+  if (hidesIndex || !(namesModule || isFunction)) return [];
+  return [part('name', 'item', String(item), namesModule ? 0 : CONTEXT_BITS.names)];
 }

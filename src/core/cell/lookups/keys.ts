@@ -105,6 +105,25 @@ function keysOf(
   if (!mutant(state.hooks, 'cache-ignores-images'))
     for (const { name, id } of images) node.text(name).text(id);
   const nodeDigest = node.hex();
+  const { optional, work, hashOf } = workOf(state, module);
+  const epoch = state.cache.epochOf(work);
+  return {
+    optional,
+    epoch,
+    without(unread) {
+      const key = `${PREFIX}${(unread / LOWEST_BIT).toString(16)}${hashOf(unread, nodeDigest)}${packages}`;
+      return keyInEpoch(key, work, epoch);
+    },
+  };
+}
+
+interface Work extends Pick<Keys, 'optional'> {
+  readonly work: string;
+  readonly hashOf: (unread: number, ofNode: string) => string;
+}
+
+/** Returns what the keys of a module share on all nodes. Its dependencies must have finished. */
+export function workOf(state: CellState, module: ModuleRecord): Work {
   const ignored = mutant(state.hooks, 'cache-ignores-inputs')
     ? ['input', 'dependency', 'item']
     : [];
@@ -118,16 +137,7 @@ function keysOf(
     shared.digests.set(unread, digest);
     return hashParts(own.filter(counts), new Hasher().text(digest).text(ofNode));
   };
-  const work = hashOf(optional, '').slice(0, WORK_LENGTH);
-  const epoch = state.cache.epochOf(work);
-  return {
-    optional,
-    epoch,
-    without(unread) {
-      const key = `${PREFIX}${(unread / LOWEST_BIT).toString(16)}${hashOf(unread, nodeDigest)}${packages}`;
-      return keyInEpoch(key, work, epoch);
-    },
-  };
+  return { optional, work: hashOf(optional, '').slice(0, WORK_LENGTH), hashOf };
 }
 
 /** Returns the key of an execution on a session's node, or '' if it cannot have one yet. */

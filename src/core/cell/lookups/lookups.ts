@@ -94,8 +94,8 @@ function lookUp(
 }
 
 /**
- * Returns the key of a success, or the result that a node asks to reuse. A success gets no key if
- * its node has left, or if it may have had other inputs than the module has now.
+ * Returns the key of a success, or the result that a node asks to reuse. A success is not cached
+ * if its node has left, or if it may have had other inputs than the module has now.
  */
 function lookUpResult(
   state: CellState,
@@ -103,15 +103,20 @@ function lookUpResult(
   { fence, inputsHash, outcome }: ResultItem,
 ): Lookup | undefined {
   const session = sessionOfFence(state, module, fence);
-  if (session === undefined || inputsHash !== inputsHashOfModule(state, module)) return undefined;
+  if (inputsHash === '' || inputsHash !== inputsHashOfModule(state, module)) return undefined;
   const { images = [], packages, secretsVersion = '', unread = 0 } = outcome;
   if (outcome.error?.code === REUSE_REQUESTED)
-    return lookUp(state, module, session, { images, packages });
-  if (!outcome.ok || !isCached(specOf(module)) || mayLackInputs(state, module)) return undefined;
+    return session && lookUp(state, module, session, { images, packages });
+  if (!outcome.ok || !isCached(specOf(module))) return undefined;
   const facts = { images, packages, secretsVersion };
-  const key = keyToStore(state, module, keyOf(state, module, session, facts, unread));
+  const isCacheable = session !== undefined && !mayLackInputs(state, module);
+  const current = isCacheable ? keyOf(state, module, session, facts, unread) : '';
+  const key = keyToStore(state, module, current);
   if (key === '') return undefined;
-  const replaces = hitsOf(state, module, session, facts)
+  // The keys of released versions have no epoch, so a replacement deletes those of all platforms.
+  const sessions = new Set(mustExecute(module) ? platformsFor(state, module).values() : []);
+  const replaces = [...(session === undefined ? sessions : sessions.add(session))]
+    .flatMap((each) => hitsOf(state, module, each, facts))
     .flatMap((hit) => (hit.key === key ? [] : hit.key))
     .slice(0, REPLACED_KEYS_MAX);
   return { ...undecided, basis: basisOf(state, module), key, replaces };

@@ -1,8 +1,9 @@
 /** Decides which executions replace cached results. See `state/cache/result-cache.ts`. */
 import { bypassesCache } from '../cache/bypass.ts';
 import { silentNeeds } from '../cache/run-parts.ts';
-import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
+import { epochMarker, keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
+import { workOf } from './keys.ts';
 
 /**
  * Whether a ready module must execute: the user has asked for that, or for a dependency that has no
@@ -35,15 +36,16 @@ function followsRepeat(module: ModuleRecord): boolean {
 
 /**
  * Returns the key under which a success is stored, or '' if it must not be.
- * @param current Its key in the current epoch.
+ * @param current Its key in the current epoch, or '' if it cannot be cached.
  */
-export function keyToStore({ now }: CellState, module: ModuleRecord, current: string): string {
-  if (current === '') return '';
-  const { key, work, epoch } = splitKey(current);
+export function keyToStore(state: CellState, module: ModuleRecord, current: string): string {
+  const work = current === '' ? workOf(state, module).work : splitKey(current).work;
+  const epoch = state.cache.epochOf(work);
+  // An execution that began before a request may have read what the user wanted to replace.
+  const key = module.startedAt < epoch && epoch <= state.now ? '' : current;
+  if (!mustExecute(module)) return key;
   // An epoch is the time of the request, so that a merge keeps the later of two replacements.
   const { submittedAt } = module.run;
-  if (mustExecute(module))
-    return keyInEpoch(key, work, epoch <= submittedAt ? submittedAt : epoch + 1);
-  // An execution that began before the request may have read what the user wanted to replace.
-  return module.startedAt < epoch && epoch <= now ? '' : current;
+  const next = epoch <= submittedAt ? submittedAt : epoch + 1;
+  return key === '' ? epochMarker(work, next) : keyInEpoch(splitKey(key).key, work, next);
 }

@@ -36,6 +36,7 @@ import { isOutdated, keepHistory, keepResult, resultOf } from '../rules/foreign-
 import { ancestorsOf } from '../waits/status.ts';
 import { failIfOverruled, overrules } from './waits.ts';
 import { warnOfDiscardedItems } from './discarded-items.ts';
+import { keepReplacements } from './replaced-results.ts';
 
 /**
  * Adds a run that this cell does not have.
@@ -212,4 +213,5 @@ function keepResults(
   }
   for (const result of other.deferred?.values() ?? [])
     keepResult(state, own, { ...result, sameInputs: false });
+  keepReplacements(state, own, other);
 }

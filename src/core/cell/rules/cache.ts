@@ -210,8 +210,11 @@ export function storeResult(
   module: ModuleRecord,
   lookup: Lookup | undefined,
 ): void {
-  if (lookup === undefined || !isCurrent(state, module, lookup)) return;
-  if (lookup.key !== '' && lookup.key.isWellFormed()) giveKey(state, module, lookup.key);
+  if (lookup === undefined) return;
+  // A result with an outdated lookup is not cached, but it still replaces the old one.
+  const own = isCurrent(state, module, lookup) ? lookup.key : state.cache.markerFor(lookup.key);
+  if (own === '' || !own.isWellFormed()) return;
+  giveKey(state, module, own);
   for (const key of lookup.replaces) {
     const replaced = state.cache.get(key);
     if (replaced !== undefined) forgetResult(state, replaced);

@@ -16,7 +16,7 @@ import {
   requeueClaim,
   undoLoss,
 } from './attempts.ts';
-import { byPosition, LOOKUPS_LEVEL, rememberResult, storeResult } from './cache.ts';
+import { byPosition, isCached, LOOKUPS_LEVEL, rememberResult, storeResult } from './cache.ts';
 import { keepHolders, lacksCopies } from '../state/copies.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
@@ -41,6 +41,7 @@ import {
 import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { Lookup } from '../spec/commands.ts';
+import { bypassesCache } from '../cache/bypass.ts';
 
 /**
  * From this level on, a failure listed in `retry.never` ends both executions of a hedged module.
@@ -195,7 +196,9 @@ function currentOutcome(state: CellState, module: ModuleRecord, item: ResultItem
   }
   if (module.run.remade === 0) return kept;
   const current = inputsHashOfModule(state, module);
-  if (current === '' || item.inputsHash === current) return kept;
+  // The cached result that a success must replace cannot be found without the module's inputs.
+  const replaces = isCached(specOf(module)) && bypassesCache(module);
+  if (current === '' ? !replaces : item.inputsHash === current) return kept;
   return {
     outcome: ownFailure('INPUT_MISSING', sentence('inputsChanged')),
     valuesBytes: 0,

@@ -139,7 +139,7 @@ function endWithEarlier(
   if (source === undefined) return false;
   // The result gets no cache key, because it may have been made with other source files.
   if (source !== 'unusable' && takeResult(state, module, source, '', events)) return true;
-  if (!specOf(module).effectful) return false;
+  if (!specOf(module).effectful || module.run.spec.resumes!.isRerun === true) return false;
   const message = sentence('effectNotRepeated', { run: module.run.spec.resumes!.run });
   start(state, module);
   setOutcome(state, module, ownFailure('MODULE_SPAWN', message), 0);

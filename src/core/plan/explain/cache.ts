@@ -19,6 +19,7 @@ import type { Slice } from '../../lib/slice.ts';
 import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
 import { mustExecute } from '../../cell/lookups/replacing.ts';
 import type { FillValues } from '../../cell/state/packs/contents.ts';
+import { splitKey } from '../../cell/state/cache/result-cache.ts';
 
 export const cacheVerdicts = [
   'hit',
@@ -224,6 +225,10 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     const count = changes.length === 1 ? '1 change' : `${changes.length} changes`;
     const text = `not cached: ${count} since run ${run.shortId}`;
     return { ...verdict('changed', text, run), changes: changes.slice(0, CACHE_CHANGES_MAX) };
+  }
+  if (earlier.cacheKey !== '' && splitKey(earlier.cacheKey).key === '') {
+    const text = `not cached: the old result was replaced, and that of run ${run.shortId} could not be stored`;
+    return verdict('evicted', text, run);
   }
   const isReleased = state.level >= LOOKUPS_LEVEL && earlier.cacheKey !== '' && !isExact;
   const gap = isReleased ? gapInReleasedKey(state, module, earlier) : undefined;

@@ -138,7 +138,7 @@ class Prediction {
     const earlier = resumedResult(this.#state, module);
     if (typeof earlier === 'object' && this.#take(module, earlier))
       return { action: 'reuse', reason: `it succeeded in run ${earlier.run.shortId}` };
-    if (earlier !== undefined && spec.effectful) {
+    if (earlier !== undefined && spec.effectful && this.#run.spec.resumes!.isRerun !== true) {
       const note = sentence('effectNotRepeated', { run: this.#run.spec.resumes!.run });
       endModule(this.#scratch, module, 'failed', note, this.#events);
       return ended(module);

@@ -1,7 +1,7 @@
 /**
- * Keeps a partial rerun from repeating a side effect that nobody asked for. An effectful success
- * whose dependency runs again cannot be taken over in advance, so it is decided as in a resumed run:
- * it is reused if its inputs turn out the same, and fails otherwise.
+ * Keeps a partial rerun from repeating a side effect for no reason. An effectful success
+ * whose dependency runs again cannot be taken over in advance, so it is compared as in a resumed run:
+ * it is reused if its inputs turn out the same, and runs again otherwise.
  */
 import type { ResumedModule } from '../../../../records/run.ts';
 import type { Slice } from '../../../lib/slice.ts';
@@ -9,7 +9,7 @@ import { orderInSlices } from '../../spec/needs.ts';
 import type { SpecProblem } from '../../spec/run-spec.ts';
 import { beginsAs } from '../../spec/sentences.ts';
 import type { RunSpec } from '../../spec/types.ts';
-import { CANCELLED, countingNeeds, FAILURE } from '../../state/conditions.ts';
+import { CANCELLED, FAILURE } from '../../state/conditions.ts';
 import { producersOf } from '../../state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../state/state.ts';
 
@@ -29,12 +29,13 @@ export function* withGuardedEffects(
   const asked = new Set(Array.from(named, (index) => before.modules[index]!.template));
   // The modules that will or may run, and everything downstream of them.
   const unsettled = new Set<number>();
-  const promised = new Set(before.spec.resumes?.modules.map(({ module }) => module));
+  // `--resume` has promised to repeat these only on request.
+  const { modules: resumed = [], isRerun = false } = before.spec.resumes ?? {};
+  const promised = new Set(isRerun ? [] : resumed.map(({ module }) => module));
   const isTaken = (position: number): boolean => run.modules[position]!.phase === 'succeeded';
   const modules: ResumedModule[] = [];
   for (const position of yield* orderInSlices(spec.modules, slice, run)) {
-    const module = spec.modules[position]!;
-    const { name, needs, effectful, condition, foreach } = module;
+    const { name, needs, effectful, condition, foreach } = spec.modules[position]!;
     const producers = producersOf(before, position);
     if (slice.spent(1 + needs.length + producers.length)) yield undefined;
     const follows = needs.some((need) => unsettled.has(need));
@@ -55,14 +56,14 @@ export function* withGuardedEffects(
     modules.push({
       module: position,
       earlier: position,
-      forced: countingNeeds(module).every(isTaken),
+      forced: false,
       ...(isListed && {
         items: producers.map(({ phase, item }) => (phase === 'succeeded' ? item + 1 : 0)),
       }),
     });
   }
   if (modules.length === 0) return spec;
-  return { ...spec, resumes: { ...spec.resumes, run: before.runId, modules } };
+  return { ...spec, resumes: { ...spec.resumes, run: before.runId, modules, isRerun: true } };
 }
 
 function missingResult(module: string, { spec, shortId }: RunRecord): SpecProblem {

@@ -12,6 +12,11 @@ export function keyInEpoch(key: string, work: string, epoch: number): string {
   return epoch === 0 ? `${key}/${work}` : `${key}/${work}/${epoch}`;
 }
 
+/** Returns a key that no lookup finds. It begins an epoch for a result that cannot be cached. */
+export function epochMarker(work: string, epoch: number): string {
+  return keyInEpoch('', work, epoch);
+}
+
 export function splitKey(whole: string): { key: string; work: string; epoch: number } {
   const [key = '', work = '', epoch] = whole.split('/');
   return { key, work, epoch: Number(epoch) || 0 };
@@ -35,6 +40,12 @@ export class ResultCache<Result> extends Map<string, Result> {
 
   epochOf(work: string): number {
     return Math.max(0, ...(this.#epochs.get(work)?.keys() ?? []));
+  }
+
+  /** Returns the marker of a key's epoch if that is later than any known one, or else ''. */
+  markerFor(key: string): string {
+    const { work, epoch } = splitKey(key);
+    return epoch > this.epochOf(work) ? epochMarker(work, epoch) : '';
   }
 
   /**
