@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { filesOfParam } from '../../src/core/cell/spec/files.ts';
+import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { SkeinError } from '../../src/errors.ts';
 import { BLOB_CHUNK_BYTES } from '../../src/protocol/limits.ts';
 import { FakeNode } from '../support/fake-node.ts';
@@ -158,4 +159,28 @@ test('a node of an earlier version gets a run without what it does not know', as
   writeFileSync(join(bed.home, 'grace.yaml'), `modules: { a: { run: 'true', grace: 1m } }`);
   const { stderr } = await bed.run(['run', 'grace.yaml', '-d']);
   assert.match(stderr, /`grace` needs a newer version on every node/);
+});
+
+test('a dry run uploads nothing, and previews the run that would be submitted', async (t) => {
+  const bed = withFiles(new TestBed(t));
+  const each = `  b: { foreach: '\${{ params.all }}', cache: true, run: x }`;
+  writeFileSync(join(bed.home, 'p.yaml'), `${pipeline}${each}\nsource: [p.yaml, script]`);
+  for (const name of ['script', 'many/f0']) writeFileSync(join(bed.home, name), `unsent ${name}`);
+  const { api } = await bed.serve();
+  const previewed: RunSpec[] = [];
+  const dryRun = (spec: RunSpec): Promise<object> => {
+    previewed.push(spec);
+    return Promise.resolve({ name: spec.name, modules: [] });
+  };
+  Object.assign(api, { dryRun });
+  const argv = ['run', 'p.yaml', '-p', 'src=script', '-p', 'all=many'];
+  const stored = async (): Promise<string> =>
+    (await bed.run(['blob', 'list', '-o', 'name'])).stdout;
+  const before = await stored();
+  const ended = await bed.run([...argv, '--dry-run']);
+  assert.equal(ended.code, 0, ended.stderr);
+  assert.equal(await stored(), before);
+  await bed.run([...argv, '-d']);
+  assert.notEqual(await stored(), before);
+  assert.deepEqual(previewed, api.submitted);
 });
