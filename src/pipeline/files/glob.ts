@@ -39,6 +39,11 @@ export function globMatcher(glob: string): PathMatcher {
   return compilePattern(glob, OPTIONS);
 }
 
+/** Like `globMatcher`, but its wildcards also match hidden names. */
+export function dotGlobMatcher(glob: string): PathMatcher {
+  return compilePattern(glob, { ...OPTIONS, dot: true });
+}
+
 /** Searches below one directory. It reads each directory once, so it does not see later changes. */
 export class GlobSearch {
   readonly #root: string;
@@ -55,11 +60,17 @@ export class GlobSearch {
    */
   async *find(glob: string, dot = false): AsyncGenerator<Match> {
     const seen = new Set<string>();
-    for (const alternative of parsePattern(glob, { ...OPTIONS, dot }))
-      for await (const match of this.#walk(alternative, dot)) {
+    const alternatives = parsePattern(glob, { ...OPTIONS, dot });
+    const texts = new Set(alternatives.map(({ text }) => text));
+    for (const alternative of alternatives) {
+      // As in Node.js's glob, `a/**` also matches a file named `a`, but `{a,*}/**` does not.
+      const wider = alternative.text.replace(/(?<=^|\/)[^./*][^/]*(?=(?:\/\*\*)+$)/, '*');
+      const isCovered = wider !== alternative.text && texts.has(wider);
+      for await (const match of this.#walk(alternative, dot, !isCovered)) {
         if (!seen.has(match[0])) yield match;
         seen.add(match[0]);
       }
+    }
   }
 
   /**
@@ -80,7 +91,8 @@ export class GlobSearch {
     return `leaves out hidden files: ${names.slice(0, HIDDEN_NAMED_MAX).join(', ')}${more} (to include them, name their directory or write the dot, as in {*,.*})`;
   }
 
-  async *#walk(alternative: Alternative, dot: boolean): AsyncGenerator<Match> {
+  /** @param mayBeFile Whether the name before a final `**` may be a file. */
+  async *#walk(alternative: Alternative, dot: boolean, mayBeFile: boolean): AsyncGenerator<Match> {
     const { text, segments, needsDirectory } = alternative;
     const start = text.startsWith('/') ? '/' : '';
     const top = text === '' ? undefined : await this.#kindOf(start);
@@ -93,7 +105,8 @@ export class GlobSearch {
     for (const [where, kind, at] of places.values()) {
       const segment = segments[at];
       const isEnd = segment === undefined || (segment === GLOBSTAR && at === segments.length - 1);
-      if (isEnd && !(needsDirectory && kind.isFile())) yield [where, kind];
+      const takesFile = !needsDirectory && (mayBeFile || segment === undefined);
+      if (isEnd && (takesFile || !kind.isFile())) yield [where, kind];
       if (segment === undefined || kind.isFile()) continue;
       if (typeof segment === 'string') {
         // The file system looks the name up, so it follows symlinks and has its own rule for case.
@@ -144,8 +157,7 @@ function positionsAfter(
   const next = segments[at + 1];
   const isNamed = next !== undefined && matchesName(next, entry.name);
   if (!dot && entry.name.startsWith('.') && !isNamed) return [];
-  if (next === undefined) return entry.isDirectory() ? [at] : past(at);
-  const positions = isNamed ? past(at + 1) : [];
+  const positions = next === undefined ? past(at) : isNamed ? past(at + 1) : [];
   if (entry.isDirectory()) positions.push(at);
   // `**` may end in a symlink, but never continues through one, so a loop cannot trap it.
   const endsHere = !entry.isFile() && (isNamed || text.startsWith('./'));
