@@ -1,12 +1,15 @@
 /** Tests what a GitLab CI file becomes. `test/e2e/import-gitlab.e2e.ts` runs such pipelines. */
 import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import test from 'node:test';
 import { parse } from 'yaml';
 import type { Json } from '../../../src/core/cell/spec/types.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
-import { globMatcher } from '../../../src/pipeline/files/glob.ts';
+import { globMatcher, GlobSearch } from '../../../src/pipeline/files/glob.ts';
 import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
 
 type Keys = Readonly<Record<string, unknown>>;
@@ -29,6 +32,22 @@ test('a wildcard in an artifact matches hidden files, as in GitLab', () => {
   const matches = globMatcher((modules['a']!['outputs'] as { files: { path: string } }).files.path);
   for (const name of ['a.json', '.env.json', '.json']) assert.ok(matches(`out/${name}`), name);
   assert.equal(matches('out/.env'), false);
+});
+
+test('`**` in an artifact enters hidden directories, as in GitLab', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'skein-gitlab-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  mkdirSync(join(root, 'out/.a/b/.c/d'), { recursive: true });
+  const files = ['out/.a/.r.xml', 'out/.a/b/.c/d/r.xml', 'out/r.xml'];
+  for (const file of files) writeFileSync(join(root, file), '');
+  for (const pattern of ['**/*.xml', 'out/**/*.xml', 'ou*']) {
+    const { modules } = imported(`a: { script: make, artifacts: { paths: ['${pattern}'] } }`);
+    const { path } = (modules['a']!['outputs'] as { files: { path: string } }).files;
+    const found: string[] = [];
+    for await (const [where, kind] of new GlobSearch(root).find(path))
+      if (kind.isFile()) found.push(where);
+    assert.deepEqual(found.toSorted(), files, pattern);
+  }
 });
 
 test('conditions compare as in GitLab', () => {

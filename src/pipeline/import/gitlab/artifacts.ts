@@ -60,16 +60,16 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
       const path = written === undefined ? undefined : relativePath(written, item, variables);
       const name = `${kind.replaceAll(/\W/g, '_')}${index === 0 ? '' : `-${index + 1}`}`;
       if (path !== undefined) {
-        const kept = withHiddenNames(asOutput(path));
+        const output = asOutput(path);
         if (kind === 'files' && mayBeNestedFile(path)) nested.set(name, path);
-        if (/\*\*|(?:^|\/)(?:\?|\[[!^])/.test(kept.replaceAll(EXPRESSION, 'x')))
+        if (/(?:^|\/)(?:\?|\[[!^]|\*\*(?![/{}]))/.test(output.replaceAll(EXPRESSION, 'x')))
           read.notes.info(
             item,
             `${quote(path)} may leave out hidden files and directories`,
             'a run names those that it leaves out; name the directory without a wildcard to keep them',
           );
         // A missing artifact is only a warning in GitLab.
-        outputs[name] = { path: kept, optional: true };
+        outputs[name] = { path: withHiddenNames(output), optional: true };
         return name;
       }
       const what = `the artifact ${quote(written ?? '')} is not a fixed path in the project`;
@@ -183,12 +183,14 @@ function asOutput(written: string): string {
   const path = written.replace(/\/$/, '');
   const directory = path.replace(/(?:^|\/)(?:\*\*\/\*|\*\*?)$/, '');
   if (!isPattern(directory)) return directory === '' ? '.' : directory;
-  return path.endsWith('**') || FILE_EXTENSION.test(path) ? path : `${path}{,/**}`;
+  return path.endsWith('**') || FILE_EXTENSION.test(path) ? path : `${path}{,/**{,/.*,/.*/**}}`;
 }
 
-/** In GitLab, a `*` at the start of a name also matches a dot, and `*.env` matches `.env`. */
+/** In GitLab, wildcards also match hidden files and directories, and `*.env` matches `.env`. */
 function withHiddenNames(pattern: string): string {
-  return pattern.replaceAll(/\$\{\{.*?\}\}|(?<=^|\/)\*(?![*(])\.?/g, (part) => {
+  return pattern.replaceAll(/\$\{\{.*?\}\}|(?<=^|\/)(?:\*\*\/|\*(?![*(])\.?)/g, (part) => {
+    // The search for outputs lets `**` enter every directory that the next name matches.
+    if (part === '**/') return '**/{,.*/**/}';
     if (part === '*') return '{*,.*}';
     return part === '*.' ? '{*,.*,}.' : part;
   });
