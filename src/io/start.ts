@@ -173,7 +173,7 @@ async function assemble(
   const rotator = new KeyRotator({ key, keyring, self, channel, api, observer });
   opened.push(() => rotator.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
-  const watches = new Watches(runtime, api.triggers, blobs);
+  const watches = new Watches(runtime, api.triggers, blobs, join(dataDir.path, 'watches'));
   runtime.onWatchRevision = (revision) => watches.follow(revision);
   const listen = {
     allowedHosts: [name, ...options.httpAllowHost],

@@ -17,9 +17,10 @@ import {
 } from '../../records/automation/files.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { FileAdmission } from '../../runtime/triggers/watch-queries.ts';
+import type { KnownVersions } from './known-versions.ts';
 import {
-  DOUBT_SHOWN_MS,
   FORGET_AFTER_MS,
+  PATHS_NAMED_MAX,
   REST_PER_SCAN,
   RETRY_FILE_MS,
   RETRY_FILE_MS_MAX,
@@ -34,6 +35,7 @@ import type { Scan, SettledFile } from './scanner.ts';
 
 /** What a watch needs from its node and its cluster. */
 export interface WatchPorts {
+  readonly versions: KnownVersions;
   open(): OpenDirectory;
   /** Returns which of these files the trigger has seen, and how many runs it can start now. */
   admission(digests: readonly string[]): Promise<FileAdmission>;
@@ -45,6 +47,8 @@ export interface WatchPorts {
   forget(place: string, digests: readonly string[]): Promise<void>;
   /** Publishes what keeps files from being processed, or '' if nothing does. */
   report(problem: string): void;
+  /** Logs something that the user should know, but that does not hold up the watch. */
+  warn(event: string, message: string): void;
   /** The monotonic clock. */
   now(): number;
 }
@@ -74,9 +78,9 @@ export class DirectoryWatch {
   /** New files that are waiting for a run, by path. */
   readonly #waiting = new Map<string, WaitingFile>();
   readonly #failed = new Map<string, Failure>();
-  readonly #replacements = new Replacements();
-  /** The time until which each file that may have been replaced is reported, by path. */
-  readonly #doubtful = new Map<string, number>();
+  readonly #replacements: Replacements;
+  /** The last error from loading or saving the known versions, which is logged only once. */
+  #versionsError = '';
   #seenCount = 0;
   /** The seen files that were missing at the last check, and the time of the next check. */
   #missing = { digests: new Set<string>(), checkAt: 0 };
@@ -84,6 +88,7 @@ export class DirectoryWatch {
   constructor(settings: FilesTrigger, ports: WatchPorts) {
     this.#settings = settings;
     this.#ports = ports;
+    this.#replacements = new Replacements(ports.versions);
   }
 
   /** Watches until `stop` is called. It never rejects. */
@@ -103,6 +108,8 @@ export class DirectoryWatch {
   /** Does the work that is due. @returns The time until there is more, in ms. */
   async step(): Promise<number> {
     const ports = this.#ports;
+    await ports.versions.load().catch((error: unknown) => this.#versionsFailed(error));
+    if (this.#stopped.signal.aborted) return 0;
     try {
       if (ports.now() >= this.#scanAt) await this.#rescan();
       await this.#dropSeen();
@@ -115,7 +122,28 @@ export class DirectoryWatch {
     } catch (error) {
       if (!isOutage(error)) ports.report(`cannot watch ${this.#settings.path}: ${textOf(error)}`);
       return Math.min(Math.max(this.#settings.pollMs, WAIT_FOR_TRIGGER_MS), RETRY_FILE_MS);
+    } finally {
+      await ports.versions.save().catch((error: unknown) => this.#versionsFailed(error));
     }
+  }
+
+  #versionsFailed(error: unknown): void {
+    if (textOf(error) === this.#versionsError) return;
+    this.#versionsError = textOf(error);
+    this.#ports.warn(
+      'watch-checksums-lost',
+      `cannot keep the checksums of seen files, so a replacement with the same size and modification time may start no run: ${textOf(error)}`,
+    );
+  }
+
+  #warnOf(event: string, paths: readonly string[], why: string): void {
+    if (paths.length === 0) return;
+    const names = paths.slice(0, PATHS_NAMED_MAX).map((path) => JSON.stringify(path));
+    const more = paths.length > names.length ? ` and ${paths.length - names.length} more` : '';
+    this.#ports.warn(
+      event,
+      `no run starts for ${names.join(', ')}${more} in ${this.#settings.path}: ${why}`,
+    );
   }
 
   async #rescan(): Promise<void> {
@@ -125,15 +153,18 @@ export class DirectoryWatch {
       this.#directory = this.#ports.open();
     }
     const startedAt = this.#ports.now();
-    const { settled, withdrawn, ...scan } = await this.#request({ type: 'scan' });
+    const { settled, withdrawn, hidden, ...scan } = await this.#request({ type: 'scan' });
     const now = this.#ports.now();
     this.#scan = scan;
     const restMs = Math.min(REST_PER_SCAN * (now - startedAt), RETRY_FILE_MS);
     this.#scanAt = now + Math.max(this.#settings.pollMs, restMs);
     for (const path of withdrawn)
-      for (const files of [this.#unchecked, this.#waiting, this.#failed, this.#doubtful])
-        files.delete(path);
-    for (const [path, until] of this.#doubtful) if (until <= now) this.#doubtful.delete(path);
+      for (const files of [this.#unchecked, this.#waiting, this.#failed]) files.delete(path);
+    this.#warnOf(
+      'watch-skipped-hidden',
+      hidden,
+      'hidden names are ignored; rename what needs a run',
+    );
     for (const file of settled) this.#unchecked.set(file.path, file);
     for (const failure of this.#failed.values()) {
       if (failure.retryAt > now) continue;
@@ -146,12 +177,18 @@ export class DirectoryWatch {
     while (this.#unchecked.size > 0) {
       const files = firstOf(this.#unchecked, FILE_BATCH_MAX);
       const { seen } = await this.#admission(files);
+      const doubtful: string[] = [];
       for (const file of files) {
         this.#unchecked.delete(file.path);
         const found = seen.has(file.digest) ? this.#replacements.examine(file) : file;
-        if (found === 'unknown') this.#doubtful.set(file.path, this.#ports.now() + DOUBT_SHOWN_MS);
+        if (found === 'unknown') doubtful.push(file.path);
         else if (found !== 'unchanged') this.#waiting.set(file.path, found);
       }
+      this.#warnOf(
+        'watch-change-unknown',
+        doubtful,
+        'only the change time is new, and this node has never read the earlier content; touch a file that was replaced, unless another node has started its run',
+      );
     }
   }
 
@@ -265,11 +302,7 @@ export class DirectoryWatch {
     if (this.#seenCount >= SEEN_FILES_MAX)
       return `new files wait, because the trigger has reached its limit of ${SEEN_FILES_MAX} seen files; move processed files out of ${this.#settings.path}`;
     const [first] = this.#failed.values();
-    if (first !== undefined) return first.problem;
-    const [path] = this.#doubtful.keys();
-    if (path === undefined) return '';
-    const more = this.#doubtful.size === 1 ? '' : ` (and ${this.#doubtful.size - 1} more)`;
-    return `${join(this.#settings.path, path)}${more} may have been replaced: only its change time is new, and this node has not read its earlier content; touch it if it needs another run`;
+    return first?.problem ?? '';
   }
 }
 

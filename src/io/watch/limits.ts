@@ -17,5 +17,5 @@ export const RETRY_FILE_MS_MAX = 10 * 60_000;
 export const FORGET_AFTER_MS = 60_000;
 /** The number of runs that a watcher starts before it asks the cluster again. */
 export const START_BATCH = 50;
-/** How long a watch reports a file that may have been replaced. */
-export const DOUBT_SHOWN_MS = 3_600_000;
+/** The number of paths that one warning names. */
+export const PATHS_NAMED_MAX = 10;

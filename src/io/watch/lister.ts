@@ -4,13 +4,13 @@
  */
 import { constants, type BigIntStats } from 'node:fs';
 import { lstat, open, readdir, stat, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { Hasher } from '../../core/lib/hash.ts';
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import type { PathMatcher } from '../../core/patterns/pattern.ts';
-import { globMatcher, globOf } from '../../pipeline/files/glob.ts';
 import type { FilesTrigger } from '../../records/automation/files.ts';
 import { READ_BYTES, WATCHED_ENTRIES_MAX } from './limits.ts';
+import { watchMatcher } from './patterns.ts';
 
 export interface ListedFile {
   /** The path relative to the watched directory, with `/` as the separator. */
@@ -29,6 +29,8 @@ export interface ListedFile {
 
 export interface Listing {
   readonly files: ListedFile[];
+  /** The stamp of each path that was skipped only because it is hidden; '' for a directory. */
+  readonly hidden: Map<string, string>;
   /** The first thing that could not be listed; '' if there is none. */
   problem: string;
 }
@@ -39,8 +41,8 @@ interface Directory {
   readonly parent?: { readonly device: bigint; readonly place: string };
 }
 
-/** Hidden files, and the names that browsers, editors and copy programs use for unfinished ones. */
-const TEMPORARY = /^\.|^~\$|\.(?:part|partial|filepart|crdownload|tmp)$/i;
+/** The names that browsers, editors and copy programs use for unfinished files. */
+const TEMPORARY = /^~\$|\.(?:part|partial|filepart|crdownload|tmp)$/i;
 
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: 'it does not exist',
@@ -49,16 +51,11 @@ const reasons: Readonly<Record<string, string>> = {
   EPERM: 'permission denied',
 };
 
-/** Compiles a pattern on first use, so that a fault in it is reported as a failed scan. */
-function lazyMatcher(pattern: string): PathMatcher {
-  let matches: PathMatcher | undefined;
-  return (path) => (matches ??= globMatcher(globOf(pattern)))(path);
-}
-
 export class DirectoryLister {
   readonly #root: string;
-  readonly #included: readonly PathMatcher[];
-  readonly #excluded: readonly PathMatcher[];
+  readonly #patterns: readonly string[];
+  /** It is compiled on first use, so that a faulty pattern is reported as a failed scan. */
+  #matcher: PathMatcher | undefined;
   readonly #depthMax: number;
   readonly #scope: string;
   /** Whether each path of the last listing matches. Matching costs more than listing. */
@@ -67,10 +64,7 @@ export class DirectoryLister {
   constructor({ path, glob }: FilesTrigger, node: string) {
     this.#root = path;
     const included = glob.filter((pattern) => !pattern.startsWith('!'));
-    this.#included = included.map(lazyMatcher);
-    this.#excluded = glob
-      .filter((pattern) => pattern.startsWith('!'))
-      .map((one) => lazyMatcher(one.slice(1)));
+    this.#patterns = glob;
     this.#depthMax = Math.max(
       ...included.map((one) => (one.includes('**') ? Infinity : one.split('/').length)),
     );
@@ -79,7 +73,7 @@ export class DirectoryLister {
 
   /** Lists the non-empty regular files that match. Symlinks below the root are not followed. */
   async list(): Promise<Listing> {
-    const listing: Listing = { files: [], problem: '' };
+    const listing: Listing = { files: [], hidden: new Map(), problem: '' };
     const known = this.#matches;
     this.#matches = new Map();
     const directories: Directory[] = [{ path: '', depth: 1 }];
@@ -92,13 +86,21 @@ export class DirectoryLister {
       entriesLeft -= opened.entries.length;
       if (entriesLeft < 0) {
         const problem = `${this.#root} has more than ${WATCHED_ENTRIES_MAX} entries; move processed files elsewhere`;
-        return { files: listing.files, problem };
+        return { ...listing, problem };
       }
       for (const entry of opened.entries) {
-        if (TEMPORARY.test(entry.name) || isSystemFile(entry.name)) continue;
+        if (TEMPORARY.test(entry.name) || isSystemFile(entry.name) || entry.name === '.git')
+          continue;
         const path = directory.path === '' ? entry.name : `${directory.path}/${entry.name}`;
-        if (entry.isDirectory() && directory.depth < this.#depthMax && entry.name !== 'lost+found')
-          directories.push({ path, depth: directory.depth + 1, parent: opened.mount });
+        if (
+          entry.isDirectory() &&
+          directory.depth < this.#depthMax &&
+          entry.name !== 'lost+found'
+        ) {
+          if (!isHidden(path))
+            directories.push({ path, depth: directory.depth + 1, parent: opened.mount });
+          else if (this.#isMatch(path, true)) listing.hidden.set(`${path}/`, '');
+        }
         if (!entry.isFile()) continue;
         const isMatch = known.get(path) ?? this.#isMatch(path);
         this.#matches.set(path, isMatch);
@@ -125,16 +127,17 @@ export class DirectoryLister {
     return { entries, mount };
   }
 
-  #isMatch(path: string): boolean {
-    const matches = (matcher: PathMatcher): boolean => matcher(path);
-    return this.#included.some(matches) && !this.#excluded.some(matches);
+  #isMatch(path: string, isDirectory = false): boolean {
+    this.#matcher ??= watchMatcher(this.#patterns);
+    return this.#matcher(path, isDirectory);
   }
 
   async #add(listing: Listing, path: string, place: string): Promise<void> {
     const stats = await lstat(join(this.#root, path), { bigint: true }).catch((error: unknown) =>
-      this.#failed(listing, path, error),
+      isHidden(path) ? undefined : this.#failed(listing, path, error),
     );
     if (stats === undefined || !stats.isFile() || stats.size === 0n) return;
+    if (isHidden(path)) return void listing.hidden.set(path, stampOf(stats));
     const modifiedSeconds = Number(stats.mtimeNs / 1_000_000_000n);
     const changedSeconds = Number(stats.ctimeNs / 1_000_000_000n);
     const size = Number(stats.size);
@@ -187,6 +190,10 @@ export async function readPart(
       return undefined;
     throw new Error(reasonOf(error), { cause: error });
   }
+}
+
+function isHidden(path: string): boolean {
+  return posix.basename(path).startsWith('.');
 }
 
 /** The inode number is left out, because some network file systems do not keep it stable. */

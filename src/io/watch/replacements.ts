@@ -3,7 +3,7 @@
  * can do. Only its change time reveals that, and `chmod` sets that too, so the content decides.
  */
 import { Hasher } from '../../core/lib/hash.ts';
-import { SEEN_FILES_MAX } from '../../records/automation/files.ts';
+import type { KnownVersions } from './known-versions.ts';
 import type { SettledFile } from './scanner.ts';
 
 export interface WaitingFile extends SettledFile {
@@ -11,23 +11,16 @@ export interface WaitingFile extends SettledFile {
   readonly replaces?: { readonly digest: string; readonly checksum: string };
 }
 
-interface Version {
-  readonly stamp: string;
-  /** It is undefined unless this watch has read the file. */
-  readonly checksum: string | undefined;
-}
-
 export class Replacements {
-  /** The last version of each seen file, by digest. Deleted files stay, because they may return. */
-  readonly #versions = new Map<string, Version>();
+  readonly #versions: KnownVersions;
+
+  constructor(versions: KnownVersions) {
+    this.#versions = versions;
+  }
 
   /** Records a version that needs no further run. */
-  remember({ digest, stamp, replaces }: WaitingFile, checksum?: string): void {
-    const key = replaces?.digest ?? digest;
-    this.#versions.delete(key);
-    this.#versions.set(key, { stamp, checksum });
-    if (this.#versions.size > SEEN_FILES_MAX)
-      this.#versions.delete(this.#versions.keys().next().value!);
+  remember({ digest, stamp, replaces }: WaitingFile, checksum = ''): void {
+    this.#versions.set(replaces?.digest ?? digest, { stamp, checksum });
   }
 
   /**
@@ -38,7 +31,7 @@ export class Replacements {
   examine(file: SettledFile): WaitingFile | 'unchanged' | 'unknown' {
     const known = this.#versions.get(file.digest);
     if (known?.stamp === file.stamp) return 'unchanged';
-    if (known?.checksum === undefined) {
+    if (known === undefined || known.checksum === '') {
       this.remember(file);
       return known === undefined ? 'unchanged' : 'unknown';
     }

@@ -18,6 +18,8 @@ export interface Scan {
   readonly settled: readonly SettledFile[];
   /** The paths of files that were complete, and have changed or disappeared since. */
   readonly withdrawn: readonly string[];
+  /** The hidden files and directories that the patterns pass over. Each is named once. */
+  readonly hidden: readonly string[];
   /** What could not be listed; '' if the listing is complete. */
   readonly problem: string;
   /** The places in which a complete listing found files. An empty directory proves nothing. */
@@ -45,6 +47,8 @@ export class Scanner {
   readonly #settledMs: number;
   readonly #now: () => number;
   #tracked = new Map<string, Tracked>();
+  /** The version of each hidden path, and when it was first listed. */
+  #hidden = new Map<string, { readonly stamp: string; readonly since: number } | 'reported'>();
 
   /**
    * @param node The ID of this node.
@@ -60,7 +64,7 @@ export class Scanner {
 
   async scan(): Promise<Scan> {
     const startedAt = this.#now();
-    const { files, problem } = await this.#lister.list();
+    const { files, hidden, problem } = await this.#lister.list();
     const endedAt = this.#now();
     const before = this.#tracked;
     this.#tracked = new Map();
@@ -81,9 +85,28 @@ export class Scanner {
     return {
       settled: settled.sort((a, b) => a.modifiedSeconds - b.modifiedSeconds),
       withdrawn: [...before].flatMap(([path, { isSettled }]) => (isSettled ? [path] : [])),
+      hidden: this.#settledHidden(hidden, startedAt, endedAt),
       problem,
       places: problem === '' ? [...new Set(files.map(({ place }) => place))] : [],
     };
+  }
+
+  /** A hidden file has to settle too, because rsync and others write under a hidden name. */
+  #settledHidden(stamps: Map<string, string>, startedAt: number, endedAt: number): string[] {
+    const before = this.#hidden;
+    this.#hidden = new Map();
+    const settled: string[] = [];
+    for (const [path, stamp] of stamps) {
+      const known = before.get(path);
+      if (known === 'reported') this.#hidden.set(path, known);
+      else if (known?.stamp !== stamp) this.#hidden.set(path, { stamp, since: endedAt });
+      else if (startedAt - known.since < this.#settledMs) this.#hidden.set(path, known);
+      else {
+        this.#hidden.set(path, 'reported');
+        settled.push(path);
+      }
+    }
+    return settled.sort();
   }
 
   /**

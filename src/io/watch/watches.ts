@@ -13,6 +13,7 @@ import type { WatchedTrigger } from '../../runtime/triggers/watch-queries.ts';
 import { recompile } from '../automation/recompile.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { DirectoryWatch, type WatchPorts } from './directory-watch.ts';
+import { KnownVersions, pruneVersions } from './known-versions.ts';
 import { ScannerLink } from './scanner-link.ts';
 
 interface Entry {
@@ -28,13 +29,16 @@ export class Watches {
   readonly #runtime: NodeRuntime;
   readonly #triggers: TriggerApi;
   readonly #blobs: NodeBlobs;
+  readonly #directory: string;
   readonly #link = new ScannerLink();
   readonly #entries = new Map<string, Entry>();
   /** The revision that the watches correspond to. */
   #revision = '';
   #state: 'idle' | 'updating' | 'stopped' = 'idle';
 
-  constructor(runtime: NodeRuntime, triggers: TriggerApi, blobs: NodeBlobs) {
+  /** @param directory Where the node keeps the versions of seen files. */
+  constructor(runtime: NodeRuntime, triggers: TriggerApi, blobs: NodeBlobs, directory: string) {
+    this.#directory = directory;
     this.#runtime = runtime;
     this.#triggers = triggers;
     this.#blobs = blobs;
@@ -54,6 +58,9 @@ export class Watches {
       if (error !== undefined && revision !== '') return;
       this.#revision = revision;
       const all = (value ?? []) as unknown as readonly WatchedTrigger[];
+      const ids = all.map(({ id }) => id);
+      // A drained node gets an empty list, although the triggers still exist.
+      if (ids.length > 0) void pruneVersions(this.#directory, ids);
       this.#update(all.filter(({ files }) => selects(files, self, init.capabilities)));
     });
   }
@@ -82,6 +89,7 @@ export class Watches {
     const { id, files } = trigger;
     const { context } = this.#runtime;
     const watch = new DirectoryWatch(files, {
+      versions: new KnownVersions(this.#directory, id),
       open: () => this.#link.open(files, context.self),
       admission: (digests) => this.#read('fileAdmission', { trigger: id, digests }),
       upload: (content) => this.#blobs.put(content),
@@ -94,6 +102,7 @@ export class Watches {
         this.#publish(entry);
         this.#showCondition();
       },
+      warn: (event, message) => context.note('warn', event, `trigger ${trigger.name}: ${message}`),
       now: () => context.now(),
     });
     const entry: Entry = { trigger, watch };

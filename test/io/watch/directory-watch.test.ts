@@ -2,12 +2,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import test from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
-import {
-  DOUBT_SHOWN_MS,
-  FORGET_AFTER_MS,
-  READ_BYTES,
-  RETRY_FILE_MS,
-} from '../../../src/io/watch/limits.ts';
+import { pruneVersions } from '../../../src/io/watch/known-versions.ts';
+import { FORGET_AFTER_MS, READ_BYTES, RETRY_FILE_MS } from '../../../src/io/watch/limits.ts';
 import { SEEN_FILES_KEPT, SEEN_FILES_MAX } from '../../../src/records/automation/files.ts';
 import { byTier } from '../../support/tiers.ts';
 import { SETTLED_MS, temporaryDirectory, WatchBench } from './watch-bench.ts';
@@ -126,19 +122,70 @@ test('new content starts a run even with the same size and modification time', a
   assert.deepEqual([bench.runs, bench.problem], [['a=x', 'a=y'], '']);
 });
 
-test('a possible replacement is reported if the earlier content is unknown', async (t) => {
+test('a restarted node tells new content from a new change time', async (t) => {
+  const bench = new WatchBench(t);
+  const directory = `${bench.dataDir}/n1`;
+  bench.write('a');
+  for (const text of 'xxxxyy') {
+    overwrite(bench.at('a'), text);
+    bench.restart();
+    await bench.settle();
+    await pruneVersions(directory, ['trigger']);
+    const file = `${directory}/${fs.readdirSync(directory)[0]}`;
+    const lines = fs.readFileSync(file, 'utf8').match(/\n.*;/g)!;
+    assert.ok(lines.length <= 2);
+    // A crash leaves part of a line.
+    fs.appendFileSync(file, lines[0].slice(0, -20));
+  }
+  assert.deepEqual([bench.runs, bench.problem, bench.warnings], [['a=x', 'a=y'], '', []]);
+  await pruneVersions(directory, ['another']);
+  assert.deepEqual(fs.readdirSync(directory), []);
+});
+
+test('a node that has never read a changed file warns, and one that has starts its run', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   overwrite(bench.at('a'), 'x');
   await bench.settle();
-  bench.restart();
+  bench.restart('n2');
   await bench.settle();
   overwrite(bench.at('a'), 'y');
+  bench.restart('n2');
   await bench.settle();
-  assert.match(bench.problem, /in.a may have been replaced.*touch it/);
-  await bench.after(DOUBT_SHOWN_MS);
+  assert.match(bench.warnings.join('\n'), /^no run starts for "a" in .*only the change time.*$/);
   assert.deepEqual([bench.runs, bench.problem], [['a=x'], '']);
+  bench.restart();
+  await bench.settle();
+  assert.deepEqual(bench.runs, ['a=x', 'a=y']);
 });
+
+test('runs start even if the checksums cannot be kept', async (t) => {
+  const bench = new WatchBench(t);
+  fs.writeFileSync(`${bench.dataDir}/n1`, '');
+  bench.write('a');
+  await bench.settle();
+  assert.match(bench.warnings.splice(0).join('\n'), /^cannot keep the checksums/);
+  await bench.settle();
+  assert.deepEqual([bench.runs, bench.problem, bench.warnings], [['a=x'], '', []]);
+});
+
+for (const [glob, expected] of [
+  [['*'], '".a.csv", ".b"'],
+  [['**/*.csv', '!done/**'], '".a.csv", ".d/", "x/.f.csv"'],
+  [['x/*'], '"x/.f.csv"'],
+  [['[!.]*'], ''],
+] as const)
+  test(`the hidden names that ${glob.join(' ')} passes over are reported once`, async (t) => {
+    const bench = new WatchBench(t, { glob });
+    const quiet = ['.DS_Store', '._a.csv', '.git/c.csv', '.a.tmp', 'done/.g.csv', 'done/.h/i.csv'];
+    for (const name of ['.a.csv', '.b', '.d/e.csv', 'x/.f.csv', ...quiet]) bench.write(name);
+    for (const piece of 'abcd') {
+      fs.appendFileSync(bench.at('.growing.csv'), piece);
+      await bench.after(SETTLED_MS);
+    }
+    const named = bench.warnings.map((text) => /for (.*") in .*hidden/.exec(text)![1]).join('\n');
+    assert.deepEqual([named, bench.runs, bench.problem], [expected, [], '']);
+  });
 
 test('a file that vanishes before it is read starts no run, unless it returns', async (t) => {
   const bench = new WatchBench(t);

@@ -6,6 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { DirectoryWatch } from '../../../src/io/watch/directory-watch.ts';
+import { KnownVersions } from '../../../src/io/watch/known-versions.ts';
 import type { ScannerRequest } from '../../../src/io/watch/messages.ts';
 import type { OpenDirectory } from '../../../src/io/watch/scanner-link.ts';
 import { Scanner } from '../../../src/io/watch/scanner.ts';
@@ -30,6 +31,9 @@ export class WatchBench {
   readonly seen = new Map<string, string>();
   /** `PATH=CONTENT` for each run. */
   readonly runs: string[] = [];
+  readonly warnings: string[] = [];
+  /** Holds the known versions of each node, in a directory with its name. */
+  readonly dataDir: string;
   problem = '';
   capacity = Infinity;
   /** The number of requests to the scanner, plus the number of digests sent to the cluster. */
@@ -40,6 +44,7 @@ export class WatchBench {
   #watch: DirectoryWatch;
 
   constructor(t: TestContext, more: Partial<FilesTrigger> = {}) {
+    this.dataDir = temporaryDirectory(t);
     this.settings = settingsOf(join(temporaryDirectory(t), 'in'), more);
     mkdirSync(this.settings.path, { recursive: true });
     this.#watch = this.restart();
@@ -66,11 +71,13 @@ export class WatchBench {
     await this.after(SETTLED_MS);
   }
 
-  /** Replaces the watch with one that knows only the cluster's state. */
+  /** Replaces the watch with one that knows only the cluster's state and its node's disk. */
   restart(node = 'n1', more: Partial<FilesTrigger> = {}): DirectoryWatch {
     const { seen } = this;
     const settings = { ...this.settings, ...more };
     return (this.#watch = new DirectoryWatch(settings, {
+      versions: new KnownVersions(join(this.dataDir, node), 'trigger'),
+      warn: (_event, message) => void this.warnings.push(message),
       open: () => this.#open(new Scanner(settings, node, () => this.#now)),
       admission: async (digests) => {
         this.work += digests.length;

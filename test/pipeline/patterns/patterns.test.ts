@@ -18,6 +18,7 @@ import { hashFilesMatcher } from '../../../src/core/patterns/selection.ts';
 import { collectOutputs } from '../../../src/io/executor/hooks/outputs.ts';
 import { packCache } from '../../../src/io/executor/workdir/cache-archive.ts';
 import { NothingFound, OutputFinder } from '../../../src/io/executor/workdir/find-outputs.ts';
+import { watchMatcher } from '../../../src/io/watch/patterns.ts';
 import { findFiles } from '../../../src/pipeline/files/find-files.ts';
 import { globMatcher, globOf, GlobSearch } from '../../../src/pipeline/files/glob.ts';
 import { exclusionsFrom, patternFrom } from '../../../src/pipeline/files/ignore-rules.ts';
@@ -53,7 +54,8 @@ async function search(root: string, pattern: string): Promise<string[]> {
   return found.toSorted();
 }
 
-test('the table holds for source, its exclusions and hashFiles', async () => {
+test('the table holds for source, its exclusions, hashFiles and watches', async () => {
+  await checkTable({ dot: true }, (pattern) => selectedBy(watchMatcher([pattern])));
   await checkTable({ dot: true }, (pattern) => selectedBy(patternFrom(pattern, '')));
   await checkTable({ dot: true }, (pattern) => selectedBy(hashFilesMatcher([pattern])));
   await checkTable({ dot: true }, (pattern) => {
@@ -102,7 +104,8 @@ test("the search treats groups, directories and symlinks as Node.js's glob does"
   symlinkSync('..', join(root, 'src/up'));
   const groups = '!(a).c !(n1)* @(a|.x).c n+([0-9]) a?(b).c *(a|b).? [[:alpha:]].md ${a,b}.*';
   const paths = '** **/* **/*.c ./**/*.c */*.c link/* link/** */ **/lib **/.* s*/../*.h src\\*.c';
-  for (const pattern of `${groups} ${paths}`.split(' '))
+  const ends = '**/ ./**/ ./src/**/ n1/** {n1,src}/** {n1,{n2,*}}/**';
+  for (const pattern of `${groups} ${paths} ${ends}`.split(' '))
     assert.deepEqual(await search(root, pattern), globSync(pattern, { cwd: root }).sort(), pattern);
 });
 
