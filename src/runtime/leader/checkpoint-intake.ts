@@ -113,11 +113,12 @@ export class CheckpointIntake {
 
   #reportDropped(from: NodeId, { claim }: Checkpointed): void {
     const { context, state } = this.#init;
-    const module = moduleAt(state(), claim.run, claim.module)!;
+    const module = moduleAt(state(), claim.run, claim.module);
+    if (module === undefined) return;
     context.note(
       'warn',
       'checkpoint-not-kept',
-      `${moduleName(module)} in run ${module.run.shortId} continues from an earlier checkpoint, because its last one could not be copied before ${context.nameOf(from)} left`,
+      `${moduleName(module)} in run ${module.run.shortId} continues without its last checkpoint, which could not be copied before ${context.nameOf(from)} left`,
     );
   }
 
@@ -126,8 +127,11 @@ export class CheckpointIntake {
    * so the copies would fail and only delay other checkpoints.
    */
   sessionClosed(): void {
-    for (const [fence, pending] of this.#pending)
-      if (!this.#isLive(pending.copied)) this.#close(fence, pending);
+    for (const [fence, pending] of this.#pending) {
+      if (this.#isLive(pending.copied)) continue;
+      this.#close(fence, pending);
+      if (pending.heldUntil !== undefined) this.#reportDropped(pending.from, pending.copied);
+    }
     this.#askNext();
   }
 
@@ -182,6 +186,8 @@ export class CheckpointIntake {
     const { copied, newer } = pending;
     this.#close(fence, pending);
     if (isKept) this.#record(copied);
+    else if (pending.heldUntil !== undefined && newer === undefined)
+      this.#reportDropped(pending.from, copied);
     if (newer !== undefined)
       this.#pending.set(fence, { ...pending, copied: newer, newer: undefined, giveUp: undefined });
   }

@@ -203,8 +203,8 @@ test('checkpoints do not begin when the execution has ended while its inputs wer
   assert.deepEqual(readdirSync(work), []);
 });
 
-for (const code of ['NODE_STOPPING', 'MODULE_TIMEOUT'] as const)
-  test(`a checkpoint written on ${code} is saved, unless its module was killed [full]`, async (t) => {
+for (const code of ['NODE_STOPPING', 'MODULE_TIMEOUT', 'MODULE_CANCELLED'] as const)
+  test(`a checkpoint written on ${code} is saved, or reported as unsaved [full]`, async (t) => {
     const one = lab(t);
     const options = { spec: { checkpoint: { folder: 'state', everyMs: 3_600_000 } } };
     const write = 'printf last > state/n';
@@ -232,10 +232,9 @@ for (const code of ['NODE_STOPPING', 'MODULE_TIMEOUT'] as const)
       const { error, tail } = await ended;
       const saved = await Promise.all(one.kept.splice(0).map(({ cid }) => one.node.files(cid)));
       const texts = saved.flat().map(({ cid }) => readFileSync(pathOf(one, cid), 'utf8'));
-      assert.deepEqual([error?.code, texts], [code, expected]);
-      assert.match(
-        tail,
-        texts.length > 0 ? /saving the checkpoint/ : /not saved.*may be incomplete/,
-      );
+      const isCancelled = code === 'MODULE_CANCELLED';
+      assert.deepEqual([error?.code, texts], [code, isCancelled ? [] : expected]);
+      const unsaved = isCancelled ? /cancellation were not saved/ : /not saved.*may be incomplete/;
+      assert.match(tail, texts.length > 0 ? /saving the checkpoint/ : unsaved);
     }
   });

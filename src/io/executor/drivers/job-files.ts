@@ -136,14 +136,16 @@ export class JobFiles {
 
   /** Whether `afterStop` has work to do for an execution that was stopped with this code. */
   hasAfterStop(code: string): boolean {
-    return isResumable(code) && this.#hooks.some((hook) => hook.afterStop !== undefined);
+    const applies = isResumable(code) || code === 'MODULE_CANCELLED';
+    return applies && this.#hooks.some((hook) => hook.afterStop !== undefined);
   }
 
   /** See `Hook.afterStop`. */
-  afterStop(isOrderly: boolean, log: Pick<OutputLog, 'append'>): Promise<void> {
+  afterStop(code: string, isOrderly: boolean, log: Pick<OutputLog, 'append'>): Promise<void> {
+    const stop = code === 'MODULE_CANCELLED' ? 'cancelled' : isOrderly ? 'orderly' : 'abrupt';
     const print = (line: string): void => void log.append(Buffer.from(`skein: ${line}\n`));
     return this.#during(async () => {
-      for (const hook of this.#hooks) await hook.afterStop?.(isOrderly, print);
+      for (const hook of this.#hooks) await hook.afterStop?.(stop, print);
     });
   }
 

@@ -18,7 +18,7 @@ import { checkNames } from '../workdir/check-names.ts';
 import { placeOf, Placer } from '../workdir/place-files.ts';
 import type { CheckpointHead, CheckpointTaken, StagedFile } from '../shared/messages.ts';
 import { CHECKPOINT_VARIABLE } from '../shared/messages.ts';
-import type { HookFactory } from './hook.ts';
+import type { HookFactory, StopKind } from './hook.ts';
 
 export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, onCheckpoint }) => {
   if (head === undefined) return undefined;
@@ -34,8 +34,8 @@ export const checkpointHook: HookFactory = ({ checkpoint: head }, id, { folder, 
       await checkpoints.start(over);
       return { [CHECKPOINT_VARIABLE]: checkpoints.folder };
     },
-    async afterStop(isOrderly, print) {
-      const line = await checkpoints?.finish(isOrderly);
+    async afterStop(stop, print) {
+      const line = await checkpoints?.finish(stop);
       if (line !== undefined) print(line);
     },
     close: () => checkpoints?.stop(),
@@ -112,14 +112,19 @@ export class Checkpoints {
    * written, which must not replace a sound checkpoint.
    * @returns A line for the module's log, unless there was nothing to save.
    */
-  async finish(isOrderly: boolean): Promise<string | undefined> {
+  async finish(stop: StopKind): Promise<string | undefined> {
     this.#isFinishing = true;
     clearTimeout(this.#timer);
-    if (!isOrderly) this.stop();
+    if (stop !== 'orderly') this.stop();
     const unsaved = 'warning: the latest changes to the checkpoint were not saved';
     try {
+      // The cluster accepts no checkpoint after a cancellation, not even a periodic copy.
+      if (stop === 'cancelled')
+        return this.#last === '' && stateOf(await list(this.folder)) === this.#seen
+          ? undefined
+          : 'warning: changes to the checkpoint since its last copy before the cancellation were not saved';
       await this.#taking;
-      if (isOrderly) {
+      if (stop === 'orderly') {
         await this.#copied();
         return this.#last === '' ? undefined : 'saving the checkpoint';
       }

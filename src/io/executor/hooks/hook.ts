@@ -15,6 +15,9 @@ import type { SourcePool } from '../workdir/source-pool.ts';
 import type { StablePaths } from '../workdir/stable-paths.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 
+/** A stop is `orderly` if the module exited without an error within its grace period. */
+export type StopKind = 'orderly' | 'abrupt' | 'cancelled';
+
 /** Environment variables that a hook adds to an execution. */
 export type Variables = Readonly<Record<string, string>>;
 
@@ -50,11 +53,10 @@ export interface Hook {
     succeeded: boolean,
   ): Promise<readonly StagedFile[] | undefined>;
   /**
-   * Runs before `afterExit` if a timeout or the node's shutdown has stopped the module. It must not
-   * reject.
-   * @param isOrderly Whether the module exited without an error within its grace period.
+   * Runs before `afterExit` if a timeout, a cancellation or the node's shutdown has stopped the
+   * module. It must not reject.
    */
-  afterStop?(isOrderly: boolean, print: (line: string) => void): Promise<void>;
+  afterStop?(stop: StopKind, print: (line: string) => void): Promise<void>;
   /** Abandons the optional work of `afterExit`, because the execution has been cancelled. */
   hurry?(): void;
   /** Releases timers and other resources. Runs however the execution ends, even during `beforeStart`. */

@@ -362,7 +362,7 @@ export class CommandJob implements Job {
   async #settleStopped(process: CommandProcess, code: ErrorCode): Promise<void> {
     this.#become({ name: 'settling', process }, 'lingering');
     await this.#stopCompanions();
-    await this.#files.afterStop(this.#isOrderly, this.#log);
+    await this.#files.afterStop(code, this.#isOrderly, this.#log);
     const taken = code === 'MODULE_TIMEOUT' ? await this.#files.afterFailure() : [];
     this.#end({ ...this.#stopped(code), taken });
   }

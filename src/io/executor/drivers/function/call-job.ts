@@ -345,7 +345,7 @@ export class CallJob implements Job {
     const fail = (): void => this.#fail(code, stopMessage(code, this.head), null);
     if (this.#state.name !== 'stopping' || this.#files?.hasAfterStop(code) !== true) return fail();
     this.#take();
-    void this.#files.afterStop(isOrderly, this.log).then(fail);
+    void this.#files.afterStop(code, isOrderly, this.log).then(fail);
   }
 
   #headOf(code: ErrorCode | '', message: string, exitCode: number | null): EndHead {
