@@ -15,9 +15,15 @@ export interface ImageFailure {
   readonly reason: string;
 }
 
-/** `warning` says why the user may have meant another image. */
 export type ResolvedImage =
-  | { readonly type: 'resolved'; readonly id: ImageId; readonly warning?: string }
+  | {
+      readonly type: 'resolved';
+      readonly id: ImageId;
+      /** Why the user may have meant another image. */
+      readonly warning?: string;
+      /** Where the image comes from, if nodes disagree or did not answer. */
+      readonly remark?: string;
+    }
   | ImageFailure;
 
 /** `reference` names exactly the requested image in this node's engine. */

@@ -79,7 +79,8 @@ test('an older image does not win while the engine that has the newer one is dow
   lab.crash(lab.a);
   lab.boot(lab.a);
   lab.run(3000);
-  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id: image.id });
+  const remark = `chose image ${APP} from ${lab.a.name} (older on ${lab.b.name})`;
+  assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id: image.id, remark });
   assertFails(lab.ensure(lab.b, image), 'missing', /whose container engine is down/);
 });
 
@@ -223,12 +224,29 @@ test('the tags that protect rebuilt images are removed, unless a run needs them 
   assert.deepEqual(removed, [later[0]]);
 });
 
-/** Runs a module in the image, and returns its warning or ''. */
-function warningOfRun(lab: Engines): string {
+/** Runs a module in the image, and returns its note. */
+function noteOfRun(lab: Engines): string {
   const key = lab.submit([inApp(100)]);
   lab.demandSuccess(key, 60_000);
-  return warningIn(lab.runOf(key)!.modules[0]!.note) ?? '';
+  return lab.runOf(key)!.modules[0]!.note;
 }
+
+function warningOfRun(lab: Engines): string {
+  return warningIn(noteOfRun(lab)) ?? '';
+}
+
+test('a run says which image it chose if nodes disagree or are offline [full]', () => {
+  const lab = new Engines(3);
+  const builder = lab.cluster.nodes[2]!;
+  lab.build(lab.b, ['old']);
+  assert.equal(noteOfRun(lab), '');
+  lab.build(lab.a, ['new']);
+  assert.match(noteOfRun(lab), new RegExp(`from ${lab.a.name} .older on ${lab.b.name}.$`));
+  lab.build(builder, ['never used']);
+  lab.crash(builder);
+  lab.run(20_000);
+  assert.match(noteOfRun(lab), new RegExp(`from ${lab.a.name} .*no answer from ${builder.name}`));
+});
 
 test('a run warns if an older image may have been tagged last [full]', () => {
   const lab = new Engines();

@@ -13,6 +13,8 @@ export type ImageHistory = {
   readonly uses: readonly ImageUse[];
   /** The names of the known nodes that did not answer the lookup. */
   readonly absent: readonly string[];
+  /** Those of them that have not been removed from the cluster. */
+  readonly offline: readonly string[];
 };
 
 type HistoryQuery = {
@@ -31,8 +33,12 @@ export type ReadHistory = (
 export function imageHistory(state: CellState, argument: Json): ImageHistory {
   const { name, arch, answered } = (argument ?? {}) as Readonly<Record<string, Json>>;
   const present = new Set<unknown>(Array.isArray(answered) ? answered : []);
-  const absent = [...state.nodeNames].flatMap(([node, title]) => (present.has(node) ? [] : title));
-  if (absent.length === 0) return { uses: [], absent };
+  const silent = [...state.nodeNames].filter(([node]) => !present.has(node));
+  const absent = silent.map(([, title]) => title);
+  const offline = silent.flatMap(([node, title]) =>
+    state.tables.nodes.rows.has(node) ? title : [],
+  );
+  if (absent.length === 0) return { uses: [], absent, offline };
   const uses = new Map<string, ImageUse>();
   for (const { images, shortId: run, submittedAt, rerunOf } of state.runs.values()) {
     const id = images.find((image) => image.name === name && image.arch === arch)?.id;
@@ -41,7 +47,7 @@ export function imageHistory(state: CellState, argument: Json): ImageHistory {
       uses.set(id, { id, run, submittedAt });
   }
   const newestFirst = [...uses.values()].sort((a, b) => b.submittedAt - a.submittedAt);
-  return { uses: newestFirst.slice(0, USES_MAX), absent };
+  return { uses: newestFirst.slice(0, USES_MAX), absent, offline };
 }
 
 /** A node that does not store the log asks the leader. */
@@ -49,8 +55,9 @@ export function historyReader(node: StateReader): ReadHistory {
   return (query, done) => {
     if (node.replica !== undefined) return done(imageHistory(node.replica.state, query));
     node.read('imageHistory', query, false, (_error, answer) => {
-      const history = answer as ImageHistory | null | undefined;
-      done(Array.isArray(history?.uses) && Array.isArray(history.absent) ? history : undefined);
+      const history = (answer ?? undefined) as ImageHistory | undefined;
+      const lists = [history?.uses, history?.absent, history?.offline];
+      done(lists.every((list) => Array.isArray(list)) ? history : undefined);
     });
   };
 }

@@ -32,39 +32,39 @@ export class ImageResolver {
     const before = yield* this.survey(name, '');
     if ('reason' in before) return before;
     const known = this.#choose(before);
-    if (known !== undefined) {
-      const why = (yield* this.#offlineDoubt(name, known, before)) ?? this.#tagDoubt(before);
-      return this.#resolved(name, known, why);
-    }
+    if (known !== undefined) return yield* this.#resolved(name, known, before);
     const puller = yield* this.pull(name, before);
     if (typeof puller !== 'string') return puller;
     const after = yield* this.survey(name, '');
     if ('reason' in after) return after;
     const id = this.#choose(after) ?? after.reports.find(({ node }) => node === puller)?.image;
-    if (id !== undefined && id !== '')
-      return this.#resolved(name, id, yield* this.#offlineDoubt(name, id, before));
+    if (id !== undefined && id !== '') return yield* this.#resolved(name, id, before);
     const reason = `image ${name} was pulled by ${this.#context.nameOf(puller)}, which no longer reports it`;
     return { type: 'exhausted', reason };
   }
 
-  #resolved(name: string, id: ImageId, why: string | undefined): ResolvedImage {
-    if (why === undefined) return { type: 'resolved', id };
+  *#resolved(name: string, id: ImageId, survey: Survey): Flow<ResolvedImage> {
+    const answered = survey.reports.map(({ node }) => node);
+    const query = { name, arch: this.#context.capabilities.arch, answered };
+    const history = yield* wait<ImageHistory | undefined>((done) => this.#readHistory(query, done));
+    const why = this.#offlineDoubt(id, survey, history) ?? this.#tagDoubt(survey);
+    if (why === undefined) {
+      const remark = this.#choiceRemark(name, survey, history?.offline ?? []);
+      return { type: 'resolved', id, ...(remark !== undefined && { remark }) };
+    }
     const warning = sentence('imageDoubtful', { image: name, why });
     this.#context.note('warn', 'image-doubtful', warning, { name, id });
     return { type: 'resolved', id, warning };
   }
 
   /** Looks for an image that won against the chosen one in an earlier run, and is out of reach. */
-  *#offlineDoubt(
-    name: string,
+  #offlineDoubt(
     chosen: ImageId,
     { own, reports }: Survey,
-  ): Flow<string | undefined> {
-    const { capabilities, ports } = this.#context;
+    history: ImageHistory | undefined,
+  ): string | undefined {
     const ageMs = newest(reports, own.nodeArchitecture)?.ageMs ?? Infinity;
-    const changedAt = ports.clock.wall() - ageMs;
-    const query = { name, arch: capabilities.arch, answered: reports.map(({ node }) => node) };
-    const history = yield* wait<ImageHistory | undefined>((done) => this.#readHistory(query, done));
+    const changedAt = this.#context.ports.clock.wall() - ageMs;
     const lost = history?.uses.find(
       ({ id, submittedAt }) =>
         id !== chosen && submittedAt >= changedAt && reports.every(({ image }) => image !== id),
@@ -79,6 +79,29 @@ export class ImageResolver {
     if (chosen === undefined || other === undefined) return undefined;
     const { nameOf } = this.#context;
     return `the run uses the one on ${nameOf(chosen.node)}, but podman cannot tell when ${nameOf(other.node)} tagged another. Remove the tag that you do not want`;
+  }
+
+  /**
+   * Says where the image comes from if there may be another. No lookup can reveal a build on an
+   * offline node that no run has used, or a tag that podman has set to the same image again.
+   */
+  #choiceRemark(
+    name: string,
+    { own, reports }: Survey,
+    offline: readonly string[],
+  ): string | undefined {
+    const { nameOf } = this.#context;
+    const chosen = newest(reports, own.nodeArchitecture);
+    const others = reports
+      .filter(
+        ({ image, architecture }) =>
+          architecture === chosen?.architecture && image !== chosen.image,
+      )
+      .map(({ node }) => nameOf(node));
+    const clauses = [...nodesClause('older on', others), ...nodesClause('no answer from', offline)];
+    if (clauses.length === 0 || name.includes('@')) return undefined;
+    const origin = chosen === undefined ? '' : ` from ${nameOf(chosen.node)}`;
+    return `chose image ${name}${origin} (${clauses.join(', ')})`;
   }
 
   /** An image for another architecture is a last resort, which this engine may be able to emulate. */
@@ -151,6 +174,11 @@ export class ImageResolver {
       reason: `image ${name} ${where}, and pulling it failed ${[...errors.values()].join('; ')}`,
     };
   }
+}
+
+function nodesClause(start: string, [first, ...others]: readonly string[]): string[] {
+  const more = others.length === 0 ? '' : ` and ${others.length} more`;
+  return first === undefined ? [] : [`${start} ${first}${more}`];
 }
 
 /** Returns the kind of failure of this node's own lookup. */

@@ -20,7 +20,10 @@ export interface PinnedImages {
   readonly images: readonly ImagePin[];
   /** The warnings about the images that this execution has chosen for the run. */
   readonly warnings: readonly string[];
+  readonly remarks: readonly string[];
 }
+
+type Choices = Map<string, Exclude<ResolvedImage, ImageFailure>>;
 
 interface ReadyImages {
   readonly type: 'ready';
@@ -61,17 +64,18 @@ export class ClaimImages {
     const unique = [...new Set(names.map(({ name }) => name))].sort();
     const ask = (images: readonly ImagePin[]): Flow<PinReply> =>
       wait((done) => asking(this.#client.ask(execution.fence, images, done)));
-    const doubts = new Map<string, string>();
+    const choices: Choices = new Map();
     let reply = yield* ask(unique.map((name) => ({ name, arch, id: '' })));
     while (reply.verdict === 'run' && reply.images.some(({ id }) => id === '')) {
-      const found = yield* all(reply.images.map((image) => this.#resolved(image, doubts)));
+      const found = yield* all(reply.images.map((image) => this.#resolved(image, choices)));
       const failure = found.find((one) => 'type' in one);
       if (failure !== undefined) return failed(failure);
       reply = yield* ask(found as ImagePin[]);
     }
-    const warnings = reply.images.flatMap(({ id }) => doubts.get(id) ?? []);
+    const warnings = reply.images.flatMap(({ id }) => choices.get(id)?.warning ?? []);
+    const remarks = reply.images.flatMap(({ id }) => choices.get(id)?.remark ?? []);
     return reply.verdict === 'run'
-      ? { type: 'pinned', names, images: reply.images, warnings }
+      ? { type: 'pinned', names, images: reply.images, warnings, remarks }
       : refusal(reply);
   }
 
@@ -101,12 +105,12 @@ export class ClaimImages {
     }
   }
 
-  /** @param doubts Receives the warning about the image, under its ID. */
-  *#resolved(image: ImagePin, doubts: Map<string, string>): Flow<ImagePin | ImageFailure> {
+  /** @param choices Receives the result of the lookup, under the image's ID. */
+  *#resolved(image: ImagePin, choices: Choices): Flow<ImagePin | ImageFailure> {
     if (image.id !== '') return image;
     const found = yield* wait<ResolvedImage>((done) => this.#images.resolve(image.name, done));
     if (found.type !== 'resolved') return found;
-    if (found.warning !== undefined) doubts.set(found.id, found.warning);
+    choices.set(found.id, found);
     return { ...image, id: found.id };
   }
 }

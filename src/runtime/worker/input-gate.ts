@@ -260,7 +260,7 @@ export class InputGate {
     const warnings = (pinned?.warnings ?? []).map((warning) => sentence('warning', { warning }));
     const done = (outcome: Outcome): void =>
       told.done({
-        ...withRemarks(outcome, warnings, taken.statusLines()),
+        ...withRemarks(outcome, warnings, [...taken.statusLines(), ...(pinned?.remarks ?? [])]),
         ...(pinned && outcome.ok && { images: pinned.images }),
       });
     this.#execute(ready, { ...told, done }, this.#context.now() - gathering.startedAt);
