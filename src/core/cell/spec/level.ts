@@ -51,7 +51,7 @@
  *    - Commands carry the leader's cache `lookups`. Modules have `strictCache`, and results report
  *      their `packages` and what a function read from its context.
  *    - Runs have `given`, `noCache` and `repeats`, lists have `indexes`, and a resume keeps
- *      checkpoints.
+ *      checkpoints. It records the changes that it ignored, and whether it is a rerun.
  *    - Values and short logs move to blobs, with the commands `pack`, `unpack` and `packLost`. Large
  *      commands are split with `commandPart`.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
