@@ -1,12 +1,13 @@
 /** Results that stand for executions: across runs, nodes and the death of a leader; reruns of what failed. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
+import { hashFile } from '../../src/io/blobs/import-file.ts';
 
 /** `pack` notes outside of the cluster that it was executed. */
 function pipeline(cluster: Cluster, name: string, seed: string): string {
@@ -113,6 +114,33 @@ export const shard = ({ itemIndex }) => ({ v: content + itemIndex });`,
       assert.deepEqual(await values('z', 'runs', 'rerun', 'latest', '--no-cache'), ['z0', 'z1']);
     },
   );
+
+  await step('a dry run compares files without uploading them', async () => {
+    const node = cluster.alive[0]!;
+    const directory = join(cluster.root, 'dry');
+    const file = join(directory, 'pipeline.yaml');
+    mkdirSync(join(directory, 'samples'), { recursive: true });
+    for (const name of ['samples/a', 'samples/b', 'script'])
+      writeFileSync(join(directory, name), name);
+    writeFileSync(
+      file,
+      `source: [script]
+params: { samples: { type: files, default: samples } }
+modules: { m: { foreach: '\${{ params.samples }}', cache: true, run: 'true' } }`,
+    );
+    const { runId } = await run(cluster, node, ['run', file]);
+    const predicts = async (expected: RegExp, ...more: string[]): Promise<void> => {
+      const argv = ['run', file, '--dry-run', '--data-dir', node.dataDir, ...more];
+      const { stdout, stderr } = await runCli(cluster, argv);
+      assert.match(stdout, expected, stdout + stderr);
+    };
+    writeFileSync(join(directory, 'samples/b'), 'not uploaded');
+    await predicts(/m \(a\) +reuse .*cached.*\nm \(b\) +run /);
+    writeFileSync(join(directory, 'script'), 'not uploaded');
+    await predicts(/m \(a\) +reuse .*succeeded.*\nm \(b\) +run /, '--resume', runId);
+    const cids = [(await hashFile(join(directory, 'script'))).cid];
+    assert.deepEqual((await node.ask('POST', '/api/v1/blobs:missing', { cids })).body, { cids });
+  });
 
   await step('a rerun of what failed takes over the rest', async () => {
     const file = join(cluster.root, 'broken.yaml');

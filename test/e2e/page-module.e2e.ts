@@ -196,6 +196,20 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     await page.close();
   });
 
+  await step('a run is repeated without its cached results', async () => {
+    const cached = await submit(node, 'modules: { a: { cache: true, run: echo cached } }');
+    await cluster.final(cached, node);
+    const { page, wrong } = await openPage(node, `/runs/${cached}`);
+    await page.getByLabel('More actions').click();
+    await page.getByRole('button', { name: 'Re-run without cache' }).click();
+    await page.getByText('Re-run of').waitFor();
+    const again = await cluster.final(new URL(page.url()).pathname.split('/')[2]!, node);
+    assert.notEqual(again.runId, cached);
+    assert.equal(again.moduleList[0]!.phase, 'succeeded');
+    assert.deepEqual(wrong, []);
+    await page.close();
+  });
+
   await step('a running module shows its progress and its current step', async () => {
     const live = await submit(node, training);
     const { page, wrong } = await openPage(node, `/runs/${live}?module=train`);

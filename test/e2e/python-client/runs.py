@@ -30,6 +30,21 @@ class Runs(ClientTest):
         self.assertEqual(self.client.submit(text, request_key="once").id, first.id)
         self.assertNotEqual(self.client.submit(text).id, first.id)
 
+    def test_replacing_cached_results(self):
+        module = {"cache": True, "run": 'echo "run=$SKEIN_RUN_ID" >> "$SKEIN_OUTPUT"'}
+        names = ["one", "two"]
+        pipeline = {"modules": {name: {**module, "env": {"NAME": name}} for name in names}}
+
+        def executed(**options):
+            run = self.client.submit(pipeline, **options).wait()
+            return [name for name in names if run.outputs(name)["run"] == run.id]
+
+        executed()
+        self.assertEqual(executed(rerun="one"), ["one"])
+        self.assertEqual(executed(rerun=["two"]), ["two"])
+        self.assertEqual(executed(no_cache=True), names)
+        self.assertRaisesRegex(skein.NotFoundError, "three", executed, rerun="three")
+
     def test_failure_and_logs(self):
         run = self.client.submit({"modules": {"a": {"run": r"printf 'é\n\377\nlast'; exit 3"}}})
         with self.assertRaisesRegex(skein.RunFailedError, r"a: .*3[^$]*last") as caught:
