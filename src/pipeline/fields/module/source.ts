@@ -146,6 +146,7 @@ function checkModuleSource(
 function folderOf(node: InputNode): string | undefined {
   if (node.kind === 'scalar') return node.value === true ? '' : undefined;
   if (node.kind === 'list') return '';
+  if (node.kind !== 'map') return undefined;
   const { entries } = node;
   if (entries.length === 0 || entries.some(({ key }) => key !== 'folder' && key !== 'paths'))
     return undefined;
@@ -160,7 +161,7 @@ function stringOf(node: InputNode): string | undefined {
 /** Returns the module's own patterns, normalised, or none if it receives its whole directory. */
 function checkPaths(fields: Fields): string[] {
   const given = fields.get('source');
-  if (given === undefined || given.kind === 'scalar') return [];
+  if (given?.kind !== 'list' && given?.kind !== 'map') return [];
   const node =
     given.kind === 'list' ? given : given.entries.find(({ key }) => key === 'paths')?.value;
   if (node === undefined) return [];
