@@ -33,7 +33,9 @@ function watch(target: object, members: readonly (readonly [name: string, bits: 
         read = (read ?? 0) | bits;
         return value;
       },
-      set: (next: unknown) => void (value = next),
+      set: (next: unknown) => {
+        value = next;
+      },
     });
   }
   Object.defineProperty(target, inspect.custom, { value: () => ({ ...target }) });
