@@ -1,6 +1,7 @@
 /** Decides which successes of an earlier run `skein run --resume` may reuse. */
+import { paramDigest } from '../../core/cell/cache/released/parts.ts';
 import { cacheScope, mayUseIndex } from '../../core/cell/cache/scope.ts';
-import { contentText, filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
+import { filesOf, filesOfParam } from '../../core/cell/spec/files.ts';
 import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
@@ -12,7 +13,7 @@ import { usesImages } from '../../core/cell/images/pins.ts';
 /** One of the two runs that are compared. */
 export interface ComparedRun {
   readonly spec: RunSpec;
-  /** For each parameter that a `foreach` iterates over, the path and content of each file. */
+  /** For each parameter that a `foreach` iterates over, the digest of each file. */
   readonly files: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -262,14 +263,11 @@ function unsettledModules(
 
 /** Returns the names of the parameters whose values differ, including source parameters. */
 function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
-  const textOf = ({ params }: RunSpec, name: string): string => {
-    const files = filesOfParam(params, name);
-    if (files !== undefined) return `${contentText(files)} ${files.name}`;
-    return jsonText(Object.hasOwn(params, name) ? params[name]! : null);
-  };
-  return new Set(
-    Object.keys(now.params).filter((name) => textOf(now, name) !== textOf(then, name)),
-  );
+  const hasChanged = (name: string): boolean =>
+    Object.hasOwn(then.params, name)
+      ? paramDigest(now, name) !== paramDigest(then, name)
+      : now.params[name] !== null;
+  return new Set(Object.keys(now.params).filter(hasChanged));
 }
 
 /** Describes the form of a module's results. A result of another form cannot be reused at all. */

@@ -13,7 +13,7 @@ import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { subjectOf } from '../../../src/core/cell/cache/parts.ts';
 import { module, spec } from '../../core/cell/cells.ts';
-import { list, over } from '../../core/cell/foreach-cells.ts';
+import { cids, list, over } from '../../core/cell/foreach-cells.ts';
 
 const TEXT = `
 params: { crf: { default: '23' }, other: { default: a } }
@@ -151,4 +151,17 @@ test('a moved item is reused if its function did not read the position', () => {
   };
   assert.deepEqual(reused({}), [2, 0]);
   assert.deepEqual(reused({ AT: '${{ item.index }}' }), [0, 0]);
+});
+
+test('a file parameter that has become executable has changed', () => {
+  const verdict = (env: Record<string, string>): Verdict => {
+    const run = runOf({ env });
+    const withFile = (kind: string) => {
+      const tool = { kind, cid: cids[0]!, name: 'tool', size: 1, count: 1 };
+      return { ...run, spec: { ...run.spec, params: { tool } } };
+    };
+    return planResume(withFile('program'), { ...withFile('file'), ...succeeded }, none)[0]!;
+  };
+  assert.equal(verdict({ TOOL: '${{ params.tool }}' }).change, 'parameter tool has changed');
+  assert.deepEqual(verdict({}).ignored.map(subjectOf), ['parameter tool']);
 });

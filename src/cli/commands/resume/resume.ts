@@ -1,7 +1,7 @@
 /** `skein run FILE --resume RUN`: reads the earlier run, and links the new run to its results. */
 import { resolve } from 'node:path';
-import { filesOfParam, specialMode } from '../../../core/cell/spec/files.ts';
-import type { Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
+import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files.ts';
+import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
@@ -293,12 +293,10 @@ export class Resumption {
         details === undefined
           ? list
           : (unsent?.treeOf(ref) ?? (await treeOf(this.#client, ref))).files;
-      const marks = new Map(detailed.map((file) => [file.path, file.marks]));
+      const byPath = new Map(detailed.map((file) => [file.path, file]));
       files.set(
         foreach.source.param,
-        list.map(({ path, cid, executable }) =>
-          jsonText([path, cid, executable, specialMode(executable, marks.get(path)) ?? null]),
-        ),
+        list.map((file) => digestsOfFiles([(byPath.get(file.path) ?? file) as BlobFile]).join()),
       );
     }
     return { spec, files };
