@@ -4,6 +4,7 @@
  */
 import { expandBraces } from './braces.ts';
 import { BRACKETS, compileName, type PatternOptions } from './name-pattern.ts';
+import { patternsOf, valuesOf } from './range.ts';
 
 /** The segment `**`, which matches any number of directories. */
 export const GLOBSTAR = Symbol('**');
@@ -27,7 +28,8 @@ const GIT_NAME = new RegExp(`(?:${BRACKETS}|\\\\?[^/])+`, 'gs');
 export function parsePattern(pattern: string, options: PatternOptions): Alternative[] {
   const isGit = options.style === 'git';
   const globstar = isGit ? /^\*{2,}$/ : /^\*\*$/;
-  return expandBraces(pattern).map((written) => {
+  // A search on disk follows a symlink only if its name has no wildcard, so it needs each value.
+  return expandBraces(pattern, isGit ? patternsOf : valuesOf).map((written) => {
     const text = isGit ? written.replace(/(?<!\\) +$/, '') : written;
     const segments: Segment[] = [];
     for (const name of text.match(isGit ? GIT_NAME : /[^/]+/g) ?? []) {

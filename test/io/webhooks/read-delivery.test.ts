@@ -74,6 +74,19 @@ test('braces in a pattern list choices, and also stand for themselves', () => {
   );
 });
 
+test('braces may stand for any number of names', () => {
+  for (const [pattern, selected, others] of [
+    ['v{1..300}.*', 'v1.0 v300.x v{1..300}.0', 'v0.1 v301.0 v01.0 v1e1.0'],
+    ['{1..99999999999}{1..9}', '11 999999999999', '1 10'],
+    ['{010..-10..5}', '010 000 -05', '10 5 001 -15'],
+    ['{x/{a..e..2},y/**,}z', 'x/cz y/a/z z', 'x/bz x/z'],
+    ['{a,b}'.repeat(40), 'ab'.repeat(20), 'ab'.repeat(21)],
+  ] as const) {
+    const names = `${selected} ${others}`.split(' ');
+    assert.equal(names.filter((name) => isSelected([pattern], name)).join(' '), selected);
+  }
+});
+
 test('patterns match as in GitHub Actions, and quickly', () => {
   const names = ['main', 'release/1', 'release/1/fix', 'release/old', 'mainly', 'v1x0', 'v1.0'];
   const selected = (...patterns: string[]) => names.filter((name) => isSelected(patterns, name));

@@ -123,7 +123,22 @@ test('many wildcards match quickly, and huge expansions are refused', () => {
   assert.equal(hashFilesMatcher([`${'*a'.repeat(50)}b`])('a'.repeat(255)), false);
   assert.equal(globMatcher(`${'**/a/'.repeat(30)}b/*`)(`${'a/'.repeat(100)}c`), false);
   for (const pattern of ['{1..99999999999}', '{a,b}'.repeat(40)])
-    assert.throws(() => expandBraces(pattern, 100), /stand for more than 100 patterns/);
+    assert.throws(() => expandBraces(pattern), /stand for more than 100000 patterns/);
+});
+
+test('the braces in the choices of a list add up instead of multiplying', () => {
+  assert.equal(expandBraces('{a{1..999},b{1..999},c{1..999}}').length, 2997);
+});
+
+test('a long range in hashFiles matches exactly its numbers', () => {
+  const numbers = Array.from({ length: 2200 }, (_, at) => String(at));
+  const names = new Set(numbers.flatMap((text) => [text, text.padStart(4, '0')]));
+  for (const range of ['{0..1000}', '{2099..17}', '{0000..1998}', '{0095..2001}', '{1..2000..3}']) {
+    const matches = hashFilesMatcher([range]);
+    const found = [...names].filter((name) => matches(name));
+    assert.deepEqual(new Set(found), new Set(expandBraces(range)), range);
+  }
+  assert.equal(hashFilesMatcher(['{1..99999999999}'])('12345678901'), true);
 });
 
 const site = ['site/a.html', 'site/.htaccess', 'site/.DS_Store', 'site/.git/x', 'site/.k/b.txt'];

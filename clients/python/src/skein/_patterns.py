@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import posixpath
 import re
 import sys
@@ -113,43 +114,40 @@ def source_rules(pattern: str, directory: Path, *, excludes: bool = False) -> li
 
 def _expand_braces(pattern: str) -> set[str]:
     """Expands `*.{c,h}` and `{1..3}` as bash does."""
-    expanded: set[str] = set()
-    seen: set[str] = set()
 
-    def visit(text: str) -> None:
-        if text in seen:
-            return
-        seen.add(text)
-        choices = _expand_first(text)
-        if choices is None:
-            expanded.add(text)
-        if len(expanded) > _EXPANSIONS_MAX:
-            raise LocalFileError(
-                f"The braces in {pattern!r} stand for more than {_EXPANSIONS_MAX:,} patterns"
-            )
-        for choice in choices or ():
-            visit(choice)
+    def distinct(texts: Iterable[str]) -> set[str]:
+        found: set[str] = set()
+        for text in texts:
+            found.add(text)
+            if len(found) > _EXPANSIONS_MAX:
+                raise LocalFileError(
+                    f"The braces in {pattern!r} stand for more than {_EXPANSIONS_MAX:,} patterns"
+                )
+        return found
 
-    visit(pattern)
-    return expanded
+    def joined(sequence: Sequence[set[str]]) -> set[str]:
+        texts = {""}
+        for part in sequence:
+            texts = distinct(map("".join, itertools.product(texts, part)))
+        return texts
 
-
-def _expand_first(text: str) -> Iterable[str] | None:
-    """Expands the list or range that closes first, if there is one."""
-    # The positions of each open brace and of its commas.
+    # The texts that each part of the pattern stands for.
+    parts: list[set[str]] = []
+    # The positions in `parts` of each open brace and of its commas.
     opened: list[list[int]] = []
-    for at, sign in enumerate(text):
-        if sign == "{":
-            opened.append([at])
-        elif sign == "," and opened:
-            opened[-1].append(at)
-        elif sign == "}" and opened:
-            marks = [*opened.pop(), at]
-            parts = [text[marks[n] + 1 : marks[n + 1]] for n in range(len(marks) - 1)]
-            choices = parts if len(parts) > 1 else _range_of(parts[0])
-            if choices is not None:
-                return (text[: marks[0]] + each + text[at + 1 :] for each in choices)
-    return None
+    for token in re.findall(r"\{[^{,}]*\}|[{,}]|[^{,}]+", pattern):
+        if token == "{":
+            opened.append([len(parts)])
+        elif token == "," and opened:
+            opened[-1].append(len(parts))
+        marks = [*opened.pop(), len(parts)] if token == "}" and opened else []
+        if len(marks) > 2:
+            choices = [parts[marks[n] + 1 : marks[n + 1]] for n in range(len(marks) - 1)]
+            parts[marks[0] :] = [distinct(text for each in choices for text in joined(each))]
+        else:
+            values = _range_of(token[1:-1]) if token[0] == "{" else None
+            parts.append(distinct(values or [token]))
+    return joined(parts)
 
 
 def _range_of(text: str) -> Iterable[str] | None:
@@ -163,4 +161,17 @@ def _range_of(text: str) -> Iterable[str] | None:
         return map(chr, values)
     ends = (found[1], found[2])
     width = max(map(len, ends)) if any(re.match(r"-?0\d", end) for end in ends) else 0
+    if abs(values.step) == 1 and min(first, last) >= 0:
+        return _number_patterns(min(first, last), max(first, last), width)
     return (str(value).zfill(width) for value in values)
+
+
+def _number_patterns(value: int, last: int, width: int) -> Iterable[str]:
+    """Yields `12[0-9][0-9]` for 1200 to 1299, so that a long range stays cheap."""
+    while value <= last:
+        digits, size = 0, 1
+        while (value or width) and value % (size * 10) == 0 and value + size * 10 - 1 <= last:
+            digits, size = digits + 1, size * 10
+        text = str(value).zfill(width)
+        yield text[: len(text) - digits] + "[0-9]" * digits
+        value += size

@@ -1,5 +1,4 @@
 /** Reads `on.webhook`, which starts a run for each signed HTTP request. */
-import { expandBraces, REF_EXPANSIONS_MAX } from '../../../../core/patterns/braces.ts';
 import { SECRET_NAME } from '../../../../records/automation/secret.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../../records/automation/trigger-limits.ts';
 import {
@@ -181,12 +180,6 @@ function readList(map: Fields, key: string, form: Form, problems: Problems): str
         found: quote(text),
         allowed: form.allowed,
       });
-    else
-      try {
-        expandBraces(text, REF_EXPANSIONS_MAX);
-      } catch (error) {
-        problems.add(span, `${map.label(key)}: ${(error as Error).message}`);
-      }
   if (entries.every(({ text }) => text.startsWith('!')))
     problems.add(map.keySpan(key), `${map.label(key)} selects nothing`, {
       hint: 'list what to accept, or remove the key',
