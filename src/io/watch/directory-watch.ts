@@ -153,7 +153,7 @@ export class DirectoryWatch {
       this.#directory = this.#ports.open();
     }
     const startedAt = this.#ports.now();
-    const { settled, withdrawn, hidden, ...scan } = await this.#request({ type: 'scan' });
+    const { settled, appeared, withdrawn, hidden, ...scan } = await this.#request({ type: 'scan' });
     const now = this.#ports.now();
     this.#scan = scan;
     const restMs = Math.min(REST_PER_SCAN * (now - startedAt), RETRY_FILE_MS);
@@ -171,6 +171,18 @@ export class DirectoryWatch {
       failure.retryAt = Infinity;
       this.#waiting.set(failure.file.path, failure.file);
     }
+    await this.#rememberNew(appeared);
+  }
+
+  /** Records which files are new, so that there is no warning if another node takes them first. */
+  async #rememberNew(appeared: readonly SettledFile[]): Promise<void> {
+    if (this.#settings.labels.length === 0) return;
+    const unknown = appeared.filter(({ digest }) => this.#ports.versions.get(digest) === undefined);
+    for (let at = 0; at < unknown.length; at += FILE_BATCH_MAX) {
+      const files = unknown.slice(at, at + FILE_BATCH_MAX);
+      const { seen } = await this.#admission(files);
+      for (const file of files) if (!seen.has(file.digest)) this.#replacements.remember(file);
+    }
   }
 
   async #dropSeen(): Promise<void> {
@@ -187,7 +199,7 @@ export class DirectoryWatch {
       this.#warnOf(
         'watch-change-unknown',
         doubtful,
-        'only the change time is new, and this node has never read the earlier content; touch a file that was replaced, unless another node has started its run',
+        'the size and modification time were seen before, only the change time suggests a replacement, and this node has no checksum to compare; touch a file that was replaced, unless another node has started its run',
       );
     }
   }

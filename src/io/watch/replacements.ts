@@ -4,7 +4,7 @@
  */
 import { Hasher } from '../../core/lib/hash.ts';
 import type { KnownVersions } from './known-versions.ts';
-import type { SettledFile } from './scanner.ts';
+import { mayBeReplacement, type SettledFile } from './scanner.ts';
 
 export interface WaitingFile extends SettledFile {
   /** The seen file that this one may have replaced. It starts a run only if its content differs. */
@@ -18,22 +18,22 @@ export class Replacements {
     this.#versions = versions;
   }
 
-  /** Records a version that needs no further run. */
+  /** Records a version that needs no further run once the trigger has seen its digest. */
   remember({ digest, stamp, replaces }: WaitingFile, checksum = ''): void {
     this.#versions.set(replaces?.digest ?? digest, { stamp, checksum });
   }
 
   /**
    * Examines a file whose digest the trigger has seen.
-   * @returns The file under a new digest if its content has to be compared, or `unknown` if it has
-   * changed in some way and there is nothing to compare it with.
+   * @returns The file under a new digest if its content has to be compared, or `unknown` if it may
+   * have changed and there is nothing to compare it with.
    */
   examine(file: SettledFile): WaitingFile | 'unchanged' | 'unknown' {
     const known = this.#versions.get(file.digest);
     if (known?.stamp === file.stamp) return 'unchanged';
     if (known === undefined || known.checksum === '') {
       this.remember(file);
-      return known === undefined ? 'unchanged' : 'unknown';
+      return known === undefined && !mayBeReplacement(file) ? 'unchanged' : 'unknown';
     }
     // Every node that sees this change derives the same digest, so it starts one run.
     const digest = new Hasher().text(file.digest).number(file.changedSeconds).hex().slice(16);

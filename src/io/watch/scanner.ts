@@ -16,6 +16,8 @@ export interface SettledFile extends ListedFile {
 export interface Scan {
   /** The files that have become complete, oldest first. */
   readonly settled: readonly SettledFile[];
+  /** The files that have begun to settle, and for which `mayBeReplacement` holds. */
+  readonly appeared: readonly SettledFile[];
   /** The paths of files that were complete, and have changed or disappeared since. */
   readonly withdrawn: readonly string[];
   /** The hidden files and directories that the patterns pass over. Each is named once. */
@@ -39,6 +41,11 @@ interface Tracked {
  */
 function fileDigest({ path, size, modifiedSeconds }: ListedFile): string {
   return new Hasher().text(path.normalize()).number(size).number(modifiedSeconds).hex().slice(16);
+}
+
+/** Whether a file has changed after its modification time, as one has that `cp -p` wrote. */
+export function mayBeReplacement({ modifiedSeconds, changedSeconds }: ListedFile): boolean {
+  return changedSeconds !== modifiedSeconds;
 }
 
 export class Scanner {
@@ -69,11 +76,13 @@ export class Scanner {
     const before = this.#tracked;
     this.#tracked = new Map();
     const settled: SettledFile[] = [];
+    const appeared: SettledFile[] = [];
     for (const file of files) {
       const known = before.get(file.path);
       if (known?.file.stamp !== file.stamp) {
         const found = { ...file, digest: fileDigest(file) };
         this.#tracked.set(file.path, { file: found, since: endedAt, isSettled: false });
+        if (mayBeReplacement(found)) appeared.push(found);
         continue;
       }
       before.delete(file.path);
@@ -84,6 +93,7 @@ export class Scanner {
     }
     return {
       settled: settled.sort((a, b) => a.modifiedSeconds - b.modifiedSeconds),
+      appeared,
       withdrawn: [...before].flatMap(([path, { isSettled }]) => (isSettled ? [path] : [])),
       hidden: this.#settledHidden(hidden, startedAt, endedAt),
       problem,

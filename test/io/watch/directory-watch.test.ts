@@ -149,6 +149,7 @@ test('a node that has never read a changed file warns, and one that has starts i
   await bench.settle();
   bench.restart('n2');
   await bench.settle();
+  bench.warnings.length = 0;
   overwrite(bench.at('a'), 'y');
   bench.restart('n2');
   await bench.settle();
@@ -157,6 +158,31 @@ test('a node that has never read a changed file warns, and one that has starts i
   bench.restart();
   await bench.settle();
   assert.deepEqual(bench.runs, ['a=x', 'a=y']);
+});
+
+test('a node warns once of a file that may have been replaced before it watched', async (t) => {
+  const bench = new WatchBench(t);
+  for (const name of ['a', 'untouched']) bench.write(name);
+  overwrite(bench.at('a'), 'x');
+  await bench.settle();
+  overwrite(bench.at('a'), 'y');
+  for (let start = 0; start < 2; start++) {
+    bench.restart('n2');
+    await bench.settle();
+  }
+  assert.match(bench.warnings.join('\n'), /^no run starts for "a" in .*touch a file.*$/);
+});
+
+test('a node does not warn of a new file that another node takes first', async (t) => {
+  const bench = new WatchBench(t, { labels: ['share'] });
+  bench.write('a');
+  overwrite(bench.at('a'), 'x');
+  const slower = bench.restart('n2');
+  await slower.step();
+  bench.restart();
+  await bench.settle();
+  await slower.step();
+  assert.deepEqual([bench.runs, bench.warnings], [['a=x'], []]);
 });
 
 test('runs start even if the checksums cannot be kept', async (t) => {
