@@ -26,3 +26,24 @@ test('commands show a run whose values are unavailable, and name what is missing
   }
   assert.equal((await cli.run(['logs', runId])).code, 0);
 });
+
+/** Its run finishes after the first read, and only then lacks values. */
+class NodeLosingValues extends NodeWithoutValues {
+  override async run(run: string, options: ReadOptions = {}): Promise<RunView> {
+    const view = await FakeNode.prototype.run.call(this, run);
+    if (view.phase === 'succeeded') return super.run(run, options);
+    setImmediate(() => this.play(run));
+    return view;
+  }
+}
+
+for (const command of ['wait', 'watch'])
+  test(`runs ${command} fails if the final run that it prints lacks values`, async (t) => {
+    const cli = new TestBed(t);
+    const { api } = await cli.serve(new NodeLosingValues());
+    const { runId } = await api.submit(fakeSpec({ fit: [] }));
+    const { code, stdout, stderr } = await cli.run(['runs', command, runId, '-o', 'json']);
+    assert.match(stdout, /valuesUnavailable/);
+    assert.match(stderr, /The output values of fit are unavailable/);
+    assert.equal(code, 1);
+  });

@@ -1,5 +1,6 @@
 /** Reads a run although some of its output values are only on unreachable nodes. */
 import { isSkeinError } from '../../errors.ts';
+import type { RunJson } from '../../io/http/views/runs.ts';
 import { line, type CliIo } from '../io.ts';
 import type { Call, Client } from './client.ts';
 import { unavailableText, type ValuesOwner } from '../../core/cell/state/packs/unavailable.ts';
@@ -13,6 +14,11 @@ export async function getAvailable<T>(client: Client, path: string, call?: Call)
     if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
     return await client.get<T>(`${path}${path.includes('?') ? '&' : '?'}partial=true`, call);
   }
+}
+
+/** Reports the missing values of a run that was printed for a program, and returns whether it did. */
+export function printedIncomplete(io: CliIo, format: string, { moduleList }: RunJson): boolean {
+  return ['json', 'yaml', 'jsonl'].includes(format) && reportUnavailable(io, moduleList);
 }
 
 /** Says which modules lack their values, and returns whether there are any. */

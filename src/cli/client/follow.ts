@@ -5,6 +5,7 @@ import { SkeinError } from '../../errors.ts';
 import type { StatusJson } from '../../io/http/views/cluster.ts';
 import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
 import type { RunJson } from '../../io/http/views/runs.ts';
+import { printedIncomplete } from './available.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
@@ -406,6 +407,8 @@ class Follower {
     else if (format !== 'jsonl') await this.#tellPeople(final);
     for (const warning of warningLines(final, painter(hasColour(io, io.stderr))))
       line(io.stderr, warning);
+    // Here `jsonl` prints only events.
+    if (format !== 'jsonl' && printedIncomplete(io, format, final)) return exitCodes.runFailed;
     return final.phase === 'succeeded' ? exitCodes.ok : exitCodes.runFailed;
   }
 

@@ -30,7 +30,7 @@ import { waitForRun } from './wait.ts';
 import { type ViewFlags, viewPipeline, view } from './runs/view.ts';
 import { addList } from './runs/list.ts';
 import { addAnswers } from './automation/answers.ts';
-import { getAvailable } from '../client/available.ts';
+import { getAvailable, printedIncomplete } from '../client/available.ts';
 
 interface ShowFlags extends WriteFlags {
   readonly output: Format;
@@ -323,5 +323,5 @@ async function wait(io: CliIo, run: string, flags: ShowFlags): Promise<ExitCode>
   // Scripts read the one line on stdout, so the reasons for a failure go to stderr.
   if (flags.output === 'name' && found.phase === 'failed') line(io.stderr, report(io.stderr));
   printOne(io, flags.output, found, `${found.shortId} ${found.phase}`, () => report(io.stdout));
-  return ending;
+  return printedIncomplete(io, flags.output, found) ? exitCodes.runFailed : ending;
 }
