@@ -47,13 +47,15 @@
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
- *      Their reports have `ageDoubtMs`, and nodes answer the query `imageHistory`.
+ *      Their reports have `ageDoubtMs`, and nodes answer the queries `imageHistory`,
+ *      `pinnedImages` and `dryRun`.
  *    - Commands carry the leader's cache `lookups`. Modules have `strictCache`, and results report
- *      their `packages` and what a function read from its context.
+ *      their `packages` and what a function read from its context, which items keep in `unread`.
+ *      Assignments have `reusablePackages`. Cache keys have an epoch, or only mark one.
  *    - Runs have `given`, `noCache` and `repeats`, lists have `indexes`, and a resume keeps
  *      checkpoints. It records the changes that it ignored, and whether it is a rerun.
  *    - Values and short logs move to blobs, with the commands `pack`, `unpack` and `packLost`. Large
- *      commands are split with `commandPart`.
+ *      commands are split with `commandPart`, and large results of HTTP workers travel in base64.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  */
 export const LEVEL = 6;
