@@ -1,6 +1,6 @@
 /** One side of a partition replaces a cached result, while the other side keeps using the old one. */
 import { modulesOf } from '../runner/stage.ts';
-import { merge, pairOf, partition, TWO_NODES } from './apart.ts';
+import { merge, pairOf, partition, send, TWO_NODES } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 
 export const replacedApart: Scenario = {
@@ -39,6 +39,20 @@ export const replacedApart: Scenario = {
       scene.demand('S18', count === 1, `a replacement had ${count} executions, not 1`);
       const isNew = last.modules[at]!.reusedFrom === scene.runOf(key)!.number;
       scene.demand('S18', isNew, `module ${at} did not reuse the result that replaced its old one`);
+    }
+    // Each side in turn uses `--no-cache`, and removes that run before the other side learns of it.
+    for (const [at, node] of sides.entries()) {
+      partition(scene, sides[1]);
+      scene.submitRun(spec, { node: sides[1 - at]! });
+      const uncached = { ...spec, noCache: true };
+      const key = scene.submitRun(uncached, { node, key: scene.submitRun(uncached, { node }) });
+      scene.until('the run without cache', () => hasEnded(key, at), 60_000, 10);
+      const removal = { type: 'removeRun', run: scene.runOf(key, node)!.number } as const;
+      for (let sent = 0; sent < 2; sent++) send(scene, node, removal);
+      merge(scene);
+      const next = scene.demandSuccess(scene.submitRun(spec), 5000);
+      const isFresh = next.modules.every(({ reusedFrom }) => reusedFrom === 0);
+      scene.demand('S18', isFresh, 'an old result came back after its replacement was removed');
     }
   },
 };

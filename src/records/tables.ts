@@ -56,6 +56,8 @@ const PAUSE_REASON_LENGTH_MAX = 240;
 export const DRAINED_NODES_MAX = 10_000;
 /** Maximum number of token names. */
 const TOKENS_MAX = 1000;
+/** Number of replacements of cached results that are remembered after their runs are removed. */
+const EPOCHS_MAX = 20_000;
 
 /** The only key in the `pauses` table. Its row exists while the queue is paused. */
 export const PAUSE_KEY = 'queue';
@@ -186,6 +188,14 @@ export const tables = {
     key: `the word "${BACKLOG_KEY}"`,
     value: struct({ at: whole(0, Number.MAX_SAFE_INTEGER) }),
     keysMax: 1,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/tables/epochs.ts`). */
+  epochs: {
+    kind: 'object',
+    key: 'digest of a work',
+    value: struct({ epoch: whole(1, Number.MAX_SAFE_INTEGER) }),
+    keysMax: EPOCHS_MAX,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

@@ -129,6 +129,64 @@ test('a replacement survives a merge in either direction, whatever the execution
     }
 });
 
+/** Replaces the result of `work`, and removes the run that did so. */
+function replaceAndRemove(cell: TestCell): void {
+  answer(cell, 'new', { noCache: true });
+  cell.apply({ type: 'retire', runs: [lastRun(cell)] });
+  cell.state = copyOf(cell).state;
+}
+
+test('a replacement whose run was removed during a partition survives the merge', () => {
+  for (const replacing of [0, 1]) {
+    const target = newCell();
+    answer(target, 'old');
+    const sides = [target, copyOf(target)];
+    goOn(sides[1]!, ['a']);
+    sides[1]!.open('b');
+    replaceAndRemove(sides[replacing]!);
+    assert.equal(answer(sides[1 - replacing]!, 'fresh'), 'old');
+    handOver(sides[1]!.state, target);
+    assert.equal(answer(target, 'fresh'), 'fresh');
+    assert.equal(answer(target, 'later'), 'fresh');
+  }
+});
+
+test('a merge keeps the later of two removed replacements', () => {
+  for (const later of [0, 1]) {
+    const target = newCell();
+    const sides = [target, copyOf(target)];
+    goOn(sides[1]!, ['a']);
+    sides[1]!.open('b');
+    sides[later]!.now += 5000;
+    for (const side of sides) replaceAndRemove(side);
+    answer(sides[1 - later]!, 'old');
+    handOver(sides[1]!.state, target);
+    assert.equal(answer(target, 'fresh'), 'fresh');
+  }
+});
+
+test('a removed replacement still hides a result of level 5 on a platform that was absent', () => {
+  const cell = newCell(5);
+  const arm = { capabilities: { arch: 'arm64' } };
+  const session = cell.open('b', arm);
+  answer(cell, 'old');
+  cell.apply({ type: 'level', level: 6 });
+  assert.equal(answer(cell, 'fresh'), 'old');
+  cell.apply({ type: 'sessionExpire', session, reason: 'silent' });
+  replaceAndRemove(cell);
+  cell.open('c', arm);
+  assert.equal(answer(cell, 'fresh'), 'fresh');
+});
+
+test('an execution that began before a removed replacement is not cached', () => {
+  const cell = newCell();
+  const slow = submit(cell, work);
+  const fence = cell.claim(slow, 0, lastSession(cell));
+  replaceAndRemove(cell);
+  cell.result(slow, 0, fence, succeeded({ value: 'old' }));
+  assert.equal(answer(cell, 'fresh'), 'fresh');
+});
+
 test('an execution that began before a replacement does not overwrite it', () => {
   const cell = newCell();
   const slow = submit(cell, work);

@@ -20,6 +20,7 @@ import { inputsHashOfModule } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { indexOfItem } from '../spec/foreach-spec.ts';
 import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
+import { currentEpoch } from '../tables/epochs.ts';
 import { earlierResource } from './released-resources.ts';
 
 /** The parts of a key that only the executing node knows. */
@@ -106,7 +107,7 @@ function keysOf(
     for (const { name, id } of images) node.text(name).text(id);
   const nodeDigest = node.hex();
   const { optional, work, hashOf } = workOf(state, module);
-  const epoch = state.cache.epochOf(work);
+  const epoch = currentEpoch(state, work);
   return {
     optional,
     epoch,

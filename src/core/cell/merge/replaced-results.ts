@@ -2,6 +2,7 @@
 import { forgetResult, giveKey } from '../rules/cache.ts';
 import { splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
+import { keepEpoch } from '../tables/epochs.ts';
 import { pairs } from './shared-run.ts';
 
 /**
@@ -21,4 +22,5 @@ export function keepReplacements(state: CellState, kept: RunRecord, discarded: R
       if (marker !== '' && module.phase === 'succeeded' && module.cacheKey === '')
         giveKey(state, module, marker);
     }
+  for (const { cacheKey } of lost) keepEpoch(state, cacheKey);
 }

@@ -29,6 +29,7 @@ import { legacyKeyOn } from '../cache/legacy-key.ts';
 import { editModule } from '../state/mutate.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
+import { keepEpoch } from '../tables/epochs.ts';
 import type { Lookup } from '../spec/commands.ts';
 
 /** Whether a module has result caching enabled. */
@@ -278,4 +279,5 @@ export function forgetResultsOf(state: CellState, { modules }: RunRecord): void 
 function deleteKey(state: CellState, key: string): void {
   for (const replaced of state.cache.replacedBefore(key)) forgetResult(state, replaced);
   state.cache.delete(key);
+  keepEpoch(state, key);
 }

@@ -27,7 +27,7 @@ type Delete = Omit<Extract<Command, { type: 'delete' }>, 'type' | 'now'>;
 
 export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
-  if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (!isWritable(name) || state.level < TABLES_LEVEL) return unknownTable(name);
   if (name === 'nodes') return invalid('a node is added to this table by joining the cluster');
   if (name.startsWith('trigger')) return invalid(`${name} is written by the command \`trigger\``);
   if (!isValidKey(name, key))
@@ -76,7 +76,7 @@ export function putRow(
 }
 
 export function remove(state: CellState, { table: name, key, row }: Delete): Applied {
-  if (!isTableName(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (!isWritable(name) || state.level < TABLES_LEVEL) return unknownTable(name);
   if (name === 'nodes' && state.sessionOfNode.has(key as NodeId)) {
     const message = `${state.nodeNames.get(key as NodeId) ?? key} is online, or was a few seconds ago`;
     return { reply: refuse('NODE_ONLINE', message), events: [] };
@@ -149,13 +149,20 @@ const views: Partial<Record<TableName, View>> = {
   },
 };
 
+/** No command writes `epochs`, which nodes of level 5 do not know. */
+function isWritable(name: string): name is TableName {
+  return isTableName(name) && name !== 'epochs';
+}
+
 function isValidKey(name: TableName, key: string): boolean {
   if (name === 'pauses') return key === PAUSE_KEY;
   return key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
 }
 
 function unknownTable(name: string): Applied {
-  return invalid(`there is no table ${JSON.stringify(name)}; tables: ${tableNames.join(', ')}`);
+  return invalid(
+    `there is no table ${JSON.stringify(name)}; tables: ${tableNames.filter(isWritable).join(', ')}`,
+  );
 }
 
 function invalid(message: string): Applied {

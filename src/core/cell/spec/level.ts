@@ -54,6 +54,7 @@
  *      Assignments have `reusablePackages`. Cache keys have an epoch, or only mark one.
  *    - Runs have `given`, `noCache` and `repeats`, lists have `indexes`, and a resume keeps
  *      checkpoints. It records the changes that it ignored, and whether it is a rerun.
+ *    - The table `epochs` keeps cached results replaced.
  *    - Values and short logs move to blobs, with the commands `pack`, `unpack` and `packLost`. Large
  *      commands are split with `commandPart`, and large results of HTTP workers travel in base64.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
