@@ -83,6 +83,7 @@ export function compareModules(
     unchecked: [
       ...(module.secrets ?? []).map((name) => `secret ${name}`),
       ...(usesPackages(module) ? ['the packages that uv installs'] : []),
+      ...(module.wait === undefined ? ["the nodes' platforms and tool versions"] : []),
     ],
   };
 }

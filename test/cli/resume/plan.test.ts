@@ -137,9 +137,12 @@ test('a second resume still names what the first one ignored', () => {
   };
   assert.equal(
     report(['a']),
-    '  Reused results ignore any change to: `requires.memory`, secret TOKEN',
+    "  Reused results ignore any change to: `requires.memory`, secret TOKEN, the nodes' platforms and tool versions",
   );
-  assert.equal(report([]), '  Reused results ignore any change to: secret TOKEN');
+  assert.equal(
+    report([]),
+    "  Reused results ignore any change to: secret TOKEN, the nodes' platforms and tool versions",
+  );
 });
 
 test('a moved item is reused if its function did not read the position', () => {

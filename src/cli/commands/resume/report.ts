@@ -4,6 +4,7 @@ import {
   isKept,
   type CheckpointVerdict,
   type Overrides,
+  type StaleResults,
   type Verdict,
 } from '../../../pipeline/compile/resume-plan.ts';
 import type { DryRunModuleJson } from '../../../io/http/views/dry-run.ts';
@@ -161,4 +162,9 @@ export function staleWarnings(
       `warning: the reused results were made with the old value of ${listOf(params)}. Add \`${option} MODULE\` if a script reads it indirectly.`,
     );
   return lines;
+}
+
+/** Warns that a rerun has taken over results for which `--resume` ignored a change. */
+export function ignoredWarning({ part, modules }: StaleResults['ignored'][number]): string {
+  return `warning: ${subjectOf(part)} has changed since these results were made: ${listOf([...modules])}. Add \`--module MODULE\` if the change affects one of them.`;
 }

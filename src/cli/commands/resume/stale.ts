@@ -6,7 +6,7 @@ import { staleResults, type StaleResults } from '../../../pipeline/compile/resum
 import type { Client } from '../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import { staleWarnings } from './report.ts';
+import { ignoredWarning, staleWarnings } from './report.ts';
 
 export function staleResultsOf({ moduleList }: RunJson, spec: RunSpec): StaleResults {
   const reused = moduleList.filter(({ phase, items }) => phase === 'cached' && items === null);
@@ -28,8 +28,11 @@ export async function warnOfStaleResults(
   try {
     const view = await client.get<RunJson>(`${path}?consistency=strong`);
     const spec = await client.get<RunSpec>(`${path}/spec`);
-    const { oldSource, params } = staleResultsOf(view, spec);
-    for (const text of staleWarnings([...oldSource], params, '--module'))
+    const { oldSource, params, ignored } = staleResultsOf(view, spec);
+    for (const text of [
+      ...staleWarnings([...oldSource], params, '--module'),
+      ...ignored.map(ignoredWarning),
+    ])
       line(io.stderr, oneLine(text));
     for (const { module } of spec.resumes?.modules ?? [])
       line(
