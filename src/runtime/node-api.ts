@@ -9,6 +9,7 @@ import type { WorkLoss } from '../core/plan/explain/loss.ts';
 import { safetyOf } from '../core/plan/explain/safety.ts';
 import { majorityOf } from '../core/raft/quorum.ts';
 import type { Json, RunPhase, RunSpec } from '../core/cell/spec/types.ts';
+import { needsNewer } from '../core/cell/spec/versioned-fields.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../errors.ts';
 import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';
@@ -79,6 +80,8 @@ import { requireValues } from '../core/cell/state/packs/unavailable.ts';
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
 
+/** The level from which a leader answers the query `dryRun`. */
+const DRY_RUN_LEVEL = 6;
 /** The run of a dry run must fit into one message to the leader, at up to twice its size. */
 const DRY_RUN_BYTES_MAX = 1536 * 1024;
 
@@ -126,6 +129,10 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   async dryRun(spec: RunSpec | EncodedSpec, signal?: AbortSignal): Promise<DryRun> {
+    const { self, ports } = this.#runtime.context;
+    const leader = this.#runtime.leaderHint().node;
+    const isPeer = leader !== '' && leader !== self && ports.transport.isConnected(leader);
+    if (isPeer && ports.transport.levelOf(leader) < DRY_RUN_LEVEL) throw needsNewer('a dry run');
     const bytes = 'bytes' in spec ? spec.bytes : encodeSpec(spec);
     if (bytes.length > DRY_RUN_BYTES_MAX)
       throw new SkeinError(

@@ -213,7 +213,10 @@ async function submit(
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     try {
       const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, headers);
-      return { accepted: await sendWithFallback(spec, send, warnerOf(io)), spec };
+      const warn = warnerOf(io);
+      const { warnings = [], ...accepted } = await sendWithFallback(spec, send, warn);
+      for (const warning of warnings) warn(warning);
+      return { accepted, spec };
     } catch (error) {
       if (
         left === 0 ||

@@ -1,7 +1,7 @@
 /** Keeps `--only` and `--resume` working in a cluster that has not reached level 6. */
 import { needsIndexes } from '../../core/cell/spec/foreach-spec.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { isSkeinError } from '../../errors.ts';
+import { isSkeinError, type SkeinError } from '../../errors.ts';
 
 /**
  * Sends a run, and sends it again in the form of level 5 if the cluster is too old for it. The same
@@ -16,16 +16,30 @@ export async function sendWithFallback<T>(
   try {
     return await send(spec);
   } catch (error) {
-    const code = isSkeinError(error) ? error.code : '';
-    if (code !== 'VERSION_MISMATCH' && code !== 'REQUEST_KEY_USED') throw error;
-    const losses: string[] = [];
-    const older = withOlderResume(await withOlderItems(spec, losses), losses);
-    if (older === spec) throw error;
-    const answer = await send(older);
-    if (code === 'VERSION_MISMATCH')
-      for (const loss of losses) warn(`until every node is upgraded, ${loss}`);
-    return answer;
+    if (!allowsFallback(error)) throw error;
+    return sendOlderForm(spec, error, send, warn);
   }
+}
+
+/** Whether a run that was refused with this error may be accepted in the form of level 5. */
+export function allowsFallback(error: unknown): error is SkeinError {
+  return isSkeinError(error) && ['VERSION_MISMATCH', 'REQUEST_KEY_USED'].includes(error.code);
+}
+
+/** Sends a refused run in the form of level 5, or throws the refusal if it has no other form. */
+export async function sendOlderForm<T>(
+  spec: RunSpec,
+  refusal: SkeinError,
+  send: (spec: RunSpec) => Promise<T>,
+  warn: (warning: string) => void,
+): Promise<T> {
+  const losses: string[] = [];
+  const older = withOlderResume(await withOlderItems(spec, losses), losses);
+  if (older === spec) throw refusal;
+  const answer = await send(older);
+  if (refusal.code === 'VERSION_MISMATCH')
+    for (const loss of losses) warn(`until every node is upgraded, ${loss}`);
+  return answer;
 }
 
 async function withOlderItems(spec: RunSpec, losses: string[]): Promise<RunSpec> {

@@ -9,6 +9,7 @@ import type { Registration } from '../../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../../protocol/spec-codec.ts';
 import type { NodeApi } from '../../../runtime/api.ts';
 import type { CompileText } from '../../submissions/compile-text.ts';
+import { submitWithFallback } from '../../submissions/fallback.ts';
 import { readSubmission } from '../../submissions/read.ts';
 import { pipelineCheckSchema, type PipelineCheckJson } from '../views/pipelines.ts';
 import { compiledTriggerSchema, type CompiledTriggerJson } from '../automation/triggers.ts';
@@ -77,10 +78,15 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
     },
     async ({ request, headers }, reply) => {
       const options = { ...keyOf(headers), by: callerOf(request).actor };
+      const warnings: string[] = [];
       const submitted = await read(request, async (bytes) =>
-        init.api.submit(await readSubmission(bytes, init), options),
+        submitWithFallback(
+          await readSubmission(bytes, init),
+          (spec) => init.api.submit(spec, options),
+          (warning) => void warnings.push(warning),
+        ),
       );
-      return accepted(reply, submitted);
+      return { ...accepted(reply, submitted), ...(warnings.length > 0 && { warnings }) };
     },
   );
   // In fastify paths, `::` is a literal colon.

@@ -388,7 +388,16 @@ export const moduleExecutionsSchema = z
   .meta({ id: 'ModuleExecutions' });
 
 export const acceptedSchema = z
-  .strictObject({ runId: z.string(), requestKey: z.string(), duplicate: z.boolean(), status })
+  .strictObject({
+    runId: z.string(),
+    requestKey: z.string(),
+    duplicate: z.boolean(),
+    status,
+    warnings: z
+      .array(z.string())
+      .exactOptional()
+      .meta({ description: 'What the run does differently until every node is upgraded' }),
+  })
   .meta({ id: 'Accepted' });
 
 export type RunSummaryJson = z.infer<typeof runSummarySchema>;
