@@ -190,7 +190,7 @@ export const tables = {
     keysMax: 1,
     isPrivate: true,
   },
-  /** Only the reducer writes these rows, from level 6 on (`core/cell/tables/epochs.ts`). */
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/state/cache/epochs.ts`). */
   epochs: {
     kind: 'object',
     key: 'digest of a work',

@@ -20,7 +20,7 @@ import { inputsHashOfModule } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { indexOfItem } from '../spec/foreach-spec.ts';
 import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
-import { currentEpoch } from '../tables/epochs.ts';
+import { currentEpoch } from '../state/cache/epochs.ts';
 import { earlierResource } from './released-resources.ts';
 
 /** The parts of a key that only the executing node knows. */

@@ -3,7 +3,7 @@ import { bypassesCache } from '../cache/bypass.ts';
 import { silentNeeds } from '../cache/run-parts.ts';
 import { epochMarker, keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
-import { currentEpoch } from '../tables/epochs.ts';
+import { currentEpoch } from '../state/cache/epochs.ts';
 import { workOf } from './keys.ts';
 
 /**

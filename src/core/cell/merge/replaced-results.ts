@@ -2,7 +2,7 @@
 import { forgetResult, giveKey } from '../rules/cache.ts';
 import { splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import { keepEpoch } from '../tables/epochs.ts';
+import { keepEpoch } from '../state/cache/epochs.ts';
 import { pairs } from './shared-run.ts';
 
 /**

@@ -29,7 +29,7 @@ import { legacyKeyOn } from '../cache/legacy-key.ts';
 import { editModule } from '../state/mutate.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
-import { keepEpoch } from '../tables/epochs.ts';
+import { keepEpoch } from '../state/cache/epochs.ts';
 import type { Lookup } from '../spec/commands.ts';
 
 /** Whether a module has result caching enabled. */

@@ -1,12 +1,12 @@
 /**
  * The `epochs` table, which keeps a cached result replaced once no run has a key of the new epoch
- * (`state/cache/result-cache.ts`). The old result may still exist on the other side of a partition,
+ * (`result-cache.ts`). The old result may still exist on the other side of a partition,
  * under a key of level 5, or as an execution in progress.
  */
-import { tables } from '../../../records/tables.ts';
-import { splitKey } from '../state/cache/result-cache.ts';
-import type { CellState } from '../state/state.ts';
-import { decodeValue, encodeValue } from './values.ts';
+import { tables } from '../../../../records/tables.ts';
+import { splitKey } from './result-cache.ts';
+import type { CellState } from '../state.ts';
+import { decodeValue, encodeValue } from '../../tables/values.ts';
 
 /** Returns the epoch in which the results of a work are looked up and stored. */
 export function currentEpoch(state: CellState, work: string): number {
