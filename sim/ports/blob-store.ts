@@ -61,7 +61,7 @@ export class BlobDisk {
   /**
    * Blobs that this node produced itself and deleted after `sparedMs`. The checkers allow that if
    * the node is listed as holding a copy for another node, but not if the blob is its own module's
-   * output.
+   * output. A blob leaves the set when it is stored durably again.
    */
   readonly expired = new Set<Cid>();
   /** Called before the node deletes a complete blob. */
@@ -90,7 +90,8 @@ export class BlobDisk {
   /** Stores or replaces a complete blob. */
   keep(cid: Cid, whole: Whole): void {
     this.whole.set(cid, whole);
-    if (whole.loose !== true) this.harmed.delete(cid);
+    if (whole.loose === true) return;
+    this.harmed.delete(cid);
     this.expired.delete(cid);
   }
 
@@ -229,7 +230,10 @@ export class SimBlobStore implements BlobStore {
     const waiting = this.#loose.get(cid) ?? [];
     this.#loose.delete(cid);
     const whole = this.#shelf.whole.get(cid);
-    if (whole !== undefined) whole.loose = false;
+    if (whole !== undefined) {
+      whole.loose = false;
+      this.#shelf.expired.delete(cid);
+    }
     for (const done of waiting) done();
   }
 
@@ -317,7 +321,10 @@ export class SimBlobStore implements BlobStore {
   seal(cid: Cid, done: BlobDone): void {
     this.#later(0, () => {
       const whole = this.#shelf.whole.get(cid);
-      if (whole?.unsealed === true && whole.written !== true) whole.unsealed = whole.loose = false;
+      if (whole?.unsealed === true && whole.written !== true) {
+        whole.unsealed = whole.loose = false;
+        this.#shelf.expired.delete(cid);
+      }
       done();
     });
   }

@@ -160,6 +160,19 @@ test('S24: a holder whose bytes are others', () => {
   rotten.result(0, 'ab').none();
 });
 
+test('S24: an expired copy is excused until it is stored durably again', () => {
+  const story = new Story();
+  const { cid, bytes } = story.file;
+  const { blobs } = story.nodes[1]!;
+  story.has('a');
+  blobs.expired.add(cid);
+  blobs.keep(cid, { bytes, manifest: undefined, usedAt: 0, loose: true });
+  story.result(0, 'ab').none();
+  story.has('b');
+  blobs.whole.delete(cid);
+  story.result(0, 'ab').only('S24');
+});
+
 test('S24: a copy that was made later', () => {
   const story = new Story();
   story.has('ab');
