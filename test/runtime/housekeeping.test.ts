@@ -9,7 +9,8 @@ import { PART_KEPT_MS, RECENT_MS, SWEEP_EVERY_MS } from '../../src/runtime/blobs
 import type { SimNode } from '../../sim/sim-node.ts';
 import { modulesOf } from '../../sim/runner/stage.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
-import type { ModuleFiles } from '../../src/core/cell/spec/types.ts';
+import type { ModuleFiles, Outcome } from '../../src/core/cell/spec/types.ts';
+import { sweep } from '../../sim/scenarios/large-results.ts';
 import { file, Lab, MIB } from './blob-lab.ts';
 
 const MONTH_MS = 30 * 86_400_000;
@@ -57,6 +58,38 @@ test('a blob that is beyond the room is refused before any of it is sent, and no
   assert.equal(second.error, undefined);
   assert.equal(b.blobs.whole.has(old.cid), false);
 });
+
+for (const how of ['deleted', 'expired'] as const)
+  test(`result packs fill the quota until their run is ${how} [full]`, (t) => {
+    const lab = new Lab('packs', 1, { storage: { blobSweepMs: 500, blobRecentMs: 1000 } });
+    const node = lab.leader;
+    const { process, runtime } = node.incarnation!;
+    const replica = lab.replica(node);
+    // The quota has space for one pack.
+    node.blobs.bytesReported = 500_000;
+    for (const length of [300_000, 300_001]) {
+      lab.submit(sweep(1, length));
+      lab.run(15_000);
+    }
+    const [older, newer] = [...replica.state.finished.values()] as [RunRecord, RunRecord];
+    const outcomeOf = ({ modules }: RunRecord): Outcome => modules[0]!.outcome!;
+    assert.deepEqual([...node.blobs.whole.keys()], [outcomeOf(older).packedValues?.cid]);
+    assert.equal((outcomeOf(newer).values['text'] as string).length, 300_001);
+    assert.match(
+      lab.cluster.trace.last(1000).join('\n'),
+      /stay in memory.*values and logs of retained runs.*--blob-quota.*skein runs rm/,
+    );
+
+    // The test retires the run without waiting for days, which S35 would report.
+    if (how === 'expired') t.mock.method(lab.cluster.checkers.ages, 'applied', () => undefined);
+    process.run(() => {
+      if (how === 'deleted')
+        runtime.write({ type: 'removeRun', run: older.number }, () => undefined);
+      else replica.propose({ type: 'retire', now: replica.stamp(), runs: [older.number] });
+    });
+    lab.until('the next pack', () => outcomeOf(newer).packedValues !== undefined, 60_000, 100);
+    assert.deepEqual([...node.blobs.whole.keys()], [outcomeOf(newer).packedValues!.cid]);
+  });
 
 test('a node that cannot ask which blobs are needed removes none', () => {
   const lab = new Lab('unasked', 3);

@@ -200,7 +200,7 @@ export class Housekeeper {
         : `${Math.round(quota.share * 100)} % of the disk, ${sizeText(quotaBytes)}`;
     const why =
       cause === undefined
-        ? 'the remaining blobs are pinned, recently used or needed by unfinished runs'
+        ? 'the remaining blobs are pinned, recently used or needed by unfinished runs, or hold the values and logs of retained runs. Free disk space, raise --blob-quota, or delete large runs with `skein runs rm`'
         : cause.message;
     return new SkeinError(
       'BLOB_DISK_FULL',

@@ -118,7 +118,9 @@ export class Packer {
       const blob = yield* store.write(entries);
       if (blob instanceof Error) return blob;
       if (!(yield* this.#replicate(blob.cid)))
-        return new Error(`no node besides ${context.nameOf(context.self)} could store a copy`);
+        return new Error(
+          `no node besides ${context.nameOf(context.self)} could store a copy. Check that the other nodes are online and have space within their --blob-quota`,
+        );
       if (!this.#mayPack(run, kind)) break;
       const fields = { run: run.number, kind, ...blob, modules, keys: [...entries.keys()] };
       const isRecorded = yield* wait<boolean>((done) =>
