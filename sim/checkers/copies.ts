@@ -195,7 +195,12 @@ function lackingOf(shelf: BlobDisk, { cid, kind }: FilesRef): Cid[] {
   if (isMissing(shelf, cid)) return [cid];
   const files =
     kind === 'tree' ? decodeTree(shelf.whole.get(cid)!.bytes).map((file) => file.cid) : [];
-  return files.filter((file) => !shelf.harmed.has(file) && isMissing(shelf, file));
+  return files.filter((file) => !hasDurably(shelf, file));
+}
+
+/** Whether the blob would survive a power loss now, or an injected fault has damaged it. */
+export function hasDurably(shelf: BlobDisk, cid: Cid): boolean {
+  return shelf.harmed.has(cid) || !isMissing(shelf, cid);
 }
 
 /** Whether the blob would be missing or corrupt after a power loss now. */

@@ -4,6 +4,7 @@
  * counts as needed only if it is needed both when the sweep starts and when it is deleted. L11:
  * unneeded blobs are eventually deleted.
  */
+import { packsOf } from '../../src/core/cell/state/packs/refs.ts';
 import { bundleBlobs } from '../../src/core/cell/spec/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
 import type { FilesRef } from '../../src/core/cell/spec/types.ts';
@@ -83,6 +84,8 @@ export class HousekeepingChecker implements Checker {
       void needed.set(cid, [...(needed.get(cid) ?? []), run]);
     for (const state of this.#newest.values()) {
       for (const run of state.runs.values()) {
+        // A finished run still needs its result packs.
+        for (const cid of packsOf(run.modules).keys()) add(cid, run.runId);
         if (isRunFinal(run.phase) && run.finishedAt < since) continue;
         for (const { cid, kind } of refsOf(run)) {
           add(cid, run.runId);

@@ -28,6 +28,7 @@ import { Logs } from './logs.ts';
 import { MembershipChecker } from './membership.ts';
 import { MergeChecker } from './merges.ts';
 import { NotificationChecker } from './notifications.ts';
+import { PackChecker } from './packs.ts';
 import { PolicyChecker } from './policies.ts';
 import { QuorumChecker } from './quorums.ts';
 import { ReadChecker } from './reads.ts';
@@ -57,6 +58,7 @@ export class Checkers {
   readonly leases: LeaseChecker;
   readonly claims: ClaimChecker;
   readonly copies: CopyChecker;
+  readonly packs: PackChecker;
   readonly groups: GroupChecker;
   readonly housekeeping: HousekeepingChecker;
   readonly conditions: ConditionChecker;
@@ -99,6 +101,7 @@ export class Checkers {
     this.membership = new MembershipChecker(report, this.logs, this.elections, nodeOf, conditions);
     this.claims = new ClaimChecker(report, ledger, conditions);
     this.copies = new CopyChecker(report, nodeOf, ledger);
+    this.packs = new PackChecker(report);
     this.groups = new GroupChecker(report, ledger);
     this.housekeeping = new HousekeepingChecker(report);
     this.conditions = new ConditionChecker(report);
@@ -131,6 +134,7 @@ export class Checkers {
       this.partitionChecker,
       this.claims,
       this.copies,
+      this.packs,
       this.groups,
       this.housekeeping,
       this.logRetention,

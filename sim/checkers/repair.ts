@@ -1,8 +1,9 @@
 /**
  * L13: soon after the last fault, every file of a retained run is on two disks, provided that a
- * healthy node still has it. This covers artifacts, module logs and submitted files.
+ * healthy node still has it. This covers artifacts, module logs, result packs and submitted files.
  */
 import { submittedBlobs } from '../../src/core/cell/spec/files.ts';
+import { packsOf } from '../../src/core/cell/state/packs/refs.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
 import { decodeTree } from '../../src/protocol/tree-codec.ts';
@@ -79,6 +80,7 @@ function countsAsCopy(node: SimNode, cid: Cid): boolean {
 function* retainedIn({ runs }: CellState): Generator<Retained> {
   for (const { spec, modules, shortId } of runs.values()) {
     for (const { cid, kind } of submittedBlobs(spec)) yield { cid, kind, owner: `run ${shortId}` };
+    for (const cid of packsOf(modules).keys()) yield { cid, kind: 'pack', owner: `run ${shortId}` };
     for (const { index, outcome, executions, checkpoint } of modules) {
       const owner = `module ${index} of run ${shortId}`;
       for (const { cid, kind } of Object.values(outcome?.files ?? {})) yield { cid, kind, owner };

@@ -1,6 +1,12 @@
-/** A run fails on one side of a partition, which packs its values. The other side still needs them. */
-import { packsOfRun } from '../../src/core/cell/state/packs/refs.ts';
+/**
+ * A run fails on one side of a partition, which packs its values. The other side still needs them.
+ * Each side also packs a run of its own, which must outlive the node that ran it.
+ */
+import { packsOf } from '../../src/core/cell/state/packs/refs.ts';
+import { ENTRY_DATA_BYTES_MAX } from '../../src/protocol/limits.ts';
+import { demandRepair } from '../checkers/repair.ts';
 import { modulesOf } from '../runner/stage.ts';
+import type { SimNode } from '../sim-node.ts';
 import { merge, pairOf, send, TWO_NODES } from './apart.ts';
 import { demandWhole, sweep } from './large-results.ts';
 import type { Scenario } from './scenario.ts';
@@ -23,11 +29,33 @@ export const largeResultsApart: Scenario = {
     scene.run(100);
     scene.isolate(first);
     scene.demandTakeover(second);
-    const isPacked = (): boolean => packsOfRun(scene.runOf(key, first)!).size > 0;
-    scene.demandWithin('L2', 60_000, isPacked, 'the results stay in the state');
+    const demandPacked = (run: string, node: SimNode): void => {
+      const isPacked = (): boolean => packsOf(scene.runOf(run, node)?.modules ?? []).size > 0;
+      scene.demandWithin('L2', 60_000, isPacked, 'the results stay in the state');
+    };
+    demandPacked(key, first);
+    send(scene, second, { type: 'drain', node: second.id, on: false });
+    const ownRuns = [first, second].map((node, at) => {
+      // This result needs more than one log entry.
+      const large = sweep(1, ENTRY_DATA_BYTES_MAX + 1000 + at);
+      const run = scene.submit(large, { node, key: node.name });
+      demandPacked(run, node);
+      return { run, large };
+    });
+    const { results } = scene.cluster.checkers.packs;
+    const expected = uploads.length + ownRuns.length;
+    scene.demand('S24', results === expected, `the checkers saw ${results} of ${expected} results`);
     merge(scene);
     const { modules, reason } = scene.runOf(key)!;
     scene.demand('S19', modules.at(-1)!.outcome?.error?.code === 'MODULE_EXIT', reason);
     demandWhole(scene, second, key, uploads);
+
+    demandRepair(scene.cluster, { nodes: [first, second], broken: new Map() });
+    const { leader } = scene;
+    const survivor = scene.others(leader)[0]!;
+    scene.crash(leader, 'power');
+    scene.demandTakeover(survivor);
+    demandWhole(scene, survivor, key, uploads);
+    for (const { run, large } of ownRuns) demandWhole(scene, survivor, run, large);
   },
 };

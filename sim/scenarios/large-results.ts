@@ -11,6 +11,7 @@ import type { SimNode } from '../sim-node.ts';
 import { outputOf, TEXT_VARIABLE, textOutput } from '../workload/behaviour.ts';
 import type { Scenario } from './scenario.ts';
 import type { Scene } from './scene.ts';
+import { decodeCommand } from '../../src/protocol/command-codec.ts';
 import { encodeSpec } from '../../src/protocol/spec-codec.ts';
 
 export const largeResults: Scenario = {
@@ -101,9 +102,10 @@ function duplicatePackCommands(scene: Scene): void {
       const replica = scene.cluster.leader()?.replica;
       if (replica === undefined || replica !== node.replica) return;
       if (command === undefined || repeated.has(entry.index)) return;
-      if (!['pack', 'unpack', 'commandPart'].includes(command.type)) return;
+      const stored = decodeCommand(entry.data);
+      if (!['pack', 'unpack', 'commandPart'].includes(stored.type)) return;
       repeated.add(replica.nextIndex);
-      replica.propose(command);
+      replica.propose(stored);
     },
   });
 }

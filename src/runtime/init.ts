@@ -217,6 +217,7 @@ export interface StorageTuning {
 export interface Probe {
   /**
    * Called after an entry is applied. `command` is undefined for no-op and configuration entries.
+   * For the last part of a split command, it is the whole command.
    */
   applied?(
     node: NodeId,

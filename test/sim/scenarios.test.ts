@@ -29,6 +29,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'demoted-node',
   'gpus-apart',
   'large-results',
+  'large-results-apart',
   'large-run',
   'large-snapshot',
   'nodes-sleep',

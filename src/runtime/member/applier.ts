@@ -18,6 +18,7 @@ import {
 } from '../../core/cell/cell.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import type { Entry } from '../../core/raft/types.ts';
+import { completedBy } from '../../core/cell/packs/parts.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
 
@@ -181,7 +182,13 @@ export class Applier {
     const command = this.#hooks.command(entry);
     if (this.#stopped) return;
     if (mayTakeLong(command)) this.#work = this.#inSlices(entry, command);
-    else this.#ended(entry, command, apply(this.#state, entry.index, command));
+    else this.#ended(entry, this.#reported(command), apply(this.#state, entry.index, command));
+  }
+
+  /** A probe gets a split command as a whole, in place of its last part. Call before `apply`. */
+  #reported(command: Command): Command {
+    if (command.type !== 'commandPart' || this.#context.init.probe === undefined) return command;
+    return completedBy(this.#state, command) ?? command;
   }
 
   *#inSlices(entry: Entry, command: Long): Generator<undefined, void> {
