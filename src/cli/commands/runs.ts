@@ -31,6 +31,8 @@ import { type ViewFlags, viewPipeline, view } from './runs/view.ts';
 import { addList } from './runs/list.ts';
 import { addAnswers } from './automation/answers.ts';
 import { getAvailable, printedIncomplete } from '../client/available.ts';
+import type { Client } from '../client/client.ts';
+import { isSkeinError } from '../../errors.ts';
 
 interface ShowFlags extends WriteFlags {
   readonly output: Format;
@@ -257,13 +259,11 @@ async function pause(
   return exitCodes.ok;
 }
 
-async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Promise<ExitCode> {
-  const client = clientFor(io, flags);
-  // Resolve all names first, because `latest` or an ID prefix may match a different run after a
-  // removal.
-  const found = new Map<string, RunSummaryJson>();
-  for (const name of names) {
-    const run = await getAvailable<RunJson>(client, `/api/v1/runs/${encodeURIComponent(name)}`);
+type Removable = Pick<RunSummaryJson, 'runId' | 'shortId' | 'name'>;
+
+async function findRemovable(client: Client, name: string): Promise<Removable> {
+  const path = `/api/v1/runs/${encodeURIComponent(name)}`;
+  try {
     const {
       moduleList: _modules,
       policy: _policy,
@@ -271,8 +271,24 @@ async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Pr
       spelledParams: _spelled,
       logsComplete: _complete,
       ...summary
-    } = run;
-    found.set(run.runId, summary);
+    } = await getAvailable<RunJson>(client, path);
+    return summary;
+  } catch (error) {
+    // A full node cannot fetch the run's values, and removing runs is how space is freed.
+    if (!isSkeinError(error, 'BLOB_DISK_FULL')) throw error;
+    const { runId, shortId } = await client.get<Omit<Removable, 'name'>>(`${path}/explain`);
+    return { runId, shortId, name: '' };
+  }
+}
+
+async function remove(io: CliIo, names: readonly string[], flags: ShowFlags): Promise<ExitCode> {
+  const client = clientFor(io, flags);
+  // Resolve all names first, because `latest` or an ID prefix may match a different run after a
+  // removal.
+  const found = new Map<string, Removable>();
+  for (const name of names) {
+    const summary = await findRemovable(client, name);
+    found.set(summary.runId, summary);
   }
   for (const [runId, before] of found) {
     const path = `/api/v1/runs/${encodeURIComponent(runId)}`;
