@@ -172,7 +172,7 @@ export class Leader {
     });
     this.#retirement = new Retirement(replica, () => this.#packer.pendingBytes());
     this.#rivals = new DivergedCells(context, replica);
-    this.#reuse = new Reuse((claims) =>
+    this.#reuse = new Reuse(context, (claims) =>
       replica.propose({ type: 'reuse', now: replica.stamp(), claims }),
     );
     this.#conditions = new Conditions({
@@ -241,6 +241,7 @@ export class Leader {
     this.#repair.stop();
     this.#replica.delays = undefined;
     this.#packer.stop();
+    this.#reuse.stop();
     this.unpacker.stop();
   }
 

@@ -1,7 +1,10 @@
 /**
  * Completes ready modules from cached results. Such modules do not run, so they need no free slot.
  */
-import { LOOKUPS_PER_ENTRY_MAX, resumable, reusable } from '../../core/cell/lookups/lookups.ts';
+import { resumable, reusable } from '../../core/cell/lookups/lookups.ts';
+import { isCached } from '../../core/cell/rules/cache.ts';
+import { isResumed } from '../../core/cell/rules/resume.ts';
+import { specOf } from '../../core/cell/state/accessors.ts';
 import {
   isRunFinal,
   moduleAt,
@@ -9,12 +12,30 @@ import {
   type ModuleRecord,
 } from '../../core/cell/state/state.ts';
 import type { CellEvent, ClaimItem } from '../../core/cell/spec/types.ts';
+import type { NodeContext } from '../context.ts';
+
+/**
+ * The number of modules that are looked up per event loop turn. A leader that blocks for too long
+ * steps down, and its successor would begin with the same lookups.
+ */
+const LOOKUPS_PER_TURN = 256;
 
 export class Reuse {
+  readonly #context: Pick<NodeContext, 'after'>;
   readonly #propose: (claims: readonly ClaimItem[]) => void;
+  /** The modules that wait for a later turn. A timer is set while there are any. */
+  readonly #waiting = new Set<ModuleRecord>();
 
-  constructor(propose: (claims: readonly ClaimItem[]) => void) {
+  constructor(
+    context: Pick<NodeContext, 'after'>,
+    propose: (claims: readonly ClaimItem[]) => void,
+  ) {
+    this.#context = context;
     this.#propose = propose;
+  }
+
+  stop(): void {
+    this.#waiting.clear();
   }
 
   /** Checks all ready modules once, because the previous leader may not have processed them. */
@@ -43,8 +64,26 @@ export class Reuse {
   }
 
   #take(state: CellState, modules: readonly ModuleRecord[]): void {
-    const claims = [...resumable(state, modules), ...reusable(state, modules)];
-    for (let from = 0; from < claims.length; from += LOOKUPS_PER_ENTRY_MAX)
-      this.#propose(claims.slice(from, from + LOOKUPS_PER_ENTRY_MAX));
+    const isIdle = this.#waiting.size === 0;
+    for (const module of modules) if (mayBeReused(module)) this.#waiting.add(module);
+    if (isIdle) this.#lookUpSome(state);
   }
+
+  #lookUpSome(state: CellState): void {
+    const modules: ModuleRecord[] = [];
+    for (const module of this.#waiting) {
+      if (modules.length === LOOKUPS_PER_TURN) break;
+      this.#waiting.delete(module);
+      // The run may have been removed, or replaced by a merge.
+      if (moduleAt(state, module.run.number, module.index) === module) modules.push(module);
+    }
+    if (this.#waiting.size > 0) this.#context.after(0, () => this.#lookUpSome(state));
+    const claims = [...resumable(state, modules), ...reusable(state, modules)];
+    if (claims.length > 0) this.#propose(claims);
+  }
+}
+
+function mayBeReused(module: ModuleRecord): boolean {
+  if (module.phase !== 'ready') return false;
+  return isCached(specOf(module)) || isResumed(module);
 }

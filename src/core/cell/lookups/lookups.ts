@@ -32,7 +32,7 @@ import { keyToStore, mustExecute } from './replacing.ts';
 import { resumedResult } from './resumed.ts';
 
 /** The number of claims that are looked up for one log entry. Later ones are planned again. */
-export const LOOKUPS_PER_ENTRY_MAX = 2048;
+const LOOKUPS_PER_ENTRY_MAX = 2048;
 
 /** A lookup that is never current, so that its claim is refused. */
 const undecided: Lookup = { at: 0, basis: '', key: '', earlier: 'none', source: 0, replaces: [] };
