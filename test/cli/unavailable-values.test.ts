@@ -48,7 +48,6 @@ for (const command of ['wait', 'watch'])
     assert.match(stderr, /The output values of fit are unavailable/);
     assert.equal(code, 1);
   });
-});
 
 test('removes a run through a node that has no space to fetch its values', async (t) => {
   const cli = new TestBed(t);
