@@ -434,3 +434,15 @@ ${more}`;
   assert.match(predict(await compile('', ['list'])), /^list: run: .*--rerun\neach: unknown/);
   assert.equal(stateHash(copyOf(cell).state), hash);
 });
+
+test('replacing a result without outputs outdates its dependents in all runs', () => {
+  const cell = newCell();
+  const modules = [cached('sync'), module('index', [0]), cached('count', [1]), cached('plot', [2])];
+  const run = (some: readonly ModuleSpec[], more: Partial<RunSpec> = {}): string[] =>
+    finish(cell, submit(cell, some, more), { sync: succeeded(), index: succeeded() });
+  run(modules);
+  assert.deepEqual(run(modules), ['index']);
+  assert.deepEqual(run(modules.slice(0, 1), { noCache: true }), ['sync']);
+  assert.deepEqual(run(modules), ['index', 'count']);
+  assert.deepEqual(run(modules), ['index']);
+});

@@ -9,13 +9,19 @@ import { mutant } from '../../lib/mutants.ts';
 import { CONTEXT_BITS } from '../cache/context-bits.ts';
 import { subjectOf, type CachePart } from '../cache/parts.ts';
 import { level5Scope, PARAMS_FILE, PIPELINE_FILE } from '../cache/released/scope.ts';
-import { hashParts, ownParts, sharedParts } from '../cache/run-parts.ts';
+import { hashParts, ownParts, sharedParts, silentNeeds } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { usesImages } from '../images/pins.ts';
-import { LOOKUPS_LEVEL, platformText, releasedHits, type CacheHit } from '../rules/cache.ts';
+import {
+  isCached,
+  LOOKUPS_LEVEL,
+  platformText,
+  releasedHits,
+  type CacheHit,
+} from '../rules/cache.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
 import { declaredParams } from '../spec/source.ts';
-import { specOf } from '../state/accessors.ts';
+import { openNeeds, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord, SessionRecord } from '../state/state.ts';
 import { indexOfItem } from '../spec/foreach-spec.ts';
@@ -107,7 +113,7 @@ function keysOf(
     for (const { name, id } of images) node.text(name).text(id);
   const nodeDigest = node.hex();
   const { optional, work, hashOf } = workOf(state, module);
-  const epoch = currentEpoch(state, work);
+  const epoch = epochOf(state, module, work);
   return {
     optional,
     epoch,
@@ -139,6 +145,37 @@ export function workOf(state: CellState, module: ModuleRecord): Work {
     return hashParts(own.filter(counts), new Hasher().text(digest).text(ofNode));
   };
   return { optional, work: hashOf(optional, '').slice(0, WORK_LENGTH), hashOf };
+}
+
+/**
+ * Returns the epoch in which a ready module is looked up and stored. Replacing the result of a
+ * dependency without outputs also outdates whatever was made from it, in any run.
+ */
+export function epochOf(state: CellState, module: ModuleRecord, work: string): number {
+  return Math.max(currentEpoch(state, work), inheritedEpoch(state, module));
+}
+
+const inheritedEpochs = new WeakMap<ModuleRecord, number>();
+
+function inheritedEpoch(state: CellState, wanted: ModuleRecord): number {
+  // A chain of dependencies can be too long for recursion, so its far end is computed first.
+  const stack = [wanted];
+  for (let record; (record = stack.pop());) {
+    if (inheritedEpochs.has(record)) continue;
+    const needs = silentNeeds(record).filter((need) => openNeeds(need) === 0);
+    const first = record.item === -1 ? needs : [...needs, record.run.modules[record.template]!];
+    const missing = first.filter((other) => !inheritedEpochs.has(other));
+    if (missing.length > 0) {
+      for (const other of [record, ...missing]) stack.push(other);
+      continue;
+    }
+    let epoch = first.reduce((latest, other) => Math.max(latest, inheritedEpochs.get(other)!), 0);
+    for (const need of needs)
+      if (isCached(specOf(need)))
+        epoch = Math.max(epoch, currentEpoch(state, workOf(state, need).work));
+    inheritedEpochs.set(record, epoch);
+  }
+  return inheritedEpochs.get(wanted)!;
 }
 
 /** Returns the key of an execution on a session's node, or '' if it cannot have one yet. */

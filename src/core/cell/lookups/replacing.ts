@@ -3,8 +3,7 @@ import { bypassesCache } from '../cache/bypass.ts';
 import { silentNeeds } from '../cache/run-parts.ts';
 import { epochMarker, keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, ModuleRecord } from '../state/state.ts';
-import { currentEpoch } from '../state/cache/epochs.ts';
-import { workOf } from './keys.ts';
+import { epochOf, workOf } from './keys.ts';
 
 /**
  * Whether a ready module must execute: the user has asked for that, or for a dependency that has no
@@ -41,7 +40,7 @@ function followsRepeat(module: ModuleRecord): boolean {
  */
 export function keyToStore(state: CellState, module: ModuleRecord, current: string): string {
   const work = current === '' ? workOf(state, module).work : splitKey(current).work;
-  const epoch = currentEpoch(state, work);
+  const epoch = epochOf(state, module, work);
   // An execution that began before a request may have read what the user wanted to replace.
   const key = module.startedAt < epoch && epoch <= state.now ? '' : current;
   if (!mustExecute(module)) return key;
