@@ -229,10 +229,7 @@ test('files of the source that are there already are not spoken of as missing', 
   const meter = new UploadMeter({ stderr, env: {}, now: () => now } as unknown as CliIo);
   now = 1000;
   meter.source({ files: 3011, bytes: 2048, done: 0, leftOut: [] });
-  assert.deepEqual(
-    said.join(''),
-    'source: scanned 0 of 3,011 files (2 KiB), uploading the new ones\n',
-  );
+  assert.deepEqual(said.join(''), 'source: scanned 0 of 3,011 files (2 KiB)\n');
 });
 
 test('skipped source files are named once, although completion is reported twice', () => {

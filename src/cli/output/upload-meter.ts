@@ -71,7 +71,7 @@ export class UploadMeter {
 
 function sourceText({ files, bytes, done }: SourceProgress): string {
   const share = `${done.toLocaleString('en')} of ${files.toLocaleString('en')} files`;
-  return `source: scanned ${share} (${size(bytes)}), uploading the new ones`;
+  return `source: scanned ${share} (${size(bytes)})`;
 }
 
 /** The maximum number of skipped source files that are listed by name. */

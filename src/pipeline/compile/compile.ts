@@ -51,7 +51,7 @@ import { withTodos } from './todo.ts';
 import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
-import { withheldIndexWarnings } from './strict-cache.ts';
+import { withheldWarnings } from './strict-cache.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -300,7 +300,7 @@ async function compileWith(
   };
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
-  for (const warning of withheldIndexWarnings(spec, bundled)) warn?.(warning);
+  for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
   return spec;
 }
 

@@ -1,5 +1,5 @@
 /** Finds the modules that `cache: strict` would help, and those that it may surprise. */
-import { cacheScope } from '../../core/cell/cache/scope.ts';
+import { cacheScope, withheldFrom } from '../../core/cell/cache/scope.ts';
 import { filesOfParam } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { scriptOf } from '../../records/actions.ts';
@@ -21,21 +21,32 @@ export function strictCacheAdvice(spec: RunSpec): string | undefined {
   return undefined;
 }
 
-/** Warns about strict modules whose code mentions the position that they are not given. */
-export function withheldIndexWarnings(
+/** Code that takes the parameters as a whole, so that no read of a withheld one can throw. */
+const ALL_PARAMS =
+  /\.params\b(?!\s*(?:\??\.|\[))|\.params\.(?:items|keys|values|copy)\(|\.\.\.params\b/;
+
+/** Warns about strict modules whose code mentions what they are not given. */
+export function withheldWarnings(
   spec: RunSpec,
   bundles: ReadonlyMap<string, Bundle> | undefined,
 ): string[] {
   return spec.modules.flatMap(({ name, action, foreach, strictCache, cacheHints }, at) => {
-    if (strictCache !== true || foreach === undefined || !cacheScope(spec, at).hidesIndex)
-      return [];
-    const isMentioned =
+    if (strictCache !== true) return [];
+    const mentions = (code: RegExp, variable: string, hint: 'index' | 'params'): boolean =>
       'bundle' in action
-        ? /itemIndex|item_index/.test(bundles?.get(action.sourceName)?.source ?? '')
-        : scriptOf(action)?.includes('SKEIN_ITEM_INDEX') === true ||
-          cacheHints?.reads.includes('index') === true;
-    return isMentioned
-      ? `module ${quote(name)} may read its item's position, which \`cache: strict\` withholds; if it needs it, add \`INDEX: \${{ item.index }}\` to its \`env\``
-      : [];
+        ? code.test(bundles?.get(action.sourceName)?.source ?? '')
+        : scriptOf(action)?.includes(variable) === true ||
+          cacheHints?.reads.includes(hint) === true;
+    const { index, params } = withheldFrom(spec, at);
+    const warnings: string[] = [];
+    if (index && foreach && mentions(/itemIndex|item_index/, 'SKEIN_ITEM_INDEX', 'index'))
+      warnings.push(
+        `module ${quote(name)} may read its item's position, which \`cache: strict\` withholds; if it needs it, add \`INDEX: \${{ item.index }}\` to its \`env\``,
+      );
+    if (params.length > 0 && mentions(ALL_PARAMS, 'SKEIN_PARAMS_FILE', 'params'))
+      warnings.push(
+        `module ${quote(name)} may read all parameters, but \`cache: strict\` withholds ${params.join(', ')}; name those that it needs in its \`env\`, as \${{ params.${params[0]} }}`,
+      );
+    return warnings;
   });
 }
