@@ -30,12 +30,16 @@ while [ ! -e ${gate} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.05; do
       (view) => view.moduleList[0]?.phase === 'running',
     );
     const worker = cluster.alive.find(({ name }) => name === begun.moduleList[0]?.node)!;
-    // Two blobs each. Copies of a second one are only asked for when the first is recorded.
+    // Two blobs each. Copies of a second one are only asked for when the first is proposed.
     await until('another node keeps two checkpoints', async () => {
       for (const node of cluster.others(worker))
         if ((await node.get<BlobListJson>('/api/v1/blobs')).count >= 4) return true;
       return false;
     });
+    // Once a later log entry is committed, so is the first checkpoint.
+    writeFileSync(file, JSON.stringify({ name: 'later', modules: { only: { run: 'true' } } }));
+    const later = await runCli(cluster, ['run', file, '-d', '--data-dir', leader.dataDir]);
+    assert.equal(later.code, 0, later.stderr);
     await cluster.kill(worker);
     const [contact] = cluster.alive;
     await cluster.run(
