@@ -11,6 +11,7 @@ import concurrent.futures
 import hashlib
 import re
 import sys
+import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeVar
@@ -152,7 +153,8 @@ def run_template(
     retries = _whole_number(retries, "retries", 99)
     module = {
         "needs": [],
-        "env": {},
+        # Modules with different environment variables never share a process.
+        "env": {"SKEIN_EXECUTOR_ID": uuid.uuid4().hex},
         "requires": requires,
         "timeoutMs": 0 if timeout is None else max(1, round(timeout * 1000)),
         # The worker repeats a call that raises, so that the rest of its chunk does not run again.
