@@ -19,7 +19,7 @@ from ._errors import (
 )
 from ._events import WaitTimeoutError
 from ._executor import SkeinExecutor, SkeinFuture
-from ._executor_pickling import CallError
+from ._executor_pickling import CallError, Reference
 from ._logs import LogLine
 from ._run import Run
 
@@ -33,6 +33,7 @@ __all__ = [
     "LocalFileError",
     "LogLine",
     "NotFoundError",
+    "Reference",
     "ResultError",
     "Run",
     "RunFailedError",

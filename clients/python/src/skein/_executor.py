@@ -16,7 +16,7 @@ from typing import Any
 from ._client import Client
 from ._executor_batch import BATCH_TASKS_MAX, CallResult, Payload, Task, TaskFuture, run_template
 from ._executor_dispatcher import Dispatcher
-from ._executor_pickling import CallError, CallPickler
+from ._executor_pickling import CallError, CallPickler, Reference
 from ._executor_runs import BatchRuns
 from ._transport import Request, Response, api_path
 
@@ -145,6 +145,10 @@ class SkeinExecutor(concurrent.futures.Executor):
             tasks.append(Task(future, name, title, bundle, function, arguments, group))
         self._add(tasks)
         return self._results(collections.deque(task.future for task in tasks), deadline)
+
+    def put(self, value: object) -> Reference:
+        """Pickles a value once, and returns a reference that calls receive as that value."""
+        return Reference(self._pickler.dumps(value))
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Accepts no more calls. Ctrl-C while it waits cancels those that are unfinished."""

@@ -13,6 +13,8 @@ import sys
 import sysconfig
 import threading
 import types
+from collections.abc import Callable, Iterable
+from concurrent.futures.process import BrokenProcessPool
 from typing import Any
 
 from ._errors import SkeinError
@@ -31,6 +33,20 @@ class CallError(SkeinError):
     """
 
 
+class InitializerError(BrokenProcessPool):
+    """The executor's initializer raised an exception in one of its processes."""
+
+
+class Reference:
+    """The result of `SkeinExecutor.put`. Calls receive the value in its place."""
+
+    def __init__(self, data: bytes) -> None:
+        self._data = data
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return pickle.loads, (self._data,)
+
+
 class RemoteTraceback(Exception):
     """The traceback on the node, as text. It is the `__cause__` of a call's exception."""
 
@@ -38,7 +54,10 @@ class RemoteTraceback(Exception):
 class CallPickler:
     """Pickles with cloudpickle if it is installed, and otherwise with the standard library."""
 
-    def __init__(self) -> None:
+    def __init__(
+        self, initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = ()
+    ) -> None:
+        self._initializer = None if initializer is None else (initializer, tuple(initargs))
         self._cloudpickle: Any = None
         try:
             self._cloudpickle = importlib.import_module("cloudpickle")
