@@ -6,6 +6,7 @@
 import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
+import { NODE_TOOL, nodeToolVersion } from '../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeOptions } from '../options.ts';
 import { evaluateCondition } from '../pipeline/expressions/condition.ts';
@@ -344,6 +345,7 @@ async function settle(
   }
   const capabilities: Capabilities = {
     ...probed,
+    tools: { ...probed.tools, [NODE_TOOL]: nodeToolVersion(identity.nodeId) },
     functions: Object.keys(extras.modules ?? {}).sort(),
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),

@@ -2,6 +2,7 @@
  * Keeps this node's advertised tools up to date by repeatedly searching for those that unfinished
  * runs require.
  */
+import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { WantedTool } from '../../core/lib/wanted-tool.ts';
 import type { NodeContext } from '../context.ts';
@@ -27,7 +28,9 @@ export class ToolWatch {
   }
 
   /** Updates the list of required tools, which every keepalive reply contains. */
-  want(tools: readonly WantedTool[]): void {
+  want(required: readonly WantedTool[]): void {
+    // An older leader takes newer built-in tools for programs, and a search would remove them.
+    const tools = required.filter(({ name }) => !isOwnTool(name));
     const { toolFinder } = this.#context.ports;
     if (toolFinder === undefined || this.#looking || tools.length === 0) return;
     const asked = jsonText(tools.map(({ name, withVersion }) => [name, withVersion]));

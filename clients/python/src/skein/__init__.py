@@ -7,6 +7,7 @@ from ._client import Client
 from ._errors import (
     ApiError,
     ConfigurationError,
+    DeadlockError,
     InvalidPipelineError,
     LocalFileError,
     NotFoundError,
@@ -29,6 +30,7 @@ __all__ = [
     "CallError",
     "Client",
     "ConfigurationError",
+    "DeadlockError",
     "InvalidPipelineError",
     "LocalFileError",
     "LogLine",

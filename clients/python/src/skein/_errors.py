@@ -36,6 +36,10 @@ class ResultError(SkeinError):
     """An output value, log or artifact is not available, or arrived damaged."""
 
 
+class DeadlockError(SkeinError):
+    """A module or call waits for a nested run, which cannot continue until a waiting one ends."""
+
+
 class RunFailedError(SkeinError):
     """A run failed or was cancelled. `failures` has its failed modules, as the API describes them."""
 

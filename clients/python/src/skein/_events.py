@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import Any, NamedTuple
 
 from ._errors import NotFoundError, SkeinError, UnreachableError
@@ -63,7 +63,12 @@ def _seconds_until(deadline: float | None) -> float:
 
 
 def stream_events(
-    transport: Transport, path: str, *, after: str = "0", deadline: float | None = None
+    transport: Transport,
+    path: str,
+    *,
+    after: str = "0",
+    deadline: float | None = None,
+    on_open: Callable[[Response], None] = lambda _: None,
 ) -> Generator[ServerEvent, None, None]:
     """Yields events up to and including `final`. `deadline` is a time of `time.monotonic()`."""
     lost_at: float | None = None
@@ -73,6 +78,7 @@ def stream_events(
         request.deadline = deadline or math.inf
         try:
             with transport.open(request) as response:
+                on_open(response)
                 try:
                     for event in _parse_events(_stream_lines(response, deadline)):
                         lost_at, after = None, event.id or after

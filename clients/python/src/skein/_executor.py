@@ -6,16 +6,26 @@ import atexit
 import collections
 import concurrent.futures
 import itertools
+import numbers
 import re
 import threading
 import time
 import weakref
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, cast
 
 from ._client import Client
-from ._executor_batch import BATCH_TASKS_MAX, CallResult, Payload, Task, TaskFuture, run_template
+from ._executor_batch import (
+    BATCH_TASKS_MAX,
+    CallResult,
+    Payload,
+    Task,
+    TaskFuture,
+    check_count,
+    run_template,
+)
 from ._executor_dispatcher import Dispatcher
+from ._executor_nodes import ExecutorNodes
 from ._executor_pickling import CallError, CallPickler, Reference
 from ._executor_runs import BatchRuns
 from ._transport import Request, Response, api_path
@@ -24,6 +34,7 @@ from ._transport import Request, Response, api_path
 _CHUNKS_PER_SLOT = 8
 
 _dispatchers: weakref.WeakSet[Dispatcher] = weakref.WeakSet()
+_interpreter_exits = threading.Event()
 
 
 class SkeinFuture(TaskFuture[CallResult]):
@@ -41,6 +52,26 @@ class SkeinFuture(TaskFuture[CallResult]):
             self.set_running_or_notify_cancel()
         return self.cancelled()
 
+    def done(self) -> bool:
+        self._asked_at = time.monotonic()
+        return super().done()
+
+    def result(self, timeout: float | None = None) -> CallResult:
+        self._note_wait(timeout)
+        try:
+            return super().result(timeout)
+        finally:
+            # The exception's traceback would otherwise form a cycle with this future.
+            del self
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        self._note_wait(timeout)
+        return super().exception(timeout)
+
+    def _note_wait(self, timeout: float | None) -> None:
+        self._asked_at = time.monotonic()
+        self._is_awaited |= timeout is None
+
     def logs(self) -> str:
         """Returns what the call has printed so far."""
         if self.run_id is None:
@@ -56,7 +87,13 @@ class SkeinExecutor(concurrent.futures.Executor):
     A call runs again if its node is lost, so it should be safe to repeat.
 
     Args:
-        client: A `Client`, or the URLs of one or more nodes. Default: `Client()`.
+        client: A `Client`, or the URLs of one or more nodes. Default: `Client()`. An integer
+            here means `max_workers`, as for the standard executors.
+        mp_context: Ignored. Processes always start afresh, as with "spawn".
+        initializer: Is called with `initargs` in each process before its first call.
+        max_workers: The most calls that run at once. With 1, they run in order in one process.
+        max_tasks_per_child: The number of calls, or chunks of `map`, after which a process ends.
+        env: Environment variables that each process starts with.
         name: The name of the runs in `skein runs list`.
         cpu: The slots that each call reserves.
         memory: The memory that each call reserves, in bytes or as a size such as "4GiB".
@@ -69,8 +106,14 @@ class SkeinExecutor(concurrent.futures.Executor):
 
     def __init__(
         self,
-        client: Client | str | Sequence[str] | None = None,
+        client: Client | str | Sequence[str] | int | None = None,
+        mp_context: object = None,
+        initializer: Callable[..., object] | None = None,
+        initargs: Iterable[Any] = (),
         *,
+        max_workers: int | None = None,
+        max_tasks_per_child: int | None = None,
+        env: Mapping[str, str] | None = None,
         name: str = "python",
         cpu: float = 1,
         memory: int | str = 0,
@@ -80,9 +123,21 @@ class SkeinExecutor(concurrent.futures.Executor):
         retries: int = 0,
         timeout: float | None = None,
     ) -> None:
+        if isinstance(client, (int, numbers.Number)):
+            if max_workers is not None:
+                raise TypeError("max_workers was given both as the first argument and by name")
+            client, max_workers = None, cast(int, client)
+        check_count(max_workers, "max_workers")
+        if mp_context is not None and not hasattr(mp_context, "get_start_method"):
+            raise TypeError(f"mp_context must be a multiprocessing context, not {mp_context!r}")
+        if initializer is not None and not callable(initializer):
+            raise TypeError("initializer must be a callable")
+        self._workers_max = None if max_workers is None else int(max_workers)
+        self._reported_workers = self._workers_max
+        self._limits_tasks = max_tasks_per_child is not None
         self.client = client if isinstance(client, Client) else Client(client)
         self._owns_client = self.client is not client
-        self._pickler = CallPickler()
+        self._pickler = CallPickler(initializer=initializer, initargs=initargs)
         template = run_template(
             cpu=cpu,
             memory=memory,
@@ -91,14 +146,27 @@ class SkeinExecutor(concurrent.futures.Executor):
             labels=labels,
             retries=retries,
             timeout=timeout,
+            env=env or {},
+            max_tasks_per_child=max_tasks_per_child,
             pickler=self._pickler.name,
         )
-        self._dispatcher = Dispatcher(BatchRuns(self.client.transport, name, template))
+        self._nodes = ExecutorNodes(self.client.transport, template, self._workers_max)
+        runs = BatchRuns(self.client.transport, name, template)
+        self._dispatcher = Dispatcher(runs, self._nodes, self._workers_max)
         self._bundle = Payload(b"")
         self._numbers = itertools.count()
         self._shutdown_lock = threading.Lock()
         self._is_shut_down = False
         _dispatchers.add(self._dispatcher)
+
+    @property
+    def _max_workers(self) -> int:
+        """How many calls can run at once. Dask and others read this from the standard executors."""
+        return self._reported_workers or self._nodes.capacity()
+
+    @_max_workers.setter
+    def _max_workers(self, count: int) -> None:
+        self._reported_workers = count
 
     def submit(
         self, fn: Callable[..., CallResult], /, *args: Any, **kwargs: Any
@@ -122,6 +190,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         *iterables: Iterable[Any],
         timeout: float | None = None,
         chunksize: int | None = None,
+        buffersize: int | None = None,
     ) -> Iterator[CallResult]:
         """Like the built-in `map`, but all calls are scheduled at once.
 
@@ -129,22 +198,46 @@ class SkeinExecutor(concurrent.futures.Executor):
             timeout: The seconds from now after which the iterator raises `TimeoutError`.
             chunksize: The number of calls in one module. Default: 1 for up to 128 calls, and
                 otherwise enough to make 128 chunks, or eight for each slot of the cluster.
+            buffersize: The most chunks that are scheduled ahead of the iterator. The iterables are
+                then read lazily, and `chunksize` defaults to 1.
         """
         if chunksize is not None and chunksize < 1:
             raise ValueError("chunksize must be at least 1")
+        check_count(buffersize, "buffersize")
         deadline = None if timeout is None else time.monotonic() + timeout
-        calls: list[Any] = [(args, {}) for args in zip(*iterables)]
-        size = chunksize or self._default_chunksize(len(calls))
-        function, bundle, group = Payload(self._pickler.dumps(fn)), self._current_bundle(), object()
+        calls: Iterator[Any] = ((args, {}) for args in zip(*iterables))
+        if buffersize is None:
+            listed = list(calls)
+            size = chunksize or self._default_chunksize(len(listed))
+            chunks = self._submit_chunks(fn, listed, size, 0, object())
+            return self._results(collections.deque(chunks), iter(()), deadline)
+        later = self._submit_lazily(fn, calls, chunksize or 1)
+        return self._results(
+            collections.deque(itertools.islice(later, buffersize)), later, deadline
+        )
+
+    def _submit_lazily(
+        self, fn: Callable[..., Any], calls: Iterator[Any], size: int
+    ) -> Iterator[TaskFuture[Any]]:
+        start, group = 0, object()
+        while chunk := list(itertools.islice(calls, size)):
+            yield self._submit_chunks(fn, chunk, size, start, group)[0]
+            start += size
+
+    def _submit_chunks(
+        self, fn: Callable[..., Any], calls: list[Any], size: int, start: int, group: object
+    ) -> list[TaskFuture[Any]]:
+        function, bundle = Payload(self._pickler.dumps(fn)), self._current_bundle()
         name, tasks = _function_name(fn), []
-        for first in range(0, len(calls), size):
-            chunk = calls[first : first + size]
+        for offset in range(0, len(calls), size):
+            first, chunk = start + offset, calls[offset : offset + size]
             title = f"items {first}-{first + len(chunk) - 1}" if size > 1 else f"item {first}"
             arguments = Payload(self._pickler.dumps(chunk))
             future: SkeinFuture[Any] = SkeinFuture(self.client, self._dispatcher)
+            future._calls = len(chunk)
             tasks.append(Task(future, name, title, bundle, function, arguments, group))
         self._add(tasks)
-        return self._results(collections.deque(task.future for task in tasks), deadline)
+        return [task.future for task in tasks]
 
     def put(self, value: object) -> Reference:
         """Pickles a value once, and returns a reference that calls receive as that value."""
@@ -174,6 +267,8 @@ class SkeinExecutor(concurrent.futures.Executor):
         with self._shutdown_lock:
             if self._is_shut_down:
                 raise RuntimeError("cannot schedule new futures after shutdown")
+            if _interpreter_exits.is_set():
+                raise RuntimeError("cannot schedule new futures after interpreter shutdown")
             self._dispatcher.add(tasks)
 
     def _current_bundle(self) -> Payload:
@@ -183,24 +278,36 @@ class SkeinExecutor(concurrent.futures.Executor):
         return bundle
 
     def _default_chunksize(self, count: int) -> int:
-        if count <= BATCH_TASKS_MAX:
+        if count <= BATCH_TASKS_MAX or self._limits_tasks:
             return 1
         slots = int(self.client.request("GET", api_path("status"))["slots"]["total"])
         return -(-count // max(BATCH_TASKS_MAX, _CHUNKS_PER_SLOT * slots))
 
     def _results(
-        self, chunks: collections.deque[TaskFuture[Any]], deadline: float | None
+        self,
+        chunks: collections.deque[TaskFuture[Any]],
+        later: Iterator[TaskFuture[Any]],
+        deadline: float | None,
     ) -> Generator[Any, None, None]:
         try:
             while chunks:
                 left = None if deadline is None else deadline - time.monotonic()
                 results, error = chunks[0].result(left)
                 chunks.popleft()
-                yield from results
+                if error is None:
+                    chunks.extend(itertools.islice(later, 1))
+                # No reference to a result may remain once it has been yielded.
+                results.reverse()
+                while results:
+                    yield results.pop()
                 if error is not None:
                     raise error
         finally:
-            self._dispatcher.abandon(chunks, CallError("The iterator of `map` was closed"))
+            if self._workers_max is None:
+                self._dispatcher.abandon(chunks, CallError("The iterator of `map` was closed"))
+            else:
+                # Stopping a call would end its process, and the next call could overlap with it.
+                self._dispatcher.drop(chunks)
 
 
 def _function_name(fn: object) -> str:
@@ -224,3 +331,4 @@ def _wait_for_all_calls() -> None:
     """The interpreter waits for pending calls, as it does with the standard executors."""
     for dispatcher in list(_dispatchers):
         _wait_for_calls(dispatcher)
+    _interpreter_exits.set()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import concurrent.futures
 import hashlib
+import numbers
 import re
 import sys
 import uuid
@@ -28,6 +29,8 @@ _INLINE_PAYLOAD_BYTES_MAX = 4096
 _INLINE_OUTCOME_BYTES_MAX = 12_000
 #: In base64, this is below the 256 KiB of output values that older clusters keep per run.
 _INLINE_OUTCOMES_BYTES_MAX = 190_000
+#: A process ends after this many tasks.
+TASKS_MAX_VARIABLE = "SKEIN_EXECUTOR_TASKS_MAX"
 _SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 
 
@@ -52,6 +55,11 @@ class TaskFuture(concurrent.futures.Future[CallResult]):
         self.module = ""
         #: The ID of the run, or None until the cluster has accepted it.
         self.run_id: str | None = None
+        #: The number of calls in its task.
+        self._calls = 1
+        #: Whether a thread waits for it without a timeout, and when one last asked about it.
+        self._is_awaited = False
+        self._asked_at = 0.0
 
 
 @dataclass(eq=False)
@@ -72,6 +80,8 @@ class Task:
     has_started: bool = False
     #: How many times the cluster has lost its run, its arguments or its result.
     losses: int = 0
+    #: Whether it is dropped instead of being queued again.
+    is_unwanted: bool = False
 
     def payloads(self) -> dict[str, Payload]:
         return {"function": self.function, "arguments": self.arguments}
@@ -119,6 +129,31 @@ def _whole_number(value: object, option: str, most: int) -> int:
     return int(value)
 
 
+def check_count(value: object, option: str) -> None:
+    """Checks an optional, positive number, and raises what the standard executors raise."""
+    if value is not None and not isinstance(value, numbers.Integral):
+        raise TypeError(f"{option} must be an integer or None, not {value!r}")
+    if value is not None and value <= 0:
+        raise ConfigurationError(f"{option} must be greater than 0, but is {value}")
+
+
+def _module_env(env: Mapping[str, str], max_tasks_per_child: int | None) -> dict[str, str]:
+    # Modules with different environment variables never share a process.
+    variables = {"SKEIN_EXECUTOR_ID": uuid.uuid4().hex}
+    if max_tasks_per_child is not None:
+        variables[TASKS_MAX_VARIABLE] = str(int(max_tasks_per_child))
+    for name, value in env.items():
+        if not isinstance(name, str) or not re.fullmatch(r"[^=\0]+", name):
+            raise ConfigurationError(f"env: {name!r} is not the name of an environment variable")
+        if name.startswith(("SKEIN_EXECUT", "SKEIN_CALL_", "SKEIN_PROGRESS")):
+            raise ConfigurationError(f"env: {name} is reserved for Skein")
+        if not isinstance(value, str) or "\0" in value:
+            raise ConfigurationError(f"env: the value of {name} must be a string without NUL")
+        # A node evaluates expressions in the values.
+        variables[name] = value.replace("${{", "${{ '$' }}{{")
+    return variables
+
+
 def run_template(
     *,
     cpu: float,
@@ -128,9 +163,12 @@ def run_template(
     labels: Sequence[str] | Mapping[str, str],
     retries: int,
     timeout: float | None,
+    env: Mapping[str, str],
+    max_tasks_per_child: int | None,
     pickler: str,
 ) -> Template:
     """Checks an executor's options."""
+    check_count(max_tasks_per_child, "max_tasks_per_child")
     if not cpu >= 0:
         raise ConfigurationError(f"cpu must not be negative, but is {cpu!r}")
     if timeout is not None and not timeout > 0:
@@ -153,8 +191,7 @@ def run_template(
     retries = _whole_number(retries, "retries", 99)
     module = {
         "needs": [],
-        # Modules with different environment variables never share a process.
-        "env": {"SKEIN_EXECUTOR_ID": uuid.uuid4().hex},
+        "env": _module_env(env, max_tasks_per_child),
         "requires": requires,
         "timeoutMs": 0 if timeout is None else max(1, round(timeout * 1000)),
         # The worker repeats a call that raises, so that the rest of its chunk does not run again.

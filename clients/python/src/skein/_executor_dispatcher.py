@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import dataclasses
 import logging
+import math
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -17,7 +19,10 @@ from typing import Any
 
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._executor_batch import BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
-from ._executor_pickling import CallError, load_outcome
+from ._executor_nested import NestedCalls
+from ._executor_nodes import ExecutorNodes
+from ._executor_outcomes import CallCounts, CrashError, error_of_module
+from ._executor_pickling import CallError, InitializerError, load_outcome
 from ._executor_runs import BatchRuns, inline_outcome
 
 #: Further tasks wait in the client, so that one executor cannot exhaust the cluster's limits.
@@ -39,8 +44,15 @@ _executor_log = logging.getLogger("skein")
 
 
 class Dispatcher:
-    def __init__(self, runs: BatchRuns) -> None:
+    def __init__(self, runs: BatchRuns, nodes: ExecutorNodes, max_workers: int | None) -> None:
         self._runs = runs
+        self._nodes = nodes
+        self._nested = NestedCalls(runs.transport)
+        #: Unlike a `limit` in the cluster, this bound keeps the order and never waits for a lost node.
+        self._max_workers = max_workers or math.inf
+        self._sent_max = min(self._max_workers, _SENT_TASKS_MAX)
+        self._ended = CallCounts()
+        self._broken: InitializerError | None = None
         self._lock = threading.RLock()
         self._may_send = threading.Condition(self._lock)
         self._may_collect = threading.Condition(self._lock)
@@ -70,6 +82,11 @@ class Dispatcher:
 
     def add(self, tasks: Iterable[Task]) -> None:
         with self._lock:
+            if self._broken is not None:
+                raise InitializerError(*self._broken.args) from self._broken.__cause__
+            if not self._unfinished:
+                # An executor in a warm process can outlive the module that created it.
+                self._nested = NestedCalls(self._runs.transport)
             for task in tasks:
                 self._unfinished[task.future] = task
                 self._queue.append(task)
@@ -86,10 +103,18 @@ class Dispatcher:
         with self._lock:
             return list(self._unfinished)
 
+    def progress(self) -> CallCounts:
+        with self._lock:
+            tasks = self._unfinished.values()
+            waiting = sum(task.future._calls for task in tasks if not task.has_started)
+            running = sum(task.future._calls for task in tasks if task.has_started)
+            return dataclasses.replace(self._ended, waiting=waiting, running=running)
+
     def join(self) -> None:
         """Waits for all tasks and their callbacks, and ends the threads."""
         with self._lock:
             while self._is_busy():
+                self._nested.is_joined = True
                 self._progress.wait(1)
             self._end_threads()
 
@@ -114,14 +139,29 @@ class Dispatcher:
                 with contextlib.suppress(SkeinError):
                     self._read(batch, None)
             with self._lock:
-                return task.batch is None and not task.has_started and self._remove(task)
+                if task.batch is not None or task.has_started or not self._remove(task):
+                    return False
+                self._ended.cancelled += future._calls
+                return True
         finally:
             with self._lock:
                 self._cancels -= 1
                 self._paused_until = time.monotonic() + _CANCEL_PAUSE_SECONDS
                 self._may_send.notify()
 
-    def abandon(self, futures: Iterable[TaskFuture[Any]], error: BaseException) -> None:
+    def drop(self, futures: Iterable[TaskFuture[Any]]) -> None:
+        """Forgets tasks unless they have started. Nobody may wait for their futures."""
+        with self._lock:
+            for task in filter(None, map(self._unfinished.get, futures)):
+                task.is_unwanted = True
+                if task.batch is None:
+                    self._requeue(task)
+                else:
+                    task.batch.is_recalled = True
+
+    def abandon(
+        self, futures: Iterable[TaskFuture[Any]], error: BaseException, *, is_failure: bool = False
+    ) -> None:
         """Fails tasks, and cancels their runs. The runs must have no other tasks."""
         with self._lock:
             taken = [self._unfinished[future] for future in futures if future in self._unfinished]
@@ -129,9 +169,16 @@ class Dispatcher:
                 if task.batch is not None and task.batch.run_id:
                     self._abandoned.add(task.batch.run_id)
                 self._remove(task)
+                if is_failure:
+                    self._ended.failed += task.future._calls
+                else:
+                    self._ended.cancelled += task.future._calls
             self._may_collect.notify()
-        for task in taken:
-            self._set_outcome(task, [], error)
+            self._completing += 1
+        self._set_outcomes(taken, [], error)
+
+    def _fail_all(self, error: BaseException) -> None:
+        self.abandon(self.unfinished(), error, is_failure=True)
 
     def _guard(self, loop: Callable[[threading.Event], None], stop: threading.Event) -> None:
         """Runs a thread. If it fails, so do the futures, which would otherwise wait forever."""
@@ -143,7 +190,7 @@ class Dispatcher:
                 if not stop.is_set():
                     self._end_threads()
                     self._queue.clear()
-            self.abandon(futures, error)
+            self.abandon(futures, error, is_failure=True)
             self._cancel_abandoned()
 
     def _cancel_abandoned(self) -> None:
@@ -178,9 +225,7 @@ class Dispatcher:
         with self._lock:
             while not stop.is_set():
                 pause = self._paused_until - time.monotonic()
-                has_room = (
-                    len(self._batches) < _OPEN_RUNS_MAX and self._sent_count < _SENT_TASKS_MAX
-                )
+                has_room = len(self._batches) < _OPEN_RUNS_MAX and self._sent_count < self._sent_max
                 if pause > 0 or self._cancels or not has_room or not self._queue:
                     self._may_send.wait(pause if pause > 0 else None)
                     continue
@@ -190,7 +235,7 @@ class Dispatcher:
                     task = self._queue.popleft()
                     if task.future in self._unfinished:
                         tasks.append(task)
-                    if len(tasks) == BATCH_TASKS_MAX:
+                    if len(tasks) in (BATCH_TASKS_MAX, self._max_workers - self._sent_count):
                         break
                 if tasks:
                     self._sent_count += len(tasks)
@@ -204,8 +249,10 @@ class Dispatcher:
         try:
             if not tasks:
                 return
+            self._nodes.check_support()
             run_id = self._runs.submit(batch)
             with self._lock:
+                self._ended.run_id = run_id
                 batch.run_id, batch.read_at = run_id, time.monotonic()
                 for task in batch.tasks.values():
                     task.future.run_id = run_id
@@ -278,6 +325,7 @@ class Dispatcher:
             self._read_due()
             if time.monotonic() - polled_at >= _POLL_SECONDS:
                 self._poll()
+                self._end_deadlock()
                 polled_at = time.monotonic()
 
     def _take_arrived(self) -> None:
@@ -318,12 +366,25 @@ class Dispatcher:
         quiet = [batch for batch in batches[:_POLLED_RUNS_MAX] if batch.read_at < before]
         for batch in quiet:
             self._read(batch, None)
-        if quiet and is_stalled:
+        if quiet and (is_stalled or self._nodes.pinned):
             with contextlib.suppress(SkeinError):
                 reason = self._runs.unplaceable(quiet[0].run_id)
-                if reason and reason != self._warned:
+                if reason and self._nodes.pinned:
+                    text = "Node %s is unavailable, so the calls continue in a new process"
+                    _executor_log.warning(text, self._nodes.pinned)
+                    self._nodes.unpin()
+                    quiet[0].is_recalled = True
+                    self._read(quiet[0], None)
+                elif reason and reason != self._warned:
                     self._warned = reason
                     _executor_log.warning("The calls of run %s wait: %s", quiet[0].run_id, reason)
+
+    def _end_deadlock(self) -> None:
+        with self._lock:
+            nested = self._nested
+            run_id = nested.awaited_run(self._unfinished.values())
+        if run_id and (error := nested.wait.check(run_id)):
+            self._fail_all(error)
 
     def _read(self, batch: Batch, names: list[str] | None) -> None:
         """Completes the tasks that have ended. Without `names`, it asks the leader about all."""
@@ -361,7 +422,7 @@ class Dispatcher:
 
     def _receive(self, task: Task, batch: Batch, module: Any) -> None:
         where = f"module {module['name']} of run {batch.run_id}"
-        error = module["error"] or {"code": "", "message": module["note"] or module["phase"]}
+        code = module["error"] and module["error"]["code"]
         try:
             outcome = self._runs.outcome(module)
         except NotFoundError:
@@ -370,20 +431,22 @@ class Dispatcher:
             return self._complete(task, batch, [], refusal)
         if outcome is not None:
             self._load(task, batch, module["name"], module["node"], outcome)
-        elif error["code"] in ("MODULE_INPUT", "OUTPUT_LOST") or module["phase"] == "succeeded":
+        elif code in ("MODULE_INPUT", "OUTPUT_LOST") or module["phase"] == "succeeded":
             self._repeat(task, batch, f"the arguments or the result of {where} were lost")
         else:
-            ending = "failed" if module["phase"] == "failed" else "was cancelled"
-            text = f"The call in {where} {ending}: {error['message']}\n{module['tail']}"
-            self._complete(task, batch, [], CallError(text.rstrip()))
+            self._complete(task, batch, [], error_of_module(module, where))
 
     def _load(self, task: Task, batch: Batch, module: str, node: str, outcome: bytes) -> None:
         where = f"module {module} of run {batch.run_id}"
         try:
             results, raised = load_outcome(outcome, f"{where}, on {node}")
-        except Exception as reason:
-            results, raised = [], CallError(f"The result of {where} cannot be unpickled")
+        except (Exception, SystemExit) as reason:
+            results, raised = [], CrashError(f"The result of {where} cannot be unpickled")
             raised.__cause__ = reason
+        if isinstance(raised, InitializerError):
+            self._broken = raised
+            return self._fail_all(raised)
+        self._nodes.pin(batch.run_id, module)
         self._complete(task, batch, results, raised)
 
     # Transitions of a task
@@ -404,6 +467,10 @@ class Dispatcher:
         self._complete(task, batch, [], CallError(text))
 
     def _requeue(self, task: Task) -> None:
+        if task.is_unwanted:
+            self._remove(task)
+            self._ended.cancelled += task.future._calls
+            return
         self._detach(task)
         self._queue.appendleft(task)
         self._may_send.notify()
@@ -423,6 +490,7 @@ class Dispatcher:
         if self._unfinished.pop(task.future, None) is None:
             return False
         self._detach(task)
+        self._nested.restart()
         self._progress.notify_all()
         return True
 
@@ -433,8 +501,19 @@ class Dispatcher:
             if task.batch is not batch or not self._remove(task):
                 return
             self._completing += 1
+            self._ended.succeeded += len(results)
+            if error is not None:
+                self._ended.failed += 1
+                self._ended.cancelled += max(0, task.future._calls - len(results) - 1)
+        self._set_outcomes([task], results, error)
+
+    def _set_outcomes(
+        self, tasks: list[Task], results: list[Any], error: BaseException | None
+    ) -> None:
+        """Completes removed tasks, for which the caller has incremented `_completing`."""
         try:
-            self._set_outcome(task, results, error)
+            for task in tasks:
+                self._set_outcome(task, results, error)
         finally:
             with self._lock:
                 self._completing -= 1

@@ -140,6 +140,8 @@ class BatchRuns:
     def unplaceable(self, run_id: str) -> str:
         """Returns why no node can run the modules of a run, or "" if one can."""
         for group in self.transport.request("GET", api_path("runs", run_id, "explain"))["groups"]:
-            if any(reason["code"] in ("unfit", "no-nodes") for reason in group["reasons"]):
+            if any(
+                reason["code"] in ("unfit", "no-nodes", "drained") for reason in group["reasons"]
+            ):
                 return str(group["summary"])
         return ""

@@ -10,6 +10,7 @@ from ._artifacts import Artifact
 from ._errors import ApiError, ResultError, RunFailedError
 from ._events import stream_events
 from ._logs import LogLine, log_lines
+from ._nested import follow_run
 from ._transport import Transport, api_path
 
 _FAILURES_SHOWN_MAX = 3
@@ -46,11 +47,16 @@ class Run:
         Raises:
             RunFailedError: The run failed or was cancelled, and `check` is true.
             WaitTimeoutError: `timeout` seconds have passed. The run continues.
+            DeadlockError: The run needs what the calling module holds. The run continues.
         """
         # Even a timeout of 0 leaves time to learn that the run has finished.
         deadline = None if timeout is None else time.monotonic() + max(timeout, 0.5)
         path = api_path("runs", self.id, "events", final="summary")
-        for event in stream_events(self._transport, path, deadline=deadline):
+        if deadline is None:
+            events = follow_run(self._transport, self.id, path)
+        else:
+            events = stream_events(self._transport, path, deadline=deadline)
+        for event in events:
             if event.name == "final" and check and event.data["phase"] != "succeeded":
                 raise self._failure(event.data["phase"], event.data["reason"])
         return self
@@ -118,6 +124,8 @@ class Run:
         """Yields the output of one module or of all. With `follow`, it continues until they end."""
         below = () if module is None else ("modules", module)
         path = api_path("runs", self.id, *below, "log", follow="true" if follow else "false")
+        if follow:
+            return log_lines(follow_run(self._transport, self.id, path), module or "")
         return log_lines(stream_events(self._transport, path), module or "")
 
     def _module(self, name: str) -> Mapping[str, Any]:

@@ -3,6 +3,7 @@
  * needs one is never assigned to an older node.
  */
 import type { Capabilities } from '../../../records/capabilities.ts';
+import { Hasher } from '../../lib/hash.ts';
 
 /**
  * The tool that a node advertises if it can copy a pipeline's source files into the working
@@ -56,6 +57,17 @@ export const SANDBOX_TOOL = 'bubblewrap-sandbox';
  */
 export const MUSL_TOOL = 'skein:musl';
 
+/**
+ * The tool whose version identifies a node. A Python executor with one worker requires that version,
+ * so that all its calls reach the same process. Leaders of every release can match it.
+ */
+export const NODE_TOOL = 'skein:node';
+
+/** Returns a node's version of `NODE_TOOL`. */
+export function nodeToolVersion(nodeId: string): string {
+  return String(Number.parseInt(new Hasher().text(nodeId).hex().slice(0, 12), 16));
+}
+
 /** Describes the system that a node's programs are built for. The text is part of cache keys. */
 export function systemText({ os, arch, tools }: Capabilities): string {
   return `${os}/${arch}${Object.hasOwn(tools, MUSL_TOOL) ? '/musl' : ''}`;
@@ -79,5 +91,5 @@ export const ownTools: Readonly<Record<string, string>> = {
 
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
-  return name === MUSL_TOOL || Object.hasOwn(ownTools, name);
+  return name === MUSL_TOOL || name === NODE_TOOL || Object.hasOwn(ownTools, name);
 }

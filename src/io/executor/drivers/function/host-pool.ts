@@ -131,8 +131,12 @@ export class HostPool implements JobQueue {
       const [first] = this.#waiting;
       if (first === undefined) return;
       const late = performance.now() - first.waitingSince >= GROW_MS;
-      this.#serve(late ? Math.min(this.#usable() + 1, this.#tools.init.pooledMax) : this.#base);
+      this.#serve(late ? Math.min(this.#usable() + 1, this.#countMax()) : this.#base);
     }, GROW_MS);
+  }
+
+  #countMax(): number {
+    return this.#tools.init.pooledMax + [...this.#hosts].filter((host) => host.waitsForRun).length;
   }
 
   #usable(): number {

@@ -28,6 +28,8 @@ import type { TreeQuery } from '../../process/process-table.ts';
 
 /** The minimum interval between two progress reports to the node. */
 const PROGRESS_GAP_MS = 100;
+/** The Python client starts a function's progress message with this while it waits for a run. */
+const WAIT_TAG = '[waits-for:';
 
 export interface HostEvents {
   /** Called when the process has finished a job and can take the next. */
@@ -72,6 +74,7 @@ export class PooledHost implements JobHost {
   #dying = false;
   #killed: Promise<boolean> | undefined;
   #exited = false;
+  #waitingJobId: number | undefined;
   #whyKilled = '';
   executions = 0;
   idleSince = 0;
@@ -112,6 +115,11 @@ export class PooledHost implements JobHost {
    */
   get directoryLost(): boolean {
     return this.#made !== this.#tools.root.made;
+  }
+
+  /** Whether the function is waiting for a nested run, which may need a process of this pool. */
+  get waitsForRun(): boolean {
+    return this.#job !== undefined && this.#job.id === this.#waitingJobId;
   }
 
   get busy(): boolean {
@@ -231,7 +239,9 @@ export class PooledHost implements JobHost {
     this.#progress = undefined;
     this.#progressTimer = undefined;
     if (line === undefined || line.id !== this.#job?.id) return;
-    this.#tools.onProgress(line.id, progressOfLine(line.head));
+    const progress = progressOfLine(line.head);
+    this.#waitingJobId = progress.message.startsWith(WAIT_TAG) ? line.id : undefined;
+    this.#tools.onProgress(line.id, progress);
     this.#progressTimer = setTimeout(() => this.#forwardProgress(), PROGRESS_GAP_MS).unref();
   }
 

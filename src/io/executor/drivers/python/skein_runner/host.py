@@ -41,6 +41,8 @@ class Host:
         self._cancellation: Cancellation | None = None
         self._module: ModuleType | None = None
         self._source: SourceCopy | None = None
+        # This is the `max_tasks_per_child` of a SkeinExecutor.
+        self._calls_left = float(os.environ.get("SKEIN_EXECUTOR_TASKS_MAX", "inf"))
         # The digest of the installed packages, once a call has asked for it.
         self._packages = ""
         # The directories of the user's code.
@@ -95,9 +97,11 @@ class Host:
         if not self._channel.is_open:
             # This is a child of `os.fork` that has left the function.
             os._exit(0 if failure is None else failure.exit_code or 1)
+        self._calls_left -= 1
         is_spent = (
             not _flush(streams)
             or self._module is None
+            or self._calls_left <= 0
             or cancellation.was_interrupted
             or (place["workDir"] and self._leftovers.depend_on(os.path.dirname(place["workDir"])))
             or not self._restore(shadowed)

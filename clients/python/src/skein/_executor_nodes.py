@@ -1,0 +1,78 @@
+"""Finds the nodes that can run the calls of a SkeinExecutor, and keeps a single worker on one."""
+
+from __future__ import annotations
+
+import contextlib
+from typing import Any
+
+from ._errors import ConfigurationError, NotFoundError
+from ._executor_batch import TASKS_MAX_VARIABLE, Template
+from ._transport import Transport, api_path
+
+#: A tool whose version identifies the node. The nodes that have it also obey TASKS_MAX_VARIABLE.
+_NODE_TOOL = "skein:node"
+
+
+class ExecutorNodes:
+    """Narrows the requirements in an executor's template, from which its runs are made."""
+
+    def __init__(self, transport: Transport, template: Template, max_workers: int | None) -> None:
+        self._transport = transport
+        self._requires = template.module["requires"]
+        self._is_single = max_workers == 1
+        self._limits_tasks = TASKS_MAX_VARIABLE in template.module["env"]
+        self._needs_check = self._is_single or self._limits_tasks
+        #: The name of the node to which all calls go, or "".
+        self.pinned = ""
+
+    def capacity(self) -> int:
+        """Returns how many calls the idle cluster could run at once, but at least 1."""
+        return max(1, sum(_calls_at_once(node, self._requires) for node in self._online()))
+
+    def check_support(self) -> None:
+        """Keeps the calls from older nodes if those would ignore an option."""
+        if not self._needs_check:
+            return
+        nodes = [node for node in self._online() if _calls_at_once(node, self._requires)]
+        if not nodes or any(_NODE_TOOL in node["tools"] for node in nodes):
+            self.unpin()
+        elif self._limits_tasks or len(nodes) > 1:
+            option = "max_tasks_per_child" if self._limits_tasks else "max_workers=1"
+            raise ConfigurationError(f"{option} needs a newer version of Skein on the nodes")
+        self._needs_check = False
+
+    def pin(self, run_id: str, module: str) -> None:
+        """Sends the further calls of a single worker to the node that ran this module."""
+        if not self._is_single or self._requires["tools"].get(_NODE_TOOL) != "*":
+            return
+        with contextlib.suppress(NotFoundError):
+            path = api_path("runs", run_id, "modules", module, consistency="strong")
+            node_id = self._transport.request("GET", path)["nodeId"]
+            node = self._transport.request("GET", api_path("nodes", node_id))
+            if version := node["capabilities"]["tools"].get(_NODE_TOOL):
+                self._requires["tools"][_NODE_TOOL], self.pinned = version, node["name"]
+
+    def unpin(self) -> None:
+        self._requires["tools"][_NODE_TOOL], self.pinned = "*", ""
+
+    def _online(self) -> list[Any]:
+        nodes = self._transport.request("GET", api_path("nodes"))["nodes"]
+        return [node["capabilities"] for node in nodes if node["state"] in ("alive", "suspect")]
+
+
+def _calls_at_once(capabilities: Any, requires: Any) -> int:
+    labels = {*capabilities["labels"], *map("=".join, capabilities["labels"].items())}
+    if capabilities["gpus"]:
+        labels.add("gpu")
+    wanted = requires["tools"]["python3"]
+    # A node may not have looked for Python yet.
+    python = capabilities["tools"].get("python3", wanted)
+    if not labels.issuperset(requires["labels"]) or not f"{python}.".startswith(f"{wanted}."):
+        return 0
+    counts = [capabilities["slots"] * 1000 // (round(requires["cpu"] * 1000) or 1000)]
+    if requires["memory"]:
+        counts.append(capabilities["memory"] // requires["memory"])
+    if gpu := requires.get("gpu"):
+        devices = capabilities.get("gpuDevices", [])
+        counts.append(sum(each["memory"] >= gpu["memory"] for each in devices) // gpu["count"])
+    return int(min(counts))
