@@ -6,7 +6,7 @@
 import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
-import { NODE_TOOL, nodeToolVersion } from '../core/cell/spec/builtin-tools.ts';
+import { NODE_TOOL, nodeToolVersion, ON_BACKLOG_TOOL } from '../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import type { NodeOptions } from '../options.ts';
 import { evaluateCondition } from '../pipeline/expressions/condition.ts';
@@ -345,7 +345,11 @@ async function settle(
   }
   const capabilities: Capabilities = {
     ...probed,
-    tools: { ...probed.tools, [NODE_TOOL]: nodeToolVersion(identity.nodeId) },
+    tools: {
+      ...probed.tools,
+      [NODE_TOOL]: nodeToolVersion(identity.nodeId),
+      ...(elastic?.onBacklog && { [ON_BACKLOG_TOOL]: '' }),
+    },
     functions: Object.keys(extras.modules ?? {}).sort(),
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),

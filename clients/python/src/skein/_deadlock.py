@@ -15,12 +15,19 @@ from ._transport import api_path
 
 #: Nodes recognize this tag too, in drivers/function/pooled-host.ts.
 WAIT_TAG = re.compile(r"\[waits-for:([^\]\s]+)\] ?")
+#: A deadlock must last this long, because progress messages take up to two seconds to arrive.
+_CONFIRM_SECONDS = 3.0
+#: The time for a drained or restarting node to return, and for `--on-backlog` to add one.
+_NODE_RETURN_SECONDS = 120.0
+_SCALE_UP_SECONDS = 1800.0
 
 
 class Deadlock(NamedTuple):
     run_ids: frozenset[str]
     #: What the run is queued for, as the cluster explains it.
     summary: str
+    #: How long it must last before the module gives up.
+    patience_seconds: float
 
 
 def find_deadlock(get: Callable[[str], Any], run_id: str) -> Deadlock | None:
@@ -45,7 +52,17 @@ def find_deadlock(get: Callable[[str], Any], run_id: str) -> Deadlock | None:
                 pending.append(other)
     if run_id not in reached:
         return None
-    return Deadlock(frozenset(reached), graph.queued(run_id)[0]["summary"])
+    patience = max(map(_patience_for, get(api_path("nodes"))["nodes"]))
+    return Deadlock(frozenset(reached), graph.queued(run_id)[0]["summary"], patience)
+
+
+def _patience_for(node: Any) -> float:
+    if node["state"] == "dead":
+        is_recent = node["lastSeenMs"] < 1000 * _NODE_RETURN_SECONDS
+        return _NODE_RETURN_SECONDS if is_recent else _CONFIRM_SECONDS
+    if "skein:on-backlog" in node["capabilities"]["tools"]:
+        return _SCALE_UP_SECONDS
+    return _NODE_RETURN_SECONDS if node["state"] == "draining" else _CONFIRM_SECONDS
 
 
 class _WaitGraph:
@@ -109,8 +126,8 @@ class _WaitGraph:
         modules = []
         for node in nodes:
             listed = self._get(api_path("nodes", node["nodeId"], "modules"))
-            # A cancelled module keeps its slot or GPU until it has stopped, but is not listed.
-            is_stopping = node["verdict"] == "full" and not listed["modules"]
+            # A cancelled module keeps its slot or GPU until it has stopped, which only the text says.
+            is_stopping = re.search("(cancelled|stopped) module", node["text"])
             if is_stopping or listed["count"] > len(listed["modules"]):
                 return []
             modules += [(each["runId"], each["module"]) for each in listed["modules"]]

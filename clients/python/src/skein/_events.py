@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Generator, Iterator
 from typing import Any, NamedTuple
 
+from ._endpoints import Connection
 from ._errors import NotFoundError, SkeinError, UnreachableError
 from ._transport import RETRY_SECONDS, BrokenConnection, Request, Response, Transport
 
@@ -68,7 +69,7 @@ def stream_events(
     *,
     after: str = "0",
     deadline: float | None = None,
-    on_open: Callable[[Response], None] = lambda _: None,
+    on_send: Callable[[Connection], None] | None = None,
 ) -> Generator[ServerEvent, None, None]:
     """Yields events up to and including `final`. `deadline` is a time of `time.monotonic()`."""
     lost_at: float | None = None
@@ -76,9 +77,9 @@ def stream_events(
         headers = {"Accept": "text/event-stream", "Last-Event-ID": after}
         request = Request("GET", path, headers=headers, timeout=_seconds_until(deadline))
         request.deadline = deadline or math.inf
+        request.on_send = on_send
         try:
             with transport.open(request) as response:
-                on_open(response)
                 try:
                     for event in _parse_events(_stream_lines(response, deadline)):
                         lost_at, after = None, event.id or after

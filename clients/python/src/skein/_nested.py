@@ -13,13 +13,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from ._deadlock import WAIT_TAG, Deadlock, find_deadlock
+from ._endpoints import Connection
 from ._errors import DeadlockError, SkeinError
 from ._events import ServerEvent, stream_events
-from ._transport import Response, Transport
+from ._transport import Transport
 
 _DEADLOCK_CHECK_SECONDS = 2.0
-#: A deadlock must last this long, because progress messages take up to two seconds to arrive.
-_DEADLOCK_CONFIRM_SECONDS = 3.0
 _PROGRESS_TAIL_BYTES = 4096
 
 
@@ -99,7 +98,7 @@ class NestedWait:
         self._deadlock = found
         if found is None or before is None or found.run_ids != before.run_ids:
             self._found_at = time.monotonic()
-        elif time.monotonic() - self._found_at >= _DEADLOCK_CONFIRM_SECONDS:
+        elif time.monotonic() - self._found_at >= found.patience_seconds:
             return DeadlockError(
                 f"Deadlock: the nested run {run_id} cannot continue, because what it needs is held"
                 f" by calls or modules that are waiting for nested runs ({found.summary})."
@@ -127,9 +126,9 @@ def follow_run(transport: Transport, run_id: str, path: str) -> Iterator[ServerE
     error: DeadlockError | None = None
     connected: socket.socket | None = None
 
-    def on_open(response: Response) -> None:
+    def on_send(connection: Connection) -> None:
         nonlocal connected
-        connected = response.connection.connected
+        connected = connection.connected
         if error is not None:
             raise error
 
@@ -146,7 +145,7 @@ def follow_run(transport: Transport, run_id: str, path: str) -> Iterator[ServerE
     watcher = threading.Thread(target=watch, name="skein-deadlock", daemon=True)
     watcher.start()
     try:
-        yield from stream_events(transport, path, on_open=on_open)
+        yield from stream_events(transport, path, on_send=on_send)
     finally:
         stop.set()
         watcher.join(_DEADLOCK_CHECK_SECONDS)

@@ -65,6 +65,8 @@ class Request:
     timeout: float | None = None
     #: The time of `time.monotonic()` after which the request is not repeated.
     deadline: float = math.inf
+    #: Is called with the connection before each attempt. It may raise an error to end the request.
+    on_send: Callable[[Connection], None] | None = None
 
 
 class Response:
@@ -308,6 +310,8 @@ class Transport:
         usual = _READ_SECONDS if request.method == "GET" else _WRITE_SECONDS
         body = request.body() if callable(request.body) else request.body
         try:
+            if request.on_send is not None:
+                request.on_send(connection)
             connection.connected.settimeout(request.timeout or usual)
             # A node that refuses a request stops reading its body, but still sends the reason.
             with contextlib.suppress(BrokenPipeError, ConnectionResetError):

@@ -63,6 +63,9 @@ export const MUSL_TOOL = 'skein:musl';
  */
 export const NODE_TOOL = 'skein:node';
 
+/** The tool that a node with `--on-backlog` advertises. Nested Python calls then wait for new nodes. */
+export const ON_BACKLOG_TOOL = 'skein:on-backlog';
+
 /** Returns a node's version of `NODE_TOOL`. */
 export function nodeToolVersion(nodeId: string): string {
   return String(Number.parseInt(new Hasher().text(nodeId).hex().slice(0, 12), 16));
@@ -91,5 +94,5 @@ export const ownTools: Readonly<Record<string, string>> = {
 
 /** Whether a tool name is built in. No real program has such a name. */
 export function isOwnTool(name: string): boolean {
-  return name === MUSL_TOOL || name === NODE_TOOL || Object.hasOwn(ownTools, name);
+  return [MUSL_TOOL, NODE_TOOL, ON_BACKLOG_TOOL].includes(name) || Object.hasOwn(ownTools, name);
 }
