@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { readPythonClient } from '../../src/io/http/client/client-route.ts';
 import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
 import type { Cluster } from './support/cluster.ts';
 import { programsWithoutTools } from './support/programs.ts';
@@ -67,6 +68,13 @@ scenario('SkeinExecutor', { skip }, async (cluster, step) => {
 
   await step('it behaves like the executors of the standard library', async () => {
     await runScript(cluster, [cases, 'Calls']);
+  });
+
+  await step('it sends modules, variables, chunks and large values', async () => {
+    // The single-file client has its own way to extract the code for the nodes.
+    writeFileSync(join(cluster.root, 'skein.py'), await readPythonClient());
+    const sending = join(import.meta.dirname, 'python-executor/sending.py');
+    await runScript(cluster, [sending], { env: { PYTHONPATH: cluster.root } });
   });
 
   await step(

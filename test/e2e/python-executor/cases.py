@@ -186,7 +186,7 @@ class Calls(Case):
     def test_the_result_of_another_run_is_ignored(self) -> None:
         future = self.executor.submit(hold, self.directory, 1)
         until(future.running)
-        other = base64.b64encode(pickle.dumps((["other"], None))).decode()
+        other = base64.b64encode(pickle.dumps(([pickle.dumps(["other"])], None, []))).decode()
         modules = {"hold": {"run": f'echo outcome0={other} >> "$SKEIN_OUTPUT"'}}
         self.assertEqual(future.module, "hold")
         body = {"pipeline": json.dumps({"name": "python", "modules": modules})}

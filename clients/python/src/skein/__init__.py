@@ -20,7 +20,8 @@ from ._errors import (
 )
 from ._events import WaitTimeoutError
 from ._executor import SkeinExecutor, SkeinFuture
-from ._executor_pickling import CallError, Reference
+from ._executor_payloads import Reference
+from ._executor_pickling import CallError
 from ._logs import LogLine
 from ._run import Run
 

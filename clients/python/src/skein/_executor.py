@@ -18,7 +18,6 @@ from ._client import Client
 from ._executor_batch import (
     BATCH_TASKS_MAX,
     CallResult,
-    Payload,
     Task,
     TaskFuture,
     check_count,
@@ -26,8 +25,10 @@ from ._executor_batch import (
 )
 from ._executor_dispatcher import Dispatcher
 from ._executor_nodes import ExecutorNodes
-from ._executor_pickling import CallError, CallPickler, Reference
+from ._executor_payloads import Reference
+from ._executor_pickling import CallError, CallPickler
 from ._executor_runs import BatchRuns
+from ._executor_variables import Reducer
 from ._transport import Request, Response, api_path
 
 #: By default, `map` makes this many chunks for each slot, so that no slot is idle for long.
@@ -101,7 +102,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         gpu_memory: The memory that each of those GPUs must have.
         labels: The labels that a node must have, such as ["rack=a"] or {"rack": "a"}.
         retries: How many times a call is repeated if it raises, crashes or times out.
-        timeout: The seconds after which a call, or a chunk of `map`, is stopped.
+        timeout: The seconds after which a call, or a chunk of a given `chunksize`, is stopped.
     """
 
     def __init__(
@@ -153,7 +154,6 @@ class SkeinExecutor(concurrent.futures.Executor):
         self._nodes = ExecutorNodes(self.client.transport, template, self._workers_max)
         runs = BatchRuns(self.client.transport, name, template)
         self._dispatcher = Dispatcher(runs, self._nodes, self._workers_max)
-        self._bundle = Payload(b"")
         self._numbers = itertools.count()
         self._shutdown_lock = threading.Lock()
         self._is_shut_down = False
@@ -174,13 +174,14 @@ class SkeinExecutor(concurrent.futures.Executor):
         """Schedules `fn(*args, **kwargs)`. The function and its arguments are pickled at once."""
         future: SkeinFuture[CallResult] = SkeinFuture(self.client, self._dispatcher)
         try:
-            function = Payload(self._pickler.dumps(fn))
-            arguments = Payload(self._pickler.dumps([(args, kwargs)]))
+            bundle, function, chunks, problem = self._pickler.dump_calls(fn, [(args, kwargs)], 1)
+            if problem is not None:
+                raise problem
         except Exception as error:
             self._add([])
             future.set_exception(error)
         else:
-            title, bundle = f"call {next(self._numbers)}", self._current_bundle()
+            title, arguments = f"call {next(self._numbers)}", chunks[0][0]
             self._add([Task(future, _function_name(fn), title, bundle, function, arguments, None)])
         return future
 
@@ -209,7 +210,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         if buffersize is None:
             listed = list(calls)
             size = chunksize or self._default_chunksize(len(listed))
-            chunks = self._submit_chunks(fn, listed, size, 0, object())
+            chunks = self._submit_chunks(fn, listed, size, 0, object(), share=bool(chunksize))
             return self._results(collections.deque(chunks), iter(()), deadline)
         later = self._submit_lazily(fn, calls, chunksize or 1)
         return self._results(
@@ -225,23 +226,40 @@ class SkeinExecutor(concurrent.futures.Executor):
             start += size
 
     def _submit_chunks(
-        self, fn: Callable[..., Any], calls: list[Any], size: int, start: int, group: object
+        self,
+        fn: Callable[..., Any],
+        calls: list[Any],
+        size: int,
+        start: int,
+        group: object,
+        *,
+        share: bool = True,
+        reduce: Reducer | None = None,
     ) -> list[TaskFuture[Any]]:
-        function, bundle = Payload(self._pickler.dumps(fn)), self._current_bundle()
+        """With `share`, the calls of a chunk are pickled together, as the standard executors do."""
+        pickled = self._pickler.dump_calls(fn, calls, size, share=share, reduce=reduce)
         name, tasks = _function_name(fn), []
-        for offset in range(0, len(calls), size):
-            first, chunk = start + offset, calls[offset : offset + size]
-            title = f"items {first}-{first + len(chunk) - 1}" if size > 1 else f"item {first}"
-            arguments = Payload(self._pickler.dumps(chunk))
+        for first, (arguments, count) in zip(itertools.count(start, size), pickled.chunks):
+            title = f"items {first}-{first + count - 1}" if size > 1 else f"item {first}"
             future: SkeinFuture[Any] = SkeinFuture(self.client, self._dispatcher)
-            future._calls = len(chunk)
-            tasks.append(Task(future, name, title, bundle, function, arguments, group))
+            future._calls = count
+            task = Task(future, name, title, pickled.bundle, pickled.function, arguments, group)
+            task.chunk = None if share or count == 1 else arguments
+            tasks.append(task)
         self._add(tasks)
-        return [task.future for task in tasks]
+        futures = [task.future for task in tasks]
+        if pickled.error is not None:
+            futures.append(TaskFuture())
+            futures[-1].set_result(([], pickled.error))
+        return futures
 
     def put(self, value: object) -> Reference:
-        """Pickles a value once, and returns a reference that calls receive as that value."""
-        return Reference(self._pickler.dumps(value))
+        """Pickles a value once, and returns a reference that calls receive as that value.
+
+        Each process loads the value once and gives all its calls the same object, so they should
+        not change it. The value is released when the last reference to it is dropped.
+        """
+        return self._pickler.put(value)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Accepts no more calls. Ctrl-C while it waits cancels those that are unfinished."""
@@ -270,12 +288,6 @@ class SkeinExecutor(concurrent.futures.Executor):
             if _interpreter_exits.is_set():
                 raise RuntimeError("cannot schedule new futures after interpreter shutdown")
             self._dispatcher.add(tasks)
-
-    def _current_bundle(self) -> Payload:
-        bundle, data = self._bundle, self._pickler.bundle()
-        if bundle.data is not data:
-            bundle = self._bundle = Payload(data, is_file=True)
-        return bundle
 
     def _default_chunksize(self, count: int) -> int:
         if count <= BATCH_TASKS_MAX or self._limits_tasks:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import base64
 import concurrent.futures
-import hashlib
 import numbers
 import re
 import sys
@@ -18,13 +17,13 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeVar
 
 from ._errors import ConfigurationError
-from ._executor_pickling import WORKER_FILE
-from ._executor_worker import PYTHON_VERSION
+from ._executor_payloads import Payload
+from ._executor_pickling import WORKER_FILE, Envelope
+from ._executor_worker import PYTHON_VERSION, payload_variable
 
-#: The number of parameters of a run is limited, and each task may need two.
 BATCH_TASKS_MAX = 128
-#: A larger function or set of arguments is uploaded as a file, and stays out of the cluster's log.
-_INLINE_PAYLOAD_BYTES_MAX = 4096
+#: Each file is one of a run's 256 parameters. A batch ends here, as one more task can add 64.
+BATCH_FILES_MAX = 180
 #: In base64, this is below the 16 KiB of output values that older clusters allow per module.
 _INLINE_OUTCOME_BYTES_MAX = 12_000
 #: In base64, this is below the 256 KiB of output values that older clusters keep per run.
@@ -32,15 +31,6 @@ _INLINE_OUTCOMES_BYTES_MAX = 190_000
 #: A process ends after this many tasks.
 TASKS_MAX_VARIABLE = "SKEIN_EXECUTOR_TASKS_MAX"
 _SIZE_UNITS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
-
-
-class Payload:
-    """A pickle or a bundle. The client keeps it until its tasks end, in case the nodes lose it."""
-
-    def __init__(self, data: bytes, *, is_file: bool = False) -> None:
-        self.data = data
-        self.is_file = is_file or len(data) > _INLINE_PAYLOAD_BYTES_MAX
-        self.digest = hashlib.sha256(data).digest() if self.is_file else b""
 
 
 CallResult = TypeVar("CallResult")
@@ -71,8 +61,8 @@ class Task:
     #: Names the item in the web UI and the command line, such as `call 7`.
     title: str
     bundle: Payload
-    function: Payload
-    arguments: Payload
+    function: Envelope
+    arguments: Envelope
     #: Identifies the call of `map`, whose chunks share their runs with no other tasks.
     group: object | None
     #: The batch that it was sent in, or None while it is queued.
@@ -82,9 +72,31 @@ class Task:
     losses: int = 0
     #: Whether it is dropped instead of being queued again.
     is_unwanted: bool = False
+    #: The arguments of all its calls, if it is a chunk that the user has not asked for.
+    chunk: Envelope | None = None
+    #: The results of the calls of that chunk that have finished in earlier modules.
+    results: list[Any] = field(default_factory=list)
+    #: Whether each further call of that chunk gets a module, to find the one that fails.
+    runs_singly: bool = False
 
     def payloads(self) -> dict[str, Payload]:
         return {"function": self.function, "arguments": self.arguments}
+
+    def files(self) -> dict[str, Payload]:
+        """Returns its input files, by the environment variables that hold their paths."""
+        shared = (*self.function.files, *self.arguments.files)
+        files = {payload_variable(each.digest): each for each in shared}
+        files.update((f"SKEIN_CALL_{kind.upper()}", each) for kind, each in self.payloads().items())
+        return {variable: each for variable, each in files.items() if each.is_file}
+
+    def continue_chunk(self, results: list[Any]) -> bool:
+        """Moves on to the calls after `results`. Returns false if there are none."""
+        done = len(self.results) + len(results)
+        if self.chunk is None or done == self.future._calls:
+            return False
+        self.results += results
+        self.arguments = self.chunk.part(done, done + 1 if self.runs_singly else None)
+        return True
 
 
 @dataclass(eq=False)
@@ -201,14 +213,14 @@ def run_template(
         "outputsOnFailure": True,
     }
     params = {"python": sys.implementation.cache_tag, "pickler": pickler, "retries": retries}
-    return Template(module, params)
+    return Template(module, {**params, "timeout": float(timeout or 0)})
 
 
 def name_modules(tasks: Sequence[Task]) -> Batch:
     """Makes a batch in which the tasks with the same function name and files share a `foreach`."""
     groups: dict[tuple[object, ...], list[Task]] = {}
     for task in tasks:
-        files = (task.bundle.digest, task.function.digest, task.arguments.digest)
+        files = (task.bundle.digest, *(each.digest for each in task.files().values()))
         groups.setdefault((task.function_name, *files), []).append(task)
     batch = Batch({}, {})
     for number, items in enumerate(groups.values()):
@@ -244,11 +256,10 @@ def batch_spec(
     bundles, specs = {}, []
     for module, tasks in modules.items():
         inputs = []
-        for kind, payload in tasks[0].payloads().items():
-            if payload.is_file:
-                param = f"pickle-{payload.digest.hex()[:32]}"
-                params[param] = reference(payload, "payload.pickle")
-                inputs.append({"variable": f"SKEIN_CALL_{kind.upper()}", "param": param})
+        for variable, payload in tasks[0].files().items():
+            param = f"pickle-{payload.digest.hex()[:32]}"
+            params[param] = reference(payload, "payload.pickle")
+            inputs.append({"variable": variable, "param": param})
         bundle = cids[tasks[0].bundle.digest]
         bundles[bundle] = reference(tasks[0].bundle, WORKER_FILE)
         action = {"type": "python", "bundle": bundle, "export": "run_calls"}

@@ -18,11 +18,11 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._errors import ApiError, NotFoundError, SkeinError
-from ._executor_batch import BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
+from ._executor_batch import BATCH_FILES_MAX, BATCH_TASKS_MAX, Batch, Task, TaskFuture, name_modules
 from ._executor_nested import NestedCalls
 from ._executor_nodes import ExecutorNodes
-from ._executor_outcomes import CallCounts, CrashError, error_of_module
-from ._executor_pickling import CallError, InitializerError, load_outcome
+from ._executor_outcomes import CallCounts, error_of_module
+from ._executor_pickling import CallError, CrashError, InitializerError, load_outcome
 from ._executor_runs import BatchRuns, inline_outcome
 
 #: Further tasks wait in the client, so that one executor cannot exhaust the cluster's limits.
@@ -230,11 +230,15 @@ class Dispatcher:
                     self._may_send.wait(pause if pause > 0 else None)
                     continue
                 tasks: list[Task] = []
+                files: set[bytes] = set()
                 group = self._queue[0].group
-                while self._queue and self._queue[0].group is group:
+                while (
+                    self._queue and self._queue[0].group is group and len(files) < BATCH_FILES_MAX
+                ):
                     task = self._queue.popleft()
                     if task.future in self._unfinished:
                         tasks.append(task)
+                        files.update(each.digest for each in task.files().values())
                     if len(tasks) in (BATCH_TASKS_MAX, self._max_workers - self._sent_count):
                         break
                 if tasks:
@@ -433,6 +437,9 @@ class Dispatcher:
             self._load(task, batch, module["name"], module["node"], outcome)
         elif code in ("MODULE_INPUT", "OUTPUT_LOST") or module["phase"] == "succeeded":
             self._repeat(task, batch, f"the arguments or the result of {where} were lost")
+        elif module["phase"] == "failed" and task.chunk is not None and not task.runs_singly:
+            task.runs_singly = True
+            self._complete(task, batch, [], None)
         else:
             self._complete(task, batch, [], error_of_module(module, where))
 
@@ -498,8 +505,12 @@ class Dispatcher:
         self, task: Task, batch: Batch, results: list[Any], error: BaseException | None
     ) -> None:
         with self._lock:
+            if task.batch is batch and error is None and task.continue_chunk(results):
+                self._mark_started(task)
+                return self._requeue(task)
             if task.batch is not batch or not self._remove(task):
                 return
+            results = task.results + results
             self._completing += 1
             self._ended.succeeded += len(results)
             if error is not None:

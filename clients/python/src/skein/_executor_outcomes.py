@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass
 from typing import Any
 
-from ._executor_pickling import CallError
+from ._executor_pickling import CallError, CrashError
 
 _CRASH_CODES = ("MODULE_EXIT", "MODULE_SIGNAL", "MODULE_MEMORY")
 
@@ -23,16 +22,12 @@ class CallCounts:
     run_id: str | None = None
 
 
-class CrashError(CallError, BrokenProcessPool):
-    """A call's process has died, or its result cannot be read. The executor remains usable."""
-
-
 def error_of_module(module: Any, where: str) -> CallError:
     error = module["error"] or {"code": "", "message": module["note"] or module["phase"]}
     message = error["message"]
     if module["item"] is not None:
-        # A node names an item by its value, which here consists of pickles in base64.
-        message = re.sub(r"^[^:]*\bgA[A-Z][\w+/][^:]*: ", "", message)
+        # A node names an item by its value, which here consists of compressed pickles in base64.
+        message = re.sub(r"^[^:]*\beA[A-Z][\w+/][^:]*: ", "", message)
     ending = "failed" if module["phase"] == "failed" else "was cancelled"
     kind = CrashError if error["code"] in _CRASH_CODES else CallError
     return kind(f"The call in {where} {ending}: {message}\n{module['tail']}".rstrip())

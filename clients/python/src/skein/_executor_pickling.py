@@ -2,28 +2,53 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
-import importlib.machinery
 import inspect
 import io
 import json
-import os
 import pickle
+import re
 import sys
-import sysconfig
 import threading
 import types
-from collections.abc import Callable, Iterable
+import warnings
+import weakref
+import zlib
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures.process import BrokenProcessPool
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._errors import SkeinError
-from ._executor_worker import worker_source
+from ._executor_objects import (
+    ATOM_TYPES,
+    _skein_class,
+    _skein_class_state,
+    definition_key,
+    module_variables,
+)
+from ._executor_payloads import Payload, PieceWriter, Reference
+from ._executor_process import WorkerProcess
+from ._executor_variables import PickleUses, Project, Reducer, SendingPickler, sent_classes
+from ._executor_worker import PROJECT_FILE, CallSetup, run_calls
 
 WORKER_FILE = "skein_executor.py"
+_WORKER_HEADER = (
+    "from __future__ import annotations\n"
+    "import base64, contextlib, functools, hashlib, importlib.machinery, importlib.util, io\n"
+    "import itertools, json, marshal, operator, os, pickle, shutil, sys, time, traceback\n"
+    "import types, weakref, zlib\n"
+    "from typing import NamedTuple, TypeVar\n"
+)
+#: A module can have 64 input files, and a task has two envelopes, which may be files themselves.
+_ENVELOPE_FILES_MAX = 31
+_SMALL_ATOM_BYTES_MAX = 1024
 
-#: cloudpickle's list of modules to pickle by value is global.
-_by_value_lock = threading.RLock()
+#: The positional and keyword arguments of a call.
+CallArguments = tuple[tuple[Any, ...], dict[str, Any]]
+
+_reference_lock = threading.Lock()
+_live_references: weakref.WeakValueDictionary[int, Reference] = weakref.WeakValueDictionary()
 
 
 class CallError(SkeinError):
@@ -33,26 +58,58 @@ class CallError(SkeinError):
     """
 
 
+class CrashError(CallError, BrokenProcessPool):
+    """A call's process has died, or its result cannot be read. The executor remains usable."""
+
+
 class InitializerError(BrokenProcessPool):
     """The executor's initializer raised an exception in one of its processes."""
-
-
-class Reference:
-    """The result of `SkeinExecutor.put`. Calls receive the value in its place."""
-
-    def __init__(self, data: bytes) -> None:
-        self._data = data
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return pickle.loads, (self._data,)
 
 
 class RemoteTraceback(Exception):
     """The traceback on the node, as text. It is the `__cause__` of a call's exception."""
 
 
+class Envelope(Payload):
+    """A task's function or arguments. It embeds small payloads, and refers to the others."""
+
+    def __init__(
+        self,
+        content: object,
+        places: dict[bytes, tuple[bytes, int]],
+        payloads: Iterable[Payload],
+        references: Iterable[Reference],
+    ) -> None:
+        #: The processes keep these values for as long as the references exist.
+        self.references = list(references)
+        payloads = [*payloads, *(each._payload for each in self.references)]
+        unique = {each.digest: each for each in payloads}.values()
+        by_size = sorted(unique, key=lambda each: (-len(each.data), each.digest))
+        self.files = [each for each in by_size[:_ENVELOPE_FILES_MAX] if each.is_file]
+        table = {each.digest: b"" if each in self.files else each.data for each in by_size}
+        super().__init__(zlib.compress(pickle.dumps((content, places, table)), 1))
+
+    def part(self, start: int, stop: int | None) -> Envelope:
+        """Returns the arguments of some of a chunk's calls."""
+        units, places, table = pickle.loads(zlib.decompress(self.data))
+        payloads = [*self.files, *(Payload(data) for data in table.values() if data)]
+        return Envelope(units[start:stop], places, payloads, self.references)
+
+
+class PickledCalls(NamedTuple):
+    bundle: Payload
+    function: Envelope
+    #: The arguments of each task, and its number of calls.
+    chunks: list[tuple[Envelope, int]]
+    #: Why the call after those chunks cannot be pickled, if there is such a call.
+    error: Exception | None
+
+
 class CallPickler:
     """Pickles with cloudpickle if it is installed, and otherwise with the standard library."""
+
+    #: References are numbered across executors, so that any executor can send one.
+    _reference_count = 0
 
     def __init__(
         self, initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = ()
@@ -65,122 +122,229 @@ class CallPickler:
             pass
         #: The module with which the nodes pickle results.
         self.name = "pickle" if self._cloudpickle is None else "cloudpickle"
-        self._files = {WORKER_FILE: worker_source()}
-        if self._cloudpickle is not None:
-            # Its versions cannot read each other's pickles, so the nodes get this very copy.
-            names = [name for name in list(sys.modules) if name.split(".")[0] == "cloudpickle"]
-            self._files.update(_sources_of([sys.modules[name] for name in names]))
-        self._modules_seen = 0
-        self._local: list[types.ModuleType] = []
-        self._bundle = b""
+        self._lock = threading.RLock()
+        self._pieces: weakref.WeakValueDictionary[bytes, Payload] = weakref.WeakValueDictionary()
+        self._generation = 0
+        self._start_generation()
 
-    def dumps(self, value: object) -> bytes:
-        if self._cloudpickle is None:
-            buffer = io.BytesIO()
-            _ByNamePickler(buffer, pickle.HIGHEST_PROTOCOL).dump(value)
-            return buffer.getvalue()
-        with _by_value_lock:
-            self._find_local_modules()
-            registered = self._cloudpickle.list_registry_pickle_by_value()
-            added = [
-                module
-                for module in self._local
-                if module.__name__ not in registered and module.__name__ in sys.modules
-            ]
-            for module in added:
-                self._cloudpickle.register_pickle_by_value(module)
-            try:
-                return bytes(self._cloudpickle.dumps(value))
-            finally:
-                for module in added:
-                    self._cloudpickle.unregister_pickle_by_value(module)
+    def _start_generation(self) -> None:
+        """Forgets what has been sent. The next call has a new bundle, and so new processes."""
+        self._generation += 1
+        self._project = Project(self._cloudpickle, self._initializer is not None)
+        self._pickled_initializer: tuple[Payload, PickleUses] | None = None
+        self._bundle: Payload | None = None
+        self._bundled_count = self._source_count = 0
+        self._later_sources: Payload | None = None
 
-    def bundle(self) -> bytes:
-        """Returns the code that the nodes need. While it stays the same, processes stay warm."""
-        files = self._files
-        if self._cloudpickle is None:
-            # Functions are pickled by name, so their files travel too.
-            with _by_value_lock:
-                self._find_local_modules()
-            files = {**_sources_of(self._local), **files}
-        elif self._bundle:
-            return self._bundle
-        bundle = json.dumps({"entry": WORKER_FILE, "files": files}, sort_keys=True).encode()
-        if bundle != self._bundle:
-            self._bundle = bundle
-        return self._bundle
+    def _refresh(self) -> None:
+        if self._project.files.was_reloaded():
+            self._start_generation()
+        self._project.refresh()
 
-    def _find_local_modules(self) -> None:
-        if len(sys.modules) != self._modules_seen:
-            self._modules_seen, self._local = len(sys.modules), _local_modules()
+    def put(self, value: object) -> Reference:
+        with self._lock:
+            self._refresh()
+            payload, uses = self._dump(value)
+        with _reference_lock:
+            number = CallPickler._reference_count
+            CallPickler._reference_count += 1
+            reference = _live_references[number] = Reference(number, payload, uses)
+        return reference
 
+    def dump_calls(
+        self,
+        function: object,
+        calls: Sequence[CallArguments],
+        size: int,
+        *,
+        share: bool = False,
+        reduce: Reducer | None = None,
+    ) -> PickledCalls:
+        """Pickles chunks of `size` calls, which have objects in common only if `share` is set.
 
-class _ByNamePickler(pickle.Pickler):
-    def reducer_override(self, value: Any) -> Any:
-        if isinstance(value, (type, types.FunctionType)) and (
-            value.__module__ == "__main__" or "<" in value.__qualname__
-        ):
-            raise pickle.PicklingError(
-                f"{value.__qualname__} cannot be sent to the nodes, because they cannot import it."
-                " Run `pip install cloudpickle`, or define it at the top level of another file"
-            )
-        return NotImplemented
+        `reduce` comes before the usual `reducer_override` for the arguments.
+        """
+        with self._lock:
+            self._refresh()
+            uses, writer = PickleUses(), PieceWriter(self._pieces)
+            SendingPickler(writer, self._project, uses).dump(function)
+            chunks: list[tuple[Envelope, int]] = []
+            error = None
+            for first in range(0, len(calls), size):
+                chunk, count, error = self._dump_chunk(
+                    calls[first : first + size], share, uses, reduce
+                )
+                if count > 0:
+                    chunks.append((chunk, count))
+                if error is not None:
+                    break
+            envelope = self._function_envelope(function, writer, uses)
+            assert self._bundle is not None
+            return PickledCalls(self._bundle, envelope, chunks, error)
 
+    def _dump(self, value: object) -> tuple[Payload, PickleUses]:
+        buffer, uses = io.BytesIO(), PickleUses()
+        SendingPickler(buffer, self._project, uses).dump(value)
+        return Payload(buffer.getvalue()), uses
 
-def _local_modules() -> list[types.ModuleType]:
-    """Returns the user's own modules, which are neither installed nor part of Python."""
-    standard = tuple(
-        os.path.join(resolve(sysconfig.get_path(name)), "")
-        for name in ("stdlib", "platstdlib")
-        for resolve in (os.path.abspath, os.path.realpath)
-    )
-    extensions = tuple(importlib.machinery.EXTENSION_SUFFIXES)
-    excluded = {"__main__", "__mp_main__", "cloudpickle", __name__.split(".")[0]}
-    found = []
-    for name, module in list(sys.modules.items()):
-        if not issubclass(type(module), types.ModuleType):
-            continue
-        # An ordinary attribute lookup would make a lazy module load itself.
-        attributes = object.__getattribute__(module, "__dict__")
-        file = attributes.get("__file__")
-        if not isinstance(file, str) or attributes.get("__name__") != name:
-            continue
-        if file.endswith(extensions):
-            # Native code cannot be pickled, so its whole package must be installed on the nodes.
-            excluded.add(name.split(".")[0])
-        is_installed = not {"site-packages", "dist-packages"}.isdisjoint(file.split(os.sep))
-        if file.endswith(".py") and not is_installed and not file.startswith(standard):
-            found.append(module)
-    return [module for module in found if module.__name__.split(".")[0] not in excluded]
-
-
-def _sources_of(modules: list[types.ModuleType]) -> dict[str, str]:
-    """Returns the modules' sources, by the paths from which they can be imported."""
-    sources = {}
-    for module in modules:
-        ending = "/__init__.py" if hasattr(module, "__path__") else ".py"
+    def _dump_chunk(
+        self,
+        calls: Sequence[CallArguments],
+        share: bool,
+        all_uses: PickleUses,
+        reduce: Reducer | None,
+    ) -> tuple[Envelope, int, Exception | None]:
+        uses, writer = PickleUses(), PieceWriter(self._pieces)
+        units: list[object] = []
+        count, error = 0, None
         try:
-            source = inspect.getsource(module)
-        except OSError:
-            # An empty file has no source.
-            if not os.path.isfile(module.__file__ or ""):
-                continue
-            source = ""
-        sources[module.__name__.replace(".", "/") + ending] = source
+            for unit in [calls] if share else ([call] for call in calls):
+                args, kwargs = unit[0]
+                large = [each for each in (*args, *kwargs.values()) if not _is_small_atom(each)]
+                if large or kwargs or len(unit) > 1:
+                    pickler = SendingPickler(writer, self._project, uses)
+                    pickler.reduce_first = reduce
+                    # An argument that is written first has the same pieces in other calls.
+                    for value in (*large, unit):
+                        pickler.dump(value)
+                    units.append(writer.take())
+                else:
+                    units.append(args)
+                count += len(unit)
+        except Exception as reason:
+            error = reason
+        envelope = Envelope(units, writer.finish(), writer.payloads.values(), uses.references)
+        uses.references.clear()
+        all_uses.add(uses)
+        return envelope, count, error
+
+    def _function_envelope(
+        self, function: object, writer: PieceWriter, uses: PickleUses
+    ) -> Envelope:
+        initializer = None
+        if self._initializer is not None:
+            self._pickled_initializer = self._pickled_initializer or self._dump(self._initializer)
+            initializer = self._pickled_initializer[0]
+            uses.add(self._pickled_initializer[1])
+        manifest = self._project.manifest(uses)
+        sources = self._update_sources()
+        with _reference_lock:
+            live, count = list(_live_references), self._reference_count
+        setup = CallSetup(
+            function=writer.take(),
+            manifest=manifest.payload.digest,
+            sources=sources.digest if sources else b"",
+            initializer=initializer.digest if initializer else b"",
+            resets_main=initializer is None and bool(uses.globals) and _needs_loky(function),
+            live_references=live,
+            next_reference=count,
+        )
+        places = writer.finish()
+        payloads = [manifest.payload, *manifest.files, *writer.payloads.values()]
+        payloads += filter(None, (sources, initializer))
+        return Envelope(tuple(setup), places, payloads, uses.references | manifest.uses.references)
+
+    def _update_sources(self) -> Payload | None:
+        """Returns the sources found after the bundle was made. A new one would restart processes."""
+        sources = self._project.files.sources
+        if self._bundle is None:
+            files = {
+                WORKER_FILE: worker_source(),
+                PROJECT_FILE: json.dumps(sources, sort_keys=True),
+            }
+            files["generation"] = str(self._generation)
+            if self._cloudpickle is not None:
+                files.update(_cloudpickle_sources())
+            bundle = json.dumps({"entry": WORKER_FILE, "files": files}, sort_keys=True)
+            self._bundle = Payload(bundle.encode(), is_file=True)
+            self._bundled_count = len(sources)
+        elif len(sources) > self._source_count:
+            later = {name: tuple(sources[name]) for name in list(sources)[self._bundled_count :]}
+            self._later_sources = Payload(zlib.compress(pickle.dumps(later)))
+        self._source_count = len(sources)
+        return self._later_sources
+
+
+def _is_small_atom(value: object) -> bool:
+    return type(value) in ATOM_TYPES and sys.getsizeof(value) <= _SMALL_ATOM_BYTES_MAX
+
+
+def _needs_loky(function: Any) -> bool:
+    """Returns whether ProcessPoolExecutor could not run a function, while loky would copy it."""
+    while isinstance(function, functools.partial):
+        function = function.func
+    is_local = isinstance(function, types.FunctionType) and definition_key(function) is None
+    return is_local or "__file__" not in module_variables("__main__")
+
+
+@functools.cache
+def worker_source() -> str:
+    """Returns the text of the file that the nodes run."""
+    parts = {"objects": definition_key, "process": WorkerProcess, "worker": run_calls}
+    texts = [_WORKER_HEADER]
+    for part, member in parts.items():
+        text = inspect.getsource(sys.modules[member.__module__])
+        # In the single-file client, each part is a section.
+        section = re.search(rf"(?ms)^# ---- _executor_{part}\.py ----$(.*?)^# ---- ", text)
+        imports = r"(?m)^(?:import .+|from \S+ import (?:\([^)]*\)|.+))\n"
+        texts.append(section[1] if section else re.sub(imports, "", text))
+    return "\n".join(texts)
+
+
+def _cloudpickle_sources() -> dict[str, str]:
+    """Its versions cannot read each other's pickles, so the nodes get this very copy."""
+    sources = {}
+    for name, module in list(sys.modules.items()):
+        if name.split(".")[0] == "cloudpickle":
+            ending = "/__init__.py" if hasattr(module, "__path__") else ".py"
+            sources[name.replace(".", "/") + ending] = inspect.getsource(module)
     return sources
+
+
+class _ResultUnpickler(pickle.Unpickler):
+    def find_class(self, module: str, name: str) -> Any:
+        if name == _skein_class.__name__:
+            return _skein_class
+        if name == _skein_class_state.__name__:
+            return _fill_new_class
+        return super().find_class(module, name)
+
+
+def _fill_new_class(target: type, state: Any) -> None:
+    if target not in sent_classes:
+        _skein_class_state(target, state)
 
 
 def load_outcome(outcome: bytes, where: str) -> tuple[list[Any], BaseException | None]:
     """Returns the results of a task's calls, and the exception that ended them, if any."""
-    results, failure = pickle.loads(outcome)
+    content = pickle.loads(outcome)
+    if isinstance(content, bytes):
+        content = pickle.loads(zlib.decompress(content))
+    units, failure, notices = content
+    results: list[Any] = []
+    error: Any
+    try:
+        for notice in notices:
+            warnings.warn(notice, RuntimeWarning, stacklevel=1)
+    except RuntimeWarning as refusal:
+        return [], refusal
+    try:
+        for unit in units:
+            results += _ResultUnpickler(io.BytesIO(unit)).load()
+    except (Exception, SystemExit) as reason:
+        error = CrashError(f"The result of {where} cannot be unpickled")
+        error.__cause__ = reason
+        return results, error
     if failure is None:
         return results, None
-    pickled, summary, text = failure
+    pickled, summary, text, is_initializer = failure
     try:
-        error = pickle.loads(pickled)
+        [error] = _ResultUnpickler(io.BytesIO(pickled)).load()
     except Exception:
         error = None
-    if not isinstance(error, BaseException):
+    if is_initializer:
+        error = InitializerError(f"The executor's initializer failed: {summary}")
+    elif not isinstance(error, BaseException):
         error = CallError(summary)
     error.__cause__ = RemoteTraceback(f"in {where}\n{text.rstrip()}")
     return results, error

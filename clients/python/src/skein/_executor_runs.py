@@ -11,7 +11,8 @@ from typing import Any
 
 from ._errors import ApiError, NotFoundError, SkeinError
 from ._events import _parse_events, _stream_lines
-from ._executor_batch import Batch, Payload, Template, batch_spec
+from ._executor_batch import Batch, Template, batch_spec
+from ._executor_payloads import Payload
 from ._transport import (
     RETRY_SECONDS,
     BrokenConnection,
@@ -53,8 +54,7 @@ class BatchRuns:
             payload.digest: payload
             for tasks in modules.values()
             for task in tasks
-            for payload in (task.bundle, task.function, task.arguments)
-            if payload.is_file
+            for payload in (task.bundle, *task.files().values())
         }
         if len(self._cids) > _REMEMBERED_CIDS_MAX:
             self._cids.clear()

@@ -1,29 +1,71 @@
 """The part of SkeinExecutor that runs on the nodes, as an ordinary Python module.
 
-`worker_source` copies these functions into a bundle, so they may use only each other and the
-imports that it lists.
+`worker_source` joins this file with those that it imports, so they may use only each other and
+the imports that it lists.
 """
 
 from __future__ import annotations
 
 import base64
+import contextlib
 import importlib
-import inspect
+import io
+import json
 import os
 import pickle
+import shutil
 import sys
+import time
 import traceback
-from typing import Any
+import types
+import zlib
+from typing import Any, NamedTuple
+
+from ._executor_objects import (
+    ATOM_TYPES,
+    ObjectPickler,
+    definition_key,
+    is_class,
+    track_class,
+)
+from ._executor_process import NodeUnpickler, this_process
 
 #: The key of the pickle format. Code objects can be loaded only by the same minor version.
 PYTHON_VERSION = f"{sys.version_info[0]}.{sys.version_info[1]}"
+#: The file in the bundle that has the project's sources.
+PROJECT_FILE = "project.json"
+#: A larger outcome is unlikely to fit into output values even if it is compressed.
+_COMPRESSED_OUTCOME_BYTES_MAX = 64 * 1024
+#: A chunk starts no further call once it has used this share of its timeout.
+_CHUNK_TIMEOUT_SHARE = 0.05
+#: The runner's own cancellation is none of these.
+_CALL_ERRORS = (Exception, SystemExit, KeyboardInterrupt)
+
+
+class CallSetup(NamedTuple):
+    """What the tasks of one `submit` or `map` have in common. Payloads are named by digest."""
+
+    function: list[Any]
+    manifest: bytes
+    #: The sources that the bundle lacks, or b"".
+    sources: bytes
+    initializer: bytes
+    #: Whether each call gets its own copy of the variables of `__main__`.
+    resets_main: bool
+    #: The numbers of the references that the caller still has, and the first unused number.
+    live_references: list[int]
+    next_reference: int
+
+
+def payload_variable(digest: bytes) -> str:
+    return f"SKEIN_CALL_{digest.hex()[:32].upper()}"
 
 
 def run_calls(ctx: Any) -> dict[str, str]:
-    """Calls the function with each set of arguments, until a call raises an exception.
+    """Runs the calls of a task.
 
-    The outcome is a pickle of the results so far and the failure, if any. A small, successful
-    outcome is returned as output values, and any other is written to a file.
+    The outcome is a pickle of the results before the first failure, that failure, and warnings. A
+    small, successful outcome is returned as output values, and any other is written to a file.
     """
     wanted, found = ctx.params["python"], sys.implementation.cache_tag
     if wanted != found:
@@ -32,21 +74,23 @@ def run_calls(ctx: Any) -> dict[str, str]:
             " The client and the node's python3 must have the same minor version"
         )
     path = os.path.abspath("outcome.pickle")
-    pickler = importlib.import_module(ctx.params["pickler"])
-    results: list[Any] = []
-    error: BaseException | None = None
+    if not this_process.directory:
+        _prepare_process(ctx.params["pickler"])
+        this_process.env_names = list(ctx.env)
+    task = _TaskRun(ctx)
     try:
-        function = _load_payload(ctx, "function")
-        for args, kwargs in _load_payload(ctx, "arguments"):
-            results.append(_call_with_retries(function, args, kwargs, ctx.params["retries"]))
-    except (Exception, SystemExit, KeyboardInterrupt) as raised:
-        # The runner's own cancellation is none of these.
-        error = raised
-    outcome, error = _dump_outcome(pickler, results, error)
-    if error is None and len(outcome) <= ctx.params["inline"]:
-        text = base64.b64encode(outcome).decode()
-        # Older clusters limit one output value to 4 KiB.
-        return {f"outcome{at // 4000}": text[at : at + 4000] for at in range(0, len(text), 4000)}
+        task.run()
+    except _CALL_ERRORS as raised:
+        task.fail(raised)
+    error = task.error
+    outcome = pickle.dumps((task.results, task.failure, this_process.take_warnings()))
+    if error is None and len(outcome) <= _COMPRESSED_OUTCOME_BYTES_MAX:
+        compressed = pickle.dumps(zlib.compress(outcome, 1))
+        if len(compressed) <= ctx.params["inline"]:
+            text = base64.b64encode(compressed).decode()
+            # Older clusters limit one output value to 4 KiB.
+            starts = range(0, len(text), 4000)
+            return {f"outcome{at // 4000}": text[at : at + 4000] for at in starts}
     with open(path, "wb") as file:
         file.write(outcome)
     if error is not None:
@@ -55,60 +99,180 @@ def run_calls(ctx: Any) -> dict[str, str]:
     return {}
 
 
-def _load_payload(ctx: Any, name: str) -> Any:
-    inline = ctx.params.get("call", ctx.item)
-    if name in inline:
-        return pickle.loads(base64.b64decode(inline[name]))
-    with open(ctx.inputs[f"SKEIN_CALL_{name.upper()}"], "rb") as file:
-        return pickle.load(file)
+def _prepare_process(pickler: str) -> None:
+    bundle = os.path.dirname(os.path.abspath(__file__))
+    if pickler == "cloudpickle":
+        this_process.cloudpickle = importlib.import_module(pickler)
+    # The runner ends a process that writes beside its bundle, except in such a directory.
+    this_process.directory = os.path.join(bundle, "__pycache__", "project")
+    with open(os.path.join(bundle, PROJECT_FILE), encoding="utf-8") as file:
+        this_process.add_sources(json.load(file))
+    sys.path.insert(0, this_process.directory)
+    sys.meta_path.insert(0, this_process)
+    # The caller's variables must not mix with those of the runner.
+    sys.modules["__skein_runner__"] = sys.modules["__main__"]
+    sys.modules["__main__"] = types.ModuleType("__main__")
+    vars(sys.modules["__main__"])["__builtins__"] = sys.modules["builtins"]
 
 
-def _call_with_retries(function: Any, args: Any, kwargs: Any, retries: int) -> Any:
-    for _ in range(retries):
-        try:
-            return function(*args, **kwargs)
-        except Exception:
-            traceback.print_exc()
-    return function(*args, **kwargs)
+class _TaskRun:
+    """A task consists of units, which share no objects: single calls, or the user's own chunk."""
 
+    def __init__(self, ctx: Any) -> None:
+        self.results: list[bytes] = []
+        self.error: BaseException | None = None
+        self.failure: tuple[bytes, str, str, bool] | None = None
+        self._ctx = ctx
+        self._places: dict[bytes, tuple[bytes, int]] = {}
+        this_process.payloads = {}
+        self._setup = CallSetup(*self._open_envelope("function"))
+        self._units = self._open_envelope("arguments")
 
-def _dump_outcome(
-    pickler: Any, results: list[Any], error: BaseException | None
-) -> tuple[bytes, BaseException | None]:
-    """Returns the pickled outcome and its error. A result that cannot be pickled is an error."""
-    try:
-        return pickler.dumps((results, _describe_failure(pickler, error))), error
-    except Exception:
-        for position, result in enumerate(results):
+    def run(self) -> None:
+        setup, timeout = self._setup, self._ctx.params["timeout"]
+        last_start = time.monotonic() + timeout * _CHUNK_TIMEOUT_SHARE
+        for number in this_process.values.keys() - set(setup.live_references):
+            if number < setup.next_reference:
+                del this_process.values[number]
+        if setup.sources:
+            this_process.add_sources(this_process.load_compressed(setup.sources))
+        directory, given = os.getcwd(), set(os.listdir())
+        this_process.synchronize(setup.manifest)
+        _initialize_process(setup.initializer)
+        for position, unit in enumerate(self._units):
+            if position > 0:
+                if timeout and time.monotonic() > last_start:
+                    # The client submits the other calls again, with a timeout of their own.
+                    return
+                _clear_directory(directory, given)
             try:
-                pickler.dumps(result)
-            except Exception as reason:
-                error = pickle.PicklingError(f"The function's result cannot be pickled: {reason}")
-                return pickler.dumps((results[:position], _describe_failure(pickler, error))), error
-        raise
+                with this_process.keeping_main() if setup.resets_main else contextlib.nullcontext():
+                    self._run_unit(unit)
+            except _CALL_ERRORS as error:
+                # The later calls still run, as they would in tasks of their own.
+                self.fail(error)
+
+    def fail(self, error: BaseException) -> None:
+        if self.error is None:
+            self.error, self.failure = error, _describe_failure(error)
+
+    def _run_unit(self, unit: Any) -> None:
+        function, calls = self._load_unit(unit)
+        results = []
+        try:
+            for position in range(len(calls)):
+                for left in reversed(range(self._ctx.params["retries"] + 1)):
+                    args, kwargs = calls[position]
+                    try:
+                        results.append(function(*args, **kwargs))
+                        break
+                    except Exception:
+                        if left == 0:
+                            raise
+                        traceback.print_exc()
+                    # The failed attempt may have changed its arguments.
+                    function, calls = self._load_unit(unit)
+        finally:
+            if self.error is None:
+                self._keep(results)
+
+    def _keep(self, results: list[Any]) -> None:
+        try:
+            self.results.append(_dump_values(results))
+        except Exception:
+            for result in results:
+                try:
+                    self.results.append(_dump_values([result]))
+                except Exception as reason:
+                    text = f"The function's result cannot be pickled: {reason}"
+                    raise pickle.PicklingError(text) from None
+
+    def _load_unit(self, unit: Any) -> tuple[Any, Any]:
+        if self._setup.resets_main:
+            this_process.reset_main()
+        function = self._load(self._setup.function)
+        return function, [(unit, {})] if isinstance(unit, tuple) else self._load(unit)
+
+    def _load(self, pieces: list[Any]) -> Any:
+        """Returns the last of the values that one pickler has written."""
+        stream = io.BytesIO()
+        for piece in pieces:
+            if isinstance(piece, bytes):
+                stream.write(piece)
+                continue
+            payload, offset = self._places[piece[0]]
+            with this_process.open(payload) as file:
+                file.seek(offset)
+                stream.write(file.read(piece[1]))
+        end, unpickler = stream.tell(), NodeUnpickler(stream)
+        stream.seek(0)
+        while stream.tell() < end:
+            value = unpickler.load()
+        return value
+
+    def _open_envelope(self, name: str) -> Any:
+        ctx = self._ctx
+        inline = ctx.params.get("call", ctx.item)
+        if name in inline:
+            data = base64.b64decode(inline[name])
+        else:
+            with open(ctx.inputs[f"SKEIN_CALL_{name.upper()}"], "rb") as file:
+                data = file.read()
+        content, places, payloads = pickle.loads(zlib.decompress(data))
+        self._places.update(places)
+        for digest, embedded in payloads.items():
+            this_process.payloads[digest] = embedded or ctx.inputs[payload_variable(digest)]
+        return content
 
 
-def _describe_failure(pickler: Any, error: BaseException | None) -> tuple[bytes, str, str] | None:
-    """Returns an exception's pickle, summary and traceback. The pickle is empty if there is none."""
-    if error is None:
-        return None
+def _initialize_process(initializer: bytes) -> None:
+    if initializer and not this_process.is_initialized:
+        try:
+            with this_process.open(initializer) as file:
+                function, arguments = NodeUnpickler(file).load()
+            with this_process.pinning():
+                function(*arguments)
+        except _CALL_ERRORS as error:
+            this_process.initializer_error = error
+        this_process.is_initialized = True
+    if this_process.initializer_error is not None:
+        raise this_process.initializer_error
+
+
+def _clear_directory(directory: str, kept: set[str]) -> None:
+    os.chdir(directory)
+    for name in set(os.listdir()) - kept:
+        shutil.rmtree(name, ignore_errors=True)
+        with contextlib.suppress(OSError):
+            os.unlink(name)
+
+
+class _ResultPickler(ObjectPickler):
+    def reducer_override(self, value: Any) -> Any:
+        key = definition_key(value)
+        if key is not None and key[0] == "__main__":
+            return NotImplemented
+        reduced = super().reducer_override(value)
+        return track_class(value, reduced) if is_class(value) else reduced
+
+
+def _dump_values(values: list[Any]) -> bytes:
+    if ATOM_TYPES.issuperset(map(type, values)):
+        return pickle.dumps(values)
+    buffer = io.BytesIO()
+    _ResultPickler(buffer, this_process.cloudpickle).dump(values)
+    return buffer.getvalue()
+
+
+def _describe_failure(error: BaseException) -> tuple[bytes, str, str, bool]:
+    """Returns an exception's pickle or b"", summary, traceback, and whether it broke the process."""
     frames = error.__traceback__
     while frames is not None and frames.tb_frame.f_globals is globals():
         frames = frames.tb_next
     try:
-        pickled = pickler.dumps(error)
+        pickled = _dump_values([error])
     except Exception:
         pickled = b""
     summary = "".join(traceback.format_exception_only(type(error), error)).strip()
-    return pickled, summary, "".join(traceback.format_exception(type(error), error, frames))
-
-
-def worker_source() -> str:
-    """Returns the text of the file that the nodes run."""
-    functions: list[Any] = [run_calls, _load_payload, _call_with_retries]
-    functions += [_dump_outcome, _describe_failure]
-    header = [
-        "from __future__ import annotations",
-        "import base64, importlib, os, pickle, sys, traceback",
-    ]
-    return "\n".join([*header, *map(inspect.getsource, functions)])
+    text = "".join(traceback.format_exception(type(error), error, frames))
+    return pickled, summary, text, error is this_process.initializer_error

@@ -1,0 +1,451 @@
+"""What a process on a node keeps between the calls of its SkeinExecutor."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import importlib.machinery
+import importlib.util
+import io
+import os
+import pickle
+import sys
+import types
+import zlib
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from ._executor_objects import (
+    ATOM_TYPES,
+    UNBOUND,
+    CodePickler,
+    DigestWriter,
+    ValueSnapshot,
+    VariableKey,
+    cell_value,
+    definition_key,
+    describe_value,
+    is_class,
+    is_random_generator,
+    module_variables,
+    read_variable,
+)
+
+
+class VariableGroup(NamedTuple):
+    """Variables that share mutable objects, or a single variable."""
+
+    #: A version changes whenever the caller changes the variable.
+    versions: dict[VariableKey, int]
+    #: The pickled list of the values, or else the digest of the payload that has it.
+    data: bytes
+    file: bytes
+    #: Why it cannot be pickled, or "".
+    problem: str
+    #: The `describe_value` of the first variable, which is empty if that does not exist.
+    description: str
+    is_class: bool
+    has_generator: bool
+    may_be_reseeded: bool
+    is_constant: bool
+
+
+class NodeUnpickler(pickle.Unpickler):
+    def find_class(self, module: str, name: str) -> Any:
+        if name.startswith("_skein_") and name in globals():
+            return globals()[name]
+        this_process.require((module, name.split(".")[0]))
+        this_process.require((module, name))
+        return super().find_class(module, name)
+
+
+class _ComparingPickler(CodePickler):
+    """Gives equal values equal pickles, whatever their file names and random states are."""
+
+    def persistent_id(self, value: Any) -> Any:
+        kind = type(value)
+        if kind is str:
+            return sys.intern(value)
+        if kind in (set, frozenset) and ATOM_TYPES.issuperset(map(type, value)):
+            return [kind.__name__, *sorted(value, key=repr)]
+        if kind is types.CodeType:
+            names = value.co_names, value.co_varnames, value.co_freevars, value.co_argcount
+            return [value.co_code.hex(), repr(names), *value.co_consts]
+        return list(value) if kind is tuple and ATOM_TYPES.issuperset(map(type, value)) else None
+
+    def reduce_value(self, value: Any) -> Any:
+        if is_random_generator(value) or type(value).__module__ == "_thread":
+            return str, (type(value).__name__,)
+        return super().reduce_value(value)
+
+
+class _ProjectLoader(importlib.machinery.SourceFileLoader):
+    def get_source(self, fullname: str) -> str:
+        return str(this_process.sources[fullname][0])
+
+    def exec_module(self, module: types.ModuleType) -> None:
+        # With the caller's path, data files beside the code are found on a shared file system.
+        text, module.__file__, _ = this_process.sources[self.name]
+        try:
+            exec(compile(text, self.path, "exec", dont_inherit=True), vars(module))
+        except (Exception, SystemExit) as error:
+            if not this_process.take_by_value(module, error):
+                raise
+        this_process.note_import(self.name)
+
+
+class WorkerProcess:
+    def __init__(self) -> None:
+        self.cloudpickle: Any = None
+        self.directory = ""
+        #: The names in the executor's `env`.
+        self.env_names: list[str] = []
+        #: The text, the caller's path and whether it is a package, for each project module.
+        self.sources: dict[str, Any] = {}
+        #: The current task's payloads by digest, as their bytes or their paths.
+        self.payloads: dict[bytes, bytes | str] = {}
+        #: The values from `put`, by number.
+        self.values: dict[int, Any] = {}
+        self.is_initialized = False
+        self.initializer_error: BaseException | None = None
+        #: Each warning, and whether the caller has been sent it.
+        self._warnings: dict[str, bool] = {}
+        self._manifest = b""
+        self._imports: list[str] = []
+        self._groups: list[VariableGroup] = []
+        self._pending: dict[VariableKey, VariableGroup] = {}
+        self._versions: dict[VariableKey, int] = {}
+        #: The variables that the initializer has changed.
+        self._pinned: set[VariableKey] = set()
+        #: The fingerprints after the import, for modules that the caller had not imported yet.
+        self._imported: dict[VariableKey, object] = {}
+        #: The immutable values that were assigned last, which need not be loaded again.
+        self._constants: dict[VariableKey, Any] = {}
+
+    def warn(self, text: str) -> None:
+        self._warnings.setdefault(text, False)
+
+    def take_warnings(self) -> list[str]:
+        texts = [text for text, is_sent in self._warnings.items() if not is_sent]
+        self._warnings = dict.fromkeys(self._warnings, True)
+        return texts
+
+    def open(self, digest: bytes) -> Any:
+        payload = self.payloads[digest]
+        return open(payload, "rb") if isinstance(payload, str) else io.BytesIO(payload)
+
+    def load_compressed(self, digest: bytes) -> Any:
+        with self.open(digest) as file:
+            return pickle.loads(zlib.decompress(file.read()))
+
+    # Modules
+
+    def add_sources(self, sources: dict[str, Any]) -> None:
+        """Also writes the files, for tracebacks and for the processes that a call starts."""
+        for name in sources.keys() - self.sources.keys():
+            self.sources[name] = sources[name]
+            os.makedirs(os.path.dirname(self._path(name)), exist_ok=True)
+            with open(self._path(name), "w", encoding="utf-8") as file:
+                file.write(sources[name][0])
+            importlib.invalidate_caches()
+
+    def _path(self, name: str) -> str:
+        ending = os.sep + "__init__.py" if self.sources[name][2] else ".py"
+        return os.path.join(self.directory, *name.split(".")) + ending
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> Any:
+        if name not in self.sources:
+            return None
+        loader = _ProjectLoader(name, self._path(name))
+        spec: Any = importlib.util.spec_from_file_location(name, loader.path, loader=loader)
+        if self.sources[name][2]:
+            spec.submodule_search_locations.append(os.path.dirname(self.sources[name][1]))
+        return spec
+
+    def take_by_value(self, module: types.ModuleType, error: BaseException) -> bool:
+        """Completes a module whose import has failed with the caller's variables, if it has any."""
+        name = module.__name__
+        if name not in self._imports:
+            return False
+        self.warn(
+            f"The module {name} cannot be imported on a node ({type(error).__name__}: {error}),"
+            " so its contents are pickled by value"
+        )
+
+        def supply(attribute: str) -> Any:
+            self.require((name, attribute))
+            if attribute not in vars(module):
+                raise AttributeError(f"module {name!r} has no attribute {attribute!r}") from error
+            return vars(module)[attribute]
+
+        # The module that is importing this one needs its variables before their turn.
+        vars(module).setdefault("__getattr__", supply)
+        return True
+
+    def note_import(self, module: str) -> None:
+        if module not in self._imports:
+            for name, value in list(module_variables(module).items()):
+                if not name.startswith("__") and definition_key(value) is None:
+                    self._imported[module, name] = self._fingerprint({(module, name): value})
+
+    # Variables
+
+    def synchronize(self, manifest: bytes) -> None:
+        """Imports a task's modules, and sets the variables that the caller has changed."""
+        if manifest == self._manifest:
+            return
+        self._manifest = b""
+        self._imports, submodules, groups = self.load_compressed(manifest)
+        self._groups = [VariableGroup(*fields) for fields in groups]
+        self._apply_all(self._groups, [*self._imports, *submodules])
+        self._manifest = manifest
+
+    @contextlib.contextmanager
+    def keeping_main(self) -> Iterator[None]:
+        """Restores the variables of `__main__` after a block that works on copies of them."""
+        variables = module_variables("__main__")
+        before = variables.copy()
+        try:
+            yield
+        finally:
+            # Functions and classes are updated in place, so their aliases must stay the copies.
+            for group in self._groups:
+                for module, name in group.versions if len(group.versions) > 1 else ():
+                    if module == "__main__" and name in variables:
+                        before[name] = variables[name]
+            variables.update(before)
+            for name in variables.keys() - before.keys():
+                del variables[name]
+
+    def reset_main(self) -> None:
+        """Gives the next call its own copy of the variables of `__main__`."""
+        groups = [
+            group
+            for group in self._groups
+            if not group.is_class and all(module == "__main__" for module, _ in group.versions)
+        ]
+        for group in groups:
+            for key in group.versions:
+                if not group.is_constant or read_variable(key) is not self._constants.get(key):
+                    self._versions[key] = -1
+        self._apply_all(groups, [])
+
+    @contextlib.contextmanager
+    def pinning(self) -> Iterator[None]:
+        """Protects the variables that the block changes from being overwritten later."""
+        before = {key: read_variable(key) for key in self._versions}
+        snapshots = {key: ValueSnapshot([_attributes_of(value)]) for key, value in before.items()}
+        yield
+        for key, value in before.items():
+            if read_variable(key) is not value or not snapshots[key].is_current():
+                self._pinned.add(key)
+
+    def _apply_all(self, groups: list[VariableGroup], imports: list[str]) -> None:
+        self._pending = {key: group for group in groups for key in group.versions}
+        try:
+            for name in imports:
+                importlib.import_module(name)
+            for key in list(self._pending):
+                self.require(key)
+        finally:
+            self._pending = {}
+
+    def require(self, key: VariableKey) -> None:
+        """Brings a variable up to date. Unpickling one calls this for those that it refers to."""
+        group = self._pending.get(key)
+        if group is None:
+            return
+        for module, name in group.versions:
+            importlib.import_module(module)
+            self.require((module, name.rpartition(".")[0]))
+        if key not in self._pending:
+            return
+        # In a cycle, a class is loaded a second time, and cloudpickle returns the same object.
+        if not group.is_class:
+            self._settle(group)
+        if any(self._versions.get(each) != version for each, version in group.versions.items()):
+            try:
+                self._apply(group)
+            except Exception as error:
+                if key[0] == "__main__" and not group.problem:
+                    raise
+                self.warn(f"Your value of {'.'.join(key)} cannot be sent to the nodes: {error}")
+            self._versions.update(group.versions)
+        self._settle(group)
+
+    def _settle(self, group: VariableGroup) -> None:
+        for key in group.versions:
+            self._pending.pop(key, None)
+
+    def define(self, key: VariableKey, value: Any) -> None:
+        """Binds a function or class before its attributes are loaded, which may refer to it."""
+        if is_class(value) or read_variable(key) is UNBOUND:
+            self._pending.pop(key, None)
+            module_variables(key[0])[key[1]] = value
+
+    def _apply(self, group: VariableGroup) -> None:
+        own = {key: read_variable(key) for key in group.versions}
+        first = next(iter(own))
+        known = [key for key in own if key in self._versions]
+        is_changed = any(self._versions[key] != group.versions[key] for key in known)
+        if is_changed and not self._pinned.isdisjoint(own):
+            self.warn(f"Your change of {'.'.join(first)} is ignored, as the initializer has set it")
+            is_changed = False
+        if not group.description:
+            if is_changed:
+                _write_variable(first, UNBOUND)
+            return
+        if group.is_class or group.problem:
+            if not is_changed and describe_value(own[first]) == group.description:
+                return
+            if group.problem:
+                raise pickle.PicklingError(group.problem)
+        with self.open(group.file) if group.file else io.BytesIO(group.data) as file:
+            values = dict(zip(own, NodeUnpickler(file).load()))
+        if group.is_class:
+            # Its attributes may have changed since the class was pickled.
+            inside = [key for key in self._versions if key[1].startswith(f"{first[1]}.")]
+            self._versions.update((key, -1) for key in inside if key[0] == first[0])
+        elif not is_changed:
+            values = self._first_values(own, values, known)
+            self._warn_of_conflicts(group, values)
+        for key, value in values.items():
+            _write_variable(key, value)
+            if group.is_constant:
+                self._constants[key] = value
+        if group.has_generator and len(values) == len(own):
+            self.warn(
+                f"{'.'.join(first)} holds a random generator that is copied to the nodes, so calls"
+                " may draw the same numbers. Create it in the call or in an initializer"
+            )
+
+    def _warn_of_conflicts(self, group: VariableGroup, assigned: dict[VariableKey, Any]) -> None:
+        """Reports the cases in which either the import's value or the caller's may be wanted."""
+        module, name = next(iter(group.versions))
+        if module not in self.sources:
+            return
+        if group.may_be_reseeded and not assigned:
+            self.warn(
+                f"Each process has its own random generator in {module}.{name}, so seeding it has"
+                " an effect only in a call or in an initializer"
+            )
+        text = self.sources[module][0] if assigned else ""
+        for variable in self.env_names:
+            if f'"{variable}"' in text or f"'{variable}'" in text:
+                self.warn(
+                    f"{module}.{name} has your value on the nodes, even if the import derives it"
+                    f" from {variable} in `env`. Read {variable} in a call or in an initializer"
+                )
+
+    def _first_values(
+        self, own: dict[VariableKey, Any], sent: dict[VariableKey, Any], known: list[VariableKey]
+    ) -> dict[VariableKey, Any]:
+        """Returns what to assign when a group has variables that have not been sent before."""
+        present = {key: value for key, value in own.items() if value is not UNBOUND}
+        kept = known or [key for key in present if self._is_own_work(key, sent[key])]
+        if not kept and present:
+            if self._fingerprint(present) == self._fingerprint({key: sent[key] for key in present}):
+                kept = list(present)
+        if not kept:
+            return sent
+        # The other variables must share the objects of those that stay.
+        counterparts: dict[int, Any] = {}
+        for key in kept:
+            _pair_objects(sent[key], own[key], counterparts)
+        return {key: _substitute(sent[key], counterparts) for key in sent if key not in kept}
+
+    def _is_own_work(self, key: VariableKey, sent: Any) -> bool:
+        """Returns whether any difference from the caller's value was made in this process."""
+        if key[0] == "__main__":
+            return "." not in key[1] and not key[1].startswith("__")
+        return key in self._imported and self._imported[key] == self._fingerprint({key: sent})
+
+    def _fingerprint(self, values: dict[VariableKey, Any]) -> object:
+        file = DigestWriter()
+        try:
+            _ComparingPickler(file, self.cloudpickle, values).dump(list(values.values()))
+        except Exception:
+            return object()
+        return file.hash.digest()
+
+
+def _attributes_of(value: Any) -> Any:
+    """Returns the dictionary of an ordinary instance, and any other value as it is."""
+    if not issubclass(type(value), (type, types.ModuleType, types.FunctionType, dict, list)):
+        with contextlib.suppress(AttributeError, TypeError):
+            return object.__getattribute__(value, "__dict__")
+    return value
+
+
+def _members_of(value: Any) -> dict[Any, Any]:
+    value = _attributes_of(value)
+    if type(value) in (list, tuple):
+        return dict(enumerate(value))
+    return dict(value) if issubclass(type(value), dict) else {}
+
+
+def _pair_objects(copy: Any, original: Any, originals: dict[int, Any]) -> None:
+    """Records which object of this process each part of an unpickled copy stands for."""
+    pending = [(copy, original)]
+    while pending:
+        copy, original = pending.pop()
+        kind = type(copy)
+        if kind not in ATOM_TYPES and kind is type(original) and id(copy) not in originals:
+            originals[id(copy)] = original
+            copies, members = _members_of(copy), _members_of(original)
+            pending += [(each, members[key]) for key, each in copies.items() if key in members]
+
+
+def _substitute(value: Any, originals: dict[int, Any]) -> Any:
+    """Replaces the copies in an unpickled value by the objects that they stand for."""
+    if type(value) in ATOM_TYPES or id(value) in originals:
+        return originals.get(id(value), value)
+    if type(value) is tuple:
+        return tuple(_substitute(each, originals) for each in value)
+    originals[id(value)] = value
+    if type(value) is types.FunctionType:
+        value.__defaults__ = _substitute(value.__defaults__, originals)
+        value.__kwdefaults__ = _substitute(value.__kwdefaults__, originals)
+    for key, member in _members_of(value).items():
+        if (replaced := _substitute(member, originals)) is not member:
+            _attributes_of(value)[key] = replaced
+    return value
+
+
+def _write_variable(key: VariableKey, value: Any) -> None:
+    own = read_variable(key)
+    path, _, name = key[1].rpartition(".")
+    owner = read_variable((key[0], path)) if path else sys.modules[key[0]]
+    if value is own:
+        return
+    if value is UNBOUND:
+        delattr(owner, name)
+    elif (
+        type(own) is type(value) is types.FunctionType
+        and definition_key(own) == key == (value.__module__, value.__qualname__)
+        and own.__code__ == value.__code__
+    ):
+        # Other modules may have imported this function, so it keeps its identity.
+        for field in ("__defaults__", "__kwdefaults__", "__dict__"):
+            setattr(own, field, getattr(value, field))
+        for cell, content in zip(own.__closure__ or (), map(cell_value, value.__closure__ or ())):
+            if content is not UNBOUND:
+                cell.cell_contents = own if content is value else content
+    else:
+        setattr(owner, name, value)
+
+
+def _skein_define(key: VariableKey, make: Any, arguments: Any) -> Any:
+    value = make(*arguments)
+    this_process.define(key, value)
+    return value
+
+
+def _skein_reference(number: int, digest: bytes) -> Any:
+    if number not in this_process.values:
+        with this_process.open(digest) as file:
+            this_process.values[number] = NodeUnpickler(file).load()
+    return this_process.values[number]
+
+
+this_process = WorkerProcess()
