@@ -22,6 +22,8 @@ export interface Execution {
   readonly runId: RunId;
   readonly run: RunNumber;
   readonly runName: string;
+  /** Identifies who started the run. Functions share a process only if this is equal. */
+  readonly submitter?: string;
   /** Position of the module in its run. */
   readonly module: number;
   readonly spec: ModuleSpec;

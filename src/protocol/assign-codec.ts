@@ -69,6 +69,8 @@ export interface AssignItem {
   readonly secrets?: { readonly version: string; readonly list: readonly SealedSecret[] };
   /** The digests of installed packages for which there is a cached result, from level 6 on. */
   readonly reusablePackages?: readonly string[];
+  /** The run's `submitterOf`, for a function that runs in a warm process, from level 6 on. */
+  readonly submitter?: string;
 }
 
 export function assignFields(item: AssignItem): unknown[] {
@@ -98,9 +100,9 @@ export function assignFields(item: AssignItem): unknown[] {
 function lastFields(
   written: unknown,
   needEnds: unknown,
-  { memory, idempotencyKey, secrets, reusablePackages }: AssignItem,
+  { memory, idempotencyKey, secrets, reusablePackages, submitter }: AssignItem,
 ): unknown[] {
-  if (secrets !== undefined || reusablePackages !== undefined) {
+  if (secrets !== undefined || reusablePackages !== undefined || submitter !== undefined) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
     const fields = [
       written,
@@ -110,6 +112,7 @@ function lastFields(
       secrets?.version ?? '',
       list,
     ];
+    if (submitter !== undefined) return [...fields, reusablePackages ?? [], submitter];
     return reusablePackages === undefined ? fields : [...fields, reusablePackages];
   }
   if (idempotencyKey !== undefined) return [written, needEnds ?? [], memory ?? 0, idempotencyKey];
@@ -155,14 +158,16 @@ export function readAssign(r: Reader): AssignItem {
   const memory = r.remaining === 0 ? 0 : r.int();
   const idempotencyKey = r.remaining === 0 ? '' : r.text();
   const secrets = r.remaining === 0 ? undefined : { version: r.string(), list: r.list(readSecret) };
-  const reusablePackages = r.remaining === 0 ? undefined : r.strings(REUSABLE_PACKAGES_MAX);
+  const reusablePackages = r.remaining === 0 ? [] : r.strings(REUSABLE_PACKAGES_MAX);
+  const submitter = r.remaining === 0 ? undefined : r.string();
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
     ...(memory === 0 ? {} : { memory }),
     ...(idempotencyKey === '' ? {} : { idempotencyKey }),
     ...(secrets === undefined || secrets.version === '' ? {} : { secrets }),
-    ...(reusablePackages && { reusablePackages }),
+    ...(reusablePackages.length > 0 && { reusablePackages }),
+    ...(submitter !== undefined && { submitter }),
   };
   const { item } = claim;
   if (written === null || item?.source.type !== 'value') return ended;

@@ -110,10 +110,13 @@ function resultWithoutLogDetails(item: ResultItem): ResultItem {
   return { ...item, outcome };
 }
 
-/** Removes the digests of installed packages, which level 6 added to assignments and results. */
+/** Removes the submitter and the digests of packages, which level 6 added to assignments and results. */
 export function withoutPackages<M extends Command | WorkMessage>(message: M): M {
   if (message.type === 'assign')
-    return { ...message, items: message.items.map(({ reusablePackages: _all, ...item }) => item) };
+    return {
+      ...message,
+      items: message.items.map(({ reusablePackages: _all, submitter: _by, ...item }) => item),
+    };
   if (message.type !== 'results') return message;
   const items = changed(message.items, (item: ResultItem) => {
     const { packages, ...outcome } = item.outcome;

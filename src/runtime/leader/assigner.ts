@@ -40,6 +40,7 @@ import { SLICE_BYTES, sliceCount, sliceOf, slowLinkMs } from '../paced-sender.ts
 import type { SoftSession } from './leader-sessions.ts';
 import { sealedSecret, secretsVersion } from '../../core/cell/secrets/lookup.ts';
 import { reusablePackages } from '../../core/cell/lookups/lookups.ts';
+import { submitterOf } from '../../core/cell/submitter.ts';
 import { assignFields } from '../../protocol/assign-codec.ts';
 import { encodeWire } from '../../protocol/message-bytes.ts';
 import { MESSAGE_BYTES_MAX } from '../../protocol/limits.ts';
@@ -255,6 +256,9 @@ export function assignItemOf(state: CellState, module: ModuleRecord, fence: Fenc
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(secrets && { secrets }),
     ...(packages.length > 0 && { reusablePackages: packages }),
+    ...((spec.action.type === 'bundle' || spec.action.type === 'python') && {
+      submitter: submitterOf(state, run),
+    }),
   };
 }
 

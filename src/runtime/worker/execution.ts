@@ -35,6 +35,8 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     runId,
     run: item.run,
     runName: spec.name,
+    // An older leader does not name the submitter, so each run counts as a different one.
+    submitter: item.submitter ?? runId,
     module: item.module,
     spec: module,
     fence: item.fence,

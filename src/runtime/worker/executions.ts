@@ -16,6 +16,7 @@ import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
 import { GpuPool, NO_GPUS, type GpuGrant } from './gpu-pool.ts';
+import { executorIdOf } from '../../core/lib/gpus/warm.ts';
 import { gpuListText } from '../../core/lib/gpus/text.ts';
 import type { GpuHolder } from '../../records/gpus.ts';
 import type { InputGate } from './input-gate.ts';
@@ -364,7 +365,7 @@ export class Executions {
       this.#secrets.open(module.secrets, item.secrets?.list, module.variableSecrets);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
     const requires = requiresOfClaim(module, item);
-    const gpus = this.gpus.take({ action: module.action, requires });
+    const gpus = this.gpus.take({ action: module.action, requires }, executorIdOf(module));
     if (gpus === undefined) return this.#decline([claimOf(item)], false);
     this.#reportGpus(gpus);
     const copies = copiesWanted(spec, templateOf(item));

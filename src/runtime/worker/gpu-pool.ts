@@ -4,7 +4,7 @@
  */
 import { gpusOn, requirementOf } from '../../core/cell/spec/matching.ts';
 import type { ModuleSpec } from '../../core/cell/spec/types.ts';
-import { chooseGpus, smallestFirst } from '../../core/lib/gpus/assignment.ts';
+import { chooseGpus } from '../../core/lib/gpus/assignment.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { GpuDevice } from '../../records/gpus.ts';
 import type { NodeContext } from '../context.ts';
@@ -23,6 +23,8 @@ const HIDDEN: GpuGrant = { positions: [], devices: [] };
 export class GpuPool {
   readonly #init: NodeContext['init'];
   readonly #used = new Set<number>();
+  /** The executor that may still have a process on each device, least recently used first. */
+  readonly #warm = new Map<number, string>();
 
   constructor(init: NodeContext['init']) {
     this.#init = init;
@@ -33,22 +35,42 @@ export class GpuPool {
     return [...this.#used].sort((a, b) => a - b);
   }
 
-  /** Takes the devices that a module needs, or returns undefined if too few are free. */
-  take(module: Pick<ModuleSpec, 'requires' | 'action'>): GpuGrant | undefined {
+  /**
+   * Takes the devices that a module needs, or returns undefined if too few are free.
+   * @param executorId The module's `executorIdOf`.
+   */
+  take(module: Pick<ModuleSpec, 'requires' | 'action'>, executorId?: string): GpuGrant | undefined {
     const { capabilities } = this.#init;
     const { gpuDevices = [], hidesGpus } = capabilities;
     if (module.requires.gpu === undefined && hidesGpus !== true) return NO_GPUS;
     const request = gpusOn(requirementOf(module), capabilities);
     if (request === undefined) return HIDDEN;
-    const free = smallestFirst(gpuDevices).filter((at) => !this.#used.has(at));
+    const free = this.#freeFor(gpuDevices, executorId);
     const wanted = mutant(this.#init, 'gpu-memory-ignored') ? { ...request, memory: 0 } : request;
     const positions = chooseGpus(gpuDevices, free, wanted)?.sort((a, b) => a - b);
     if (positions === undefined) return undefined;
-    for (const at of positions) this.#used.add(at);
+    for (const at of positions) {
+      this.#used.add(at);
+      this.#warm.delete(at);
+      if (executorId !== undefined) this.#warm.set(at, executorId);
+    }
     return { positions, devices: positions.map((at) => gpuDevices[at]!) };
   }
 
-  /** Frees the devices of an execution whose processes are gone. */
+  /**
+   * Returns the free devices, least memory first, as the planner expects. Among devices of one size,
+   * those of this executor come first, and those of other executors last.
+   */
+  #freeFor(devices: readonly GpuDevice[], executorId: string | undefined): number[] {
+    const byAge = [...this.#warm.keys()];
+    const rank = (at: number): number =>
+      executorId !== undefined && this.#warm.get(at) === executorId ? -2 : byAge.indexOf(at);
+    return [...devices.keys()]
+      .filter((at) => !this.#used.has(at))
+      .sort((a, b) => devices[a]!.memory - devices[b]!.memory || rank(a) - rank(b));
+  }
+
+  /** Frees an execution's devices. A process that stays warm is ended before another module starts. */
   release({ positions }: GpuGrant): void {
     for (const at of positions) this.#used.delete(at);
   }

@@ -31,6 +31,7 @@ import type { CellEvent, Command, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../notifications/causes.ts';
+import { tokenIdOf } from '../submitter.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 
@@ -173,7 +174,10 @@ export function submit(
     // After a split, two cells may give the same id to different runs.
     const id = new Hasher().text(run.runId).text(requestKey).hex();
     const change = { id, by, action, target: run.runId, isAdmin: false };
-    if (audit(state, [change]).reply.type === 'ok') writable.startedBy = by.name;
+    if (audit(state, [change]).reply.type === 'ok') {
+      writable.startedBy = by.name;
+      writable.tokenId = tokenIdOf(state, by.name);
+    }
   }
   state.liveModules += run.modules.length;
   state.established = true;

@@ -1,4 +1,4 @@
-/** Encodes and decodes the run fields that level 5 added, mostly for merges and upgrades. */
+/** Encodes and decodes the run fields that levels 5 and 6 added, mostly for merges and upgrades. */
 import type { NodeId, RunId } from '../../lib/ids.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
@@ -14,11 +14,12 @@ import { resultKey } from '../rules/foreign-results.ts';
  * @returns undefined if all of them have their defaults, as in most runs.
  */
 export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
-  const { legacyKeyPrefix, turn, pauses, deferred, startedBy, images } = run;
+  const { legacyKeyPrefix, turn, pauses, deferred, startedBy, tokenId, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
   if (isPlain && startedBy === '' && images.length === 0) return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
   const fields = [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
+  if (tokenId !== '') return [...fields, startedBy, encodePins(run), tokenId];
   if (images.length > 0) return [...fields, startedBy, encodePins(run)];
   return startedBy === '' ? fields : [...fields, startedBy];
 }
@@ -40,6 +41,7 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
   const results = reader.list().map((item) => readResult(run, new EncodedReader(item, 'result')));
   if (reader.remaining > 0) run.startedBy = reader.text();
   if (reader.remaining > 0) run.images = readPins(run, reader.list());
+  if (reader.remaining > 0) run.tokenId = reader.text();
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
 }

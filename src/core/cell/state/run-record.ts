@@ -77,6 +77,7 @@ export function* newRunInSlices(
     pauses: null,
     legacyKeyPrefix: '',
     startedBy: '',
+    tokenId: '',
     images: [],
     turn: 0,
     deferred: null,

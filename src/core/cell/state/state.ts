@@ -392,6 +392,11 @@ export interface RunRecord {
   /** The name of the actor who submitted the run, or '' if it is unknown. */
   readonly startedBy: string;
   /**
+   * The row ID of the token that submitted the run, because a token's name can be used again. It is
+   * '' without a token, below level 6, and if a merge has left several tokens with that name.
+   */
+  readonly tokenId: string;
+  /**
    * The container images that the run has resolved. A name occurs twice for one architecture only
    * if both sides of a partition have results from different images; the first is in effect.
    */

@@ -37,6 +37,10 @@ export interface JobFactory {
    * calls `JobTools.onPoolEmpty` when that ends.
    */
   hasPooled?(): boolean;
+  /** Ends the idle processes on these devices (`gpuKeysOf`), and resolves once they are gone. */
+  freeGpus?(keys: readonly string[]): Promise<unknown>;
+  /** Ends idle processes if memory is scarce. Called every PROGRESS_READ_MS while any job runs. */
+  freeMemory?(): void;
   /** Called when the supervisor exits. The factory must not start any process afterwards. */
   stop?(): void;
 }

@@ -168,7 +168,7 @@ class NodeExecutor implements ProcessExecutor {
         throw new Error(
           `"${kind.describe(action)}" cannot be killed, so it may not be effectful or hold a mutex or limit; use run: or uses: instead`,
         );
-      if (isSupervised(active) && this.#supervised.park(active)) return;
+      if (this.#supervised.park(active, isSupervised(active))) return;
       const { nodeName } = this.#init;
       const site = { nodeName, folderOf: (): string => this.#supervised.folderOf(active.id) };
       const written = {

@@ -40,6 +40,7 @@ import { KeptWatch } from './kept-watch.ts';
 import { outcomeOfLine, withKeyFacts } from './outcome.ts';
 import { ServiceLogs } from './service-logs.ts';
 import { SupervisorLink } from './supervisor-link.ts';
+import { WarmGpus } from './warm-gpus.ts';
 import { headOf, readsPaths } from './execution-message.ts';
 import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
 import { executionDirectoryPath } from '../workdir/working-directory.ts';
@@ -50,9 +51,7 @@ const LARGEST_BYTES_MIN = 1024 * 1024;
 export interface SupervisedEvents {
   /** Called when an execution has ended, successfully or not. */
   readonly ended: (active: ActiveExecution, outcome: Outcome) => void;
-  /**
-   * Starts an execution that was postponed while a dead supervisor's processes were being killed.
-   */
+  /** Starts an execution that `park` has postponed. */
   readonly begin: (active: ActiveExecution) => void;
   readonly supervisorStarted: () => void;
 }
@@ -64,8 +63,9 @@ export class SupervisedExecutions {
   readonly #kept: KeptWatch;
   /** The executions sent to the supervisor, by message ID. */
   readonly #told = new Map<number, ActiveExecution>();
-  /** The executions that arrived while a dead supervisor's processes were being killed. */
+  /** The executions that `park` has postponed. */
   readonly #parked = new Set<ActiveExecution>();
+  readonly #warmGpus = new WarmGpus();
   #sources = new RecentSources<true>();
   #deadline = Number.POSITIVE_INFINITY;
   /** The deadline that the supervisor has. It is not updated while there is no execution. */
@@ -131,11 +131,18 @@ export class SupervisedExecutions {
   }
 
   /**
-   * Postpones an execution if a dead supervisor's processes are still being killed. Returns true if
-   * the execution was postponed.
+   * Postpones an execution if a dead supervisor's processes are still being killed, or until the
+   * warm processes on its GPUs have ended. Returns true if the execution was postponed.
    */
-  park(active: ActiveExecution): boolean {
-    if (!this.#link.clearing) return false;
+  park(active: ActiveExecution, isSupervised: boolean): boolean {
+    const gpus = this.#warmGpus.toFree(active.execution);
+    if (this.#link.clearing) {
+      if (!isSupervised && gpus.length === 0) return false;
+    } else {
+      if (gpus.length === 0 || this.#link.pid === undefined) return false;
+      this.#link.hold(true);
+      this.#link.send('free-gpus', active.id, JSON.stringify(gpus));
+    }
     this.#parked.add(active);
     active.handle = this.#handleOf(active);
     return true;
@@ -166,6 +173,7 @@ export class SupervisedExecutions {
       throw error;
     }
     active.request = request;
+    this.#warmGpus.started(execution);
     return this.#handleOf(active);
   }
 
@@ -310,6 +318,7 @@ export class SupervisedExecutions {
       });
       return;
     }
+    if (line.kind === 'gpus-freed') return this.#onGpusFreed(line.id);
     const active = this.#told.get(line.id);
     if (line.kind === 'checkpoint') return this.#keep(line, active);
     if (active === undefined) return;
@@ -325,6 +334,19 @@ export class SupervisedExecutions {
       addRemark(active, (JSON.parse(line.head) as RemarkHead).remark);
     else if (line.kind === 'absent') active.request?.onAbsent?.();
     else if (line.kind === 'end') this.#onEnd(active, line);
+  }
+
+  #onGpusFreed(id: number): void {
+    const active = [...this.#parked].find((parked) => parked.id === id);
+    if (active === undefined || this.#link.pid === undefined) return;
+    this.#parked.delete(active);
+    this.#warmGpus.freed(active.execution);
+    this.#resume(active);
+  }
+
+  #resume(active: ActiveExecution): void {
+    this.#events.begin(active);
+    this.#releaseIfUnused();
   }
 
   #onService(active: ActiveExecution, head: ServiceHead): void {
@@ -404,7 +426,7 @@ export class SupervisedExecutions {
       if (active.recording === '') this.#fail(active, code, why);
     const parked = [...this.#parked];
     this.#parked.clear();
-    for (const active of parked) this.#events.begin(active);
+    for (const active of parked) this.#resume(active);
   }
 
   // ── Ending executions ──
@@ -421,7 +443,12 @@ export class SupervisedExecutions {
   }
 
   #forget({ id }: ActiveExecution): void {
-    if (this.#told.delete(id) && this.#told.size === 0) this.#link.hold(false);
+    this.#told.delete(id);
+    this.#releaseIfUnused();
+  }
+
+  #releaseIfUnused(): void {
+    if (this.#told.size === 0 && this.#parked.size === 0) this.#link.hold(false);
   }
 }
 

@@ -10,6 +10,11 @@ type Environment = Readonly<Record<string, string>>;
 const SELECTORS =
   /^(?:(?:CUDA|ROCR|HIP|NVIDIA)_VISIBLE_DEVICES|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL)$/i;
 
+/** Identifies each device within its node. */
+export function gpuKeysOf(gpus: readonly GpuDevice[] = []): string[] {
+  return gpus.map(({ vendor, id }) => `${vendor} ${id}`);
+}
+
 /** Whether the node decides the value of this variable for a module that it assigns GPUs to. */
 export function selectsGpus(name: string): boolean {
   return SELECTORS.test(name);

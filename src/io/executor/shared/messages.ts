@@ -2,9 +2,10 @@
  * The header types of the messages between the node and its supervisor. lines.ts describes the
  * framing.
  *
- *     node → supervisor   init, files, start, driver, cancel, deadline, prune, await-idle, retire, stop
+ *     node → supervisor   init, files, start, driver, cancel, deadline, prune, free-gpus,
+ *                         await-idle, retire, stop
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, absent, end, idle
+ *                         service, absent, end, gpus-freed, idle
  */
 import type { FileMarks } from '../../../core/cell/spec/types.ts';
 import type { ErrorCode } from '../../../errors.ts';
@@ -65,7 +66,8 @@ export interface JobHead {
   readonly readsPaths?: boolean;
   /**
    * See `Execution.gpus`; `gpus.ts` turns it into variables and container options. A process keeps
-   * its devices until it exits, so one that was given any must not outlive the job.
+   * its devices until it exits, so one that was given any must not outlive the job, except with
+   * `CallHead.keepsGpus`.
    */
   readonly gpus?: readonly GpuDevice[];
   readonly checkpoint?: CheckpointHead;

@@ -150,6 +150,9 @@ class Supervisor {
       case 'prune':
         this.#stayFor(this.#tools.kept?.prune());
         return;
+      case 'free-gpus':
+        void this.#freeGpus(line.id, JSON.parse(line.head) as string[]);
+        return;
       case 'await-idle':
         this.#idleRequest = line.id;
         this.#reportIdle();
@@ -188,6 +191,13 @@ class Supervisor {
     } finally {
       process.exit(0);
     }
+  }
+
+  async #freeGpus(id: number, keys: readonly string[]): Promise<void> {
+    await Promise.all(
+      Object.values(this.#factories).map(async (factory) => factory?.freeGpus?.(keys)),
+    );
+    this.#writer.send('gpus-freed', id);
   }
 
   #onFatal(reason: string): void {
@@ -249,8 +259,8 @@ class Supervisor {
   }
 
   /**
-   * Checks free disk space and polls the jobs' progress, a few at a time because each read needs a
-   * descriptor.
+   * Checks free disk space and memory, and polls the jobs' progress, a few at a time because each
+   * read needs a descriptor.
    */
   async #readProgress(): Promise<void> {
     if (this.#jobs.size === 0) {
@@ -259,6 +269,7 @@ class Supervisor {
       return;
     }
     this.#tools.root.diskPressure.sample();
+    for (const factory of Object.values(this.#factories)) factory?.freeMemory?.();
     if (this.#readingProgress) return;
     this.#readingProgress = true;
     const polled = [...this.#jobs.values()].filter((job) => job.readProgress !== undefined);

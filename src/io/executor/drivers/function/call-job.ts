@@ -33,7 +33,8 @@ import { logSizes, OutputLog } from '../../process/output-log.ts';
 import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
-import type { CallHead } from './messages.ts';
+import type { CallHead, WrittenHead } from './messages.ts';
+import { adoptWrittenFiles } from './written-files.ts';
 
 /** Where a function's output arrives: its process's stdout and stderr, or its message channel. */
 export type OutputSource = 'pipe' | 'channel';
@@ -130,9 +131,10 @@ export class CallJob implements Job {
     const { mask } = this.log;
     this.#masked = mask && { pipe: mask.stream(), channel: mask.stream() };
     const secrets = this.#masked === undefined ? '' : JSON.stringify(head.secrets);
-    // A GPU must be free again when the job ends. With caches, a later execution may get the same
-    // path, and must meet neither this one's timers nor the modules that it imported from there.
-    this.isPooled = (head.gpus?.length ?? 0) === 0 && head.caches === undefined;
+    const mustFreeGpus = (head.gpus?.length ?? 0) > 0 && head.keepsGpus !== true;
+    // With caches, a later execution may get the same path, and must meet neither this one's timers
+    // nor the modules that it imported from there.
+    this.isPooled = !mustFreeGpus && head.caches === undefined;
     const gpus = head.gpus === undefined ? '' : JSON.stringify(head.gpus);
     this.poolKey = `${head.bundle} ${secrets} ${gpus} ${variant}`;
     this.#queue = queue;
@@ -220,6 +222,15 @@ export class CallJob implements Job {
     host.abort(this.id, code, stopMessage(code, this.head));
     const { graceMs = this.#tools.init.graceMs } = this.head;
     this.#after(graceMs, () => host.kill());
+  }
+
+  /**
+   * Puts what the function wrote beside its code where its outputs are collected.
+   * @param written A `WrittenHead` as untrusted JSON text.
+   */
+  async adoptWritten(home: string, written: string): Promise<void> {
+    if (this.#files === undefined || this.head.outputs.length === 0) return;
+    await adoptWrittenFiles(JSON.parse(written) as WrittenHead, home, this.#files.work, this.head);
   }
 
   /** Handles the function returning or throwing. `head` and `values` are untrusted JSON text. */

@@ -7,9 +7,14 @@
  * while jobs wait longer than GROW_MS. Idle processes exit after `Language.idleMs`. If a job needs
  * another bundle and the pool is full, a process that is idle or has served its bundle for TURN_MS
  * is replaced. Each language has its own pool.
+ *
+ * The pool cannot tell whether a program has finished. Idle processes therefore also give way, least
+ * recently used first, to new processes and when memory is scarce.
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
+import { usableMemory, usedMemory } from '../../../capabilities/resources.ts';
+import { gpuKeysOf } from '../../shared/gpus.ts';
 import { BundleDirectory } from './bundle-directory.ts';
 import type { CallJob, JobQueue } from './call-job.ts';
 import type { JobTools } from '../job.ts';
@@ -28,6 +33,10 @@ const TURN_MS = 500;
  * beyond one process per core.
  */
 const GROW_MS = 50;
+/** A process that has been idle for this long is not merely between two calls of a batch. */
+const UNUSED_MS = 2_000;
+/** Unused processes end while more than this share of the memory is in use. */
+const MEMORY_SHARE_MAX = 0.85;
 
 /** The number of processes that all pools have started. It makes their names unique. */
 let hostsStarted = 0;
@@ -68,6 +77,33 @@ export class HostPool implements JobQueue {
   call(job: CallJob, isSentAgain = false): void {
     const host = this.#idleHost(job.poolKey);
     if (host !== undefined) return host.run(job);
+    const gpus = gpuKeysOf(job.head.gpus);
+    if (this.#idleOn(gpus).length === 0) this.#enqueue(job, isSentAgain);
+    else void this.freeGpus(gpus).then(() => !job.ended && this.#enqueue(job, isSentAgain));
+  }
+
+  /** See `JobFactory.freeGpus`. */
+  freeGpus(keys: readonly string[]): Promise<unknown> {
+    return Promise.all(this.#idleOn(keys).map((host) => host.end()));
+  }
+
+  /** Returns the processes without a job on any of these devices, including those being killed. */
+  #idleOn(keys: readonly string[]): PooledHost[] {
+    if (keys.length === 0) return [];
+    return [...this.#hosts].filter(
+      ({ busy, gpus }) => !busy && gpus.some((key) => keys.includes(key)),
+    );
+  }
+
+  /** If memory is scarce, ends the unused processes of the least recently used program. */
+  freeMemory(): void {
+    const oldest = this.#firstToEvict();
+    if (oldest === undefined || !isUnused(oldest) || !isMemoryScarce()) return;
+    for (const host of this.#hosts)
+      if (host.poolKey === oldest.poolKey && isUnused(host)) host.kill();
+  }
+
+  #enqueue(job: CallJob, isSentAgain: boolean): void {
     const arriving = this.bundles.arriving(job.head.bundle);
     if (arriving !== undefined) void arriving.then(() => !job.ended && this.call(job, isSentAgain));
     else if (!this.bundles.has(job.head.bundle) && !isSentAgain) {
@@ -131,7 +167,8 @@ export class HostPool implements JobQueue {
       const [first] = this.#waiting;
       if (first === undefined) return;
       const late = performance.now() - first.waitingSince >= GROW_MS;
-      this.#serve(late ? Math.min(this.#usable() + 1, this.#countMax()) : this.#base);
+      const busy = [...this.#hosts].filter((host) => host.usable && host.busy).length;
+      this.#serve(late ? Math.min(busy + 1, this.#countMax()) : this.#base);
     }, GROW_MS);
   }
 
@@ -139,21 +176,39 @@ export class HostPool implements JobQueue {
     return this.#tools.init.pooledMax + [...this.#hosts].filter((host) => host.waitsForRun).length;
   }
 
+  /** Idle processes with GPUs do not count, because there is at most one per device. */
   #usable(): number {
     let count = 0;
-    for (const host of this.#hosts) if (host.usable) count++;
+    for (const host of this.#hosts)
+      if (host.usable && (host.busy || host.gpus.length === 0)) count++;
+    return count;
+  }
+
+  /** Returns the least recently used idle process. One with a GPU costs most to replace, so it is last. */
+  #firstToEvict(): PooledHost | undefined {
+    const cost = ({ gpus }: PooledHost): number => Math.sign(gpus.length);
+    return [...this.#hosts]
+      .filter((host) => host.usable && !host.busy)
+      .sort((a, b) => cost(a) - cost(b) || a.idleSince - b.idleSince)[0];
+  }
+
+  #busyWith(poolKey: string): number {
+    let count = 0;
+    for (const host of this.#hosts)
+      if (host.usable && host.busy && host.poolKey === poolKey) count++;
     return count;
   }
 
   #newHost(job: CallJob, countMax: number): PooledHost | undefined {
-    if (this.#usable() >= countMax) {
-      let idle: PooledHost | undefined;
-      for (const host of this.#hosts)
-        if (host.usable && !host.busy && (idle === undefined || host.idleSince < idle.idleSince))
-          idle = host;
-      if (idle === undefined) return undefined;
-      if (this.#usable() >= this.#language.warmCount) idle.kill();
-    }
+    const oldest = this.#firstToEvict();
+    const idle = oldest?.gpus.length === 0 ? oldest : undefined;
+    const count = this.#usable();
+    const isFull = count >= countMax;
+    // The idle processes of other programs do not entitle this one to more than `countMax`.
+    if (isFull && (idle === undefined || this.#busyWith(job.poolKey) >= countMax)) return undefined;
+    if (idle !== undefined && count >= this.#language.warmCount && (isFull || isUnused(idle)))
+      idle.kill();
+    this.freeMemory();
     const host = new PooledHost(`h${++hostsStarted}`, job.poolKey, this.#tools, this.#language, {
       free: (freed) => this.#freed(freed),
       gone: (gone) => this.#gone(gone),
@@ -219,4 +274,13 @@ export class HostPool implements JobQueue {
     if ([...this.#hosts].some((host) => host.usable))
       this.#idleTimer = setTimeout(() => this.#endIdle(), idleMs / 2);
   }
+}
+
+function isUnused(host: PooledHost): boolean {
+  return !host.busy && performance.now() - host.idleSince >= UNUSED_MS;
+}
+
+function isMemoryScarce(): boolean {
+  // macOS counts its file cache as used, so memory would always seem scarce.
+  return process.platform !== 'darwin' && usedMemory() > MEMORY_SHARE_MAX * usableMemory();
 }

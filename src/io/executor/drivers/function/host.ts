@@ -2,9 +2,9 @@
  * The entry point of a pooled process (`node host.js BUNDLE`). It runs one bundle's functions, one
  * at a time, as the supervisor requests on descriptor 3. It exits when the supervisor does.
  */
-import { lstatSync, readdirSync, writeSync } from 'node:fs';
+import { constants, copyFileSync, lstatSync, mkdirSync, readdirSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -25,7 +25,8 @@ import type { EndHead } from '../../shared/messages.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import { thrownMessage } from '../../shared/thrown.ts';
 import { valuesOfReturn } from '../../shared/values.ts';
-import type { CallHead, CallPlace } from './messages.ts';
+import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
+import { OwnFiles } from './own-files.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
@@ -46,7 +47,9 @@ const NO_PLACE: Pick<CallPlace, 'workDir' | 'inputs' | 'checkpointDir'> = {
   checkpointDir: '',
 };
 
-const ownFolder = process.cwd();
+const home = process.cwd();
+/** The current directory of calls that have no files. */
+const ownFolder = join(home, 'work');
 
 /** The context that a function receives. Its AbortController is created on first use. */
 class Context {
@@ -109,15 +112,37 @@ let exports: Record<string, unknown> | undefined;
 let patienceMs = UNAWAITED_FILES_MS;
 
 /** The bundle's directory. Stack traces name the source files as if they were in it. */
-const codeFolder = dirname(process.argv[2] ?? '');
+const codeFolder = join(home, 'code');
+let ownFiles: OwnFiles | undefined;
+let byImports: readonly string[] = [];
 
-const loading = import(pathToFileURL(process.argv[2] ?? '').href).then(
-  (loaded: Record<string, unknown>) => {
-    exports = loaded;
-    return '';
-  },
+const loading = load(process.argv[2] ?? '').then(
+  () => '',
   (error: unknown) => thrownMessage(error, codeFolder),
 );
+
+/** Imports a private copy of the bundle, so that no other process sees files beside it. */
+async function load(bundle: string): Promise<void> {
+  const copy = join(codeFolder, basename(bundle));
+  for (const folder of [codeFolder, ownFolder]) mkdirSync(folder);
+  copyFileSync(bundle, copy, constants.COPYFILE_FICLONE);
+  process.chdir(ownFolder);
+  const files = new OwnFiles(home);
+  const loaded = (await import(pathToFileURL(copy).href)) as Record<string, unknown>;
+  byImports = files.changes();
+  ownFiles = files;
+  exports = loaded;
+}
+
+/** Returns the messages that report a call's changes in this process's directory, or ''. */
+function writtenLines(id: number): string {
+  if (ownFiles === undefined) return lineText('spent', id, '{}', '{}');
+  const byCall = ownFiles.changes();
+  if (byCall.length + byImports.length === 0) return '';
+  const head: WrittenHead = { entryDirectory: 'code', byImports, byCall };
+  const written = lineText('written', id, JSON.stringify(head), '{}');
+  return byCall.length === 0 ? written : written + lineText('spent', id, '{}', '{}');
+}
 
 /**
  * Writes to the supervisor synchronously, so that output does not depend on the event loop and a
@@ -191,7 +216,11 @@ function end(
     durationMs: performance.now() - current.startedAt,
     ...contextReads(),
   };
-  send(takeOutput() + lineText(kind, current.id, JSON.stringify(head), values));
+  send(
+    takeOutput() +
+      writtenLines(current.id) +
+      lineText(kind, current.id, JSON.stringify(head), values),
+  );
   current = undefined;
 }
 

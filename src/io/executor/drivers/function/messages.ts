@@ -3,7 +3,7 @@
  * the format of ../../shared/lines.ts:
  *
  *     supervisor → host   call, abort
- *     host → supervisor   end, fatal, output, progress, spent
+ *     host → supervisor   end, fatal, output, progress, written, spent
  *
  * `spent` precedes `end` if the process must not run another function.
  */
@@ -14,6 +14,10 @@ export interface CallHead extends JobHead {
   readonly bundle: string;
   readonly export: string;
   readonly sourceName: string;
+  /** Identifies the run's submitter and pipeline. A process serves only one owner. */
+  readonly owner?: string;
+  /** Whether the process may stay warm on its GPUs until another module needs them. */
+  readonly keepsGpus?: boolean;
   /**
    * Whether to report MODULE_MEMORY instead of MODULE_THREW when the function throws after the OOM
    * killer has killed one of its processes.
@@ -53,6 +57,18 @@ export interface CallPlace {
   readonly hasSource: boolean;
   /** Whether the process may run other calls after this one. */
   readonly isPooled: boolean;
+}
+
+/**
+ * Head of the `written` message, which precedes `end` if files in the process's own directory were
+ * created, changed or deleted. That directory has the bundle in `code`, and may have a copy of the
+ * source files in `source`. Paths are relative to it, with `/` as separator.
+ */
+export interface WrittenHead {
+  /** The directory of the function's file, if it was loaded from `code`. */
+  readonly entryDirectory: string;
+  readonly byImports: readonly string[];
+  readonly byCall: readonly string[];
 }
 
 /** A message from the node that stores a bundle in the supervisor, or deletes it. */

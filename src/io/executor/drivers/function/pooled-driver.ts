@@ -3,6 +3,7 @@
  * loaded the function's bundle.
  */
 import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
+import { executorIdOf } from '../../../../core/lib/gpus/warm.ts';
 import type { Execution } from '../../../../ports/executor.ts';
 import type { JobHead } from '../../shared/messages.ts';
 import type { ActionOf, Driver, Runner, RunnerTools, Task } from '../driver.ts';
@@ -16,7 +17,7 @@ import { SentBundles } from './sent-bundles.ts';
 import { itemBase } from '../../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../../core/lib/paths/item-file.ts';
 import { givenIdentity } from '../../shared/environment.ts';
-import { cachedCallOf, cachedVariantOf } from './variants.ts';
+import { cachedCallOf, variantOf } from './variants.ts';
 
 type FunctionType = 'bundle' | 'python';
 
@@ -50,6 +51,8 @@ function createRunner(
         bundle,
         export: action.export,
         sourceName,
+        owner: `${execution.submitter ?? ''} ${execution.runName}`,
+        ...(executorIdOf(execution.spec) !== undefined && { keepsGpus: true }),
         tellsMemory: handlesMemoryErrors(execution.spec),
         ...(execution.spec.cache === true && { cached: cachedCallOf(task) }),
         ...extraHead?.(task),
@@ -91,7 +94,7 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
     create(id, given, headText) {
       const head = given as CallHead;
       results.begin(id);
-      const variant = (language.variantOf?.(head) ?? '') + cachedVariantOf(head);
+      const variant = (language.variantOf?.(head) ?? '') + variantOf(head);
       return new CallJob(id, head, headText, callTools, pool, variant);
     },
     receive(message, body) {
@@ -107,6 +110,8 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
       pool.sentAgain(hash);
     },
     hasPooled: () => !pool.isEmpty,
+    freeGpus: (keys) => pool.freeGpus(keys),
+    freeMemory: () => pool.freeMemory(),
     stop: () => pool.stop(),
   };
 }

@@ -11,7 +11,7 @@ import { removeTree } from '../../../disk/remove-tree.ts';
 import type { CallJob, JobHost, OutputSource } from './call-job.ts';
 import type { Language } from './language.ts';
 import type { CallHead } from './messages.ts';
-import { withGpus } from '../../shared/gpus.ts';
+import { gpuKeysOf, withGpus } from '../../shared/gpus.ts';
 import { killQuietly } from '../../process/process-killer.ts';
 import { treeOf, type JobTools } from '../job.ts';
 import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
@@ -70,12 +70,15 @@ export class PooledHost implements JobHost {
   /** The latest `progress` message, if it has not been forwarded yet. */
   #progress: Line | undefined;
   #progressTimer: NodeJS.Timeout | undefined;
-  #hasGpus = false;
+  /** The head of the current job's `written` message, if there was one. */
+  #written: string | undefined;
   #dying = false;
   #killed: Promise<boolean> | undefined;
   #exited = false;
   #waitingJobId: number | undefined;
   #whyKilled = '';
+  /** The devices that the process was given, as `gpuKeysOf` names them. */
+  gpus: readonly string[] = [];
   executions = 0;
   idleSince = 0;
   /**
@@ -129,7 +132,7 @@ export class PooledHost implements JobHost {
   /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
   start(head: CallHead, bundleFile: string): void {
     const program = this.#language.programOf(head, bundleFile, this.#tools.init);
-    this.#hasGpus = (head.gpus?.length ?? 0) > 0;
+    this.gpus = gpuKeysOf(head.gpus);
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
@@ -210,8 +213,14 @@ export class PooledHost implements JobHost {
     });
   }
 
+  /** Kills the process, and resolves once it and all its descendants are gone. */
+  async end(): Promise<void> {
+    this.kill();
+    await this.#killed;
+  }
+
   #killTree(): Promise<boolean> {
-    return this.#hasGpus
+    return this.gpus.length > 0
       ? killGpuUsers(this.#tree, this.#tools)
       : this.#tools.killer.kill(this.#tree);
   }
@@ -220,7 +229,9 @@ export class PooledHost implements JobHost {
     const job = this.#job;
     if (job === undefined || line.id !== job.id || this.#dying) return;
     if (line.kind === 'end') {
-      this.#afterOutput(job, () => this.#onReturned(job, line));
+      this.#afterOutput(job, () => this.#onEnd(job, line));
+    } else if (line.kind === 'written') {
+      this.#written = line.head;
     } else if (line.kind === 'output') {
       this.#output(outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {
@@ -272,6 +283,20 @@ export class PooledHost implements JobHost {
       this.#pipe?.resume();
       this.#channel?.resume();
     });
+  }
+
+  #onEnd(job: CallJob, line: Line): void {
+    const written = this.#written;
+    this.#written = undefined;
+    if (written === undefined || this.#job !== job) return this.#onReturned(job, line);
+    job.adoptWritten(this.#folder, written).then(
+      // The directory of a dying process is being deleted, so its files may be incomplete.
+      () => this.usable && this.#onReturned(job, line),
+      (error: unknown) =>
+        this.#misbehaved(
+          `could not collect the files that the function wrote beside its code: ${messageOfError(error)}`,
+        ),
+    );
   }
 
   #onReturned(job: CallJob, line: Line): void {

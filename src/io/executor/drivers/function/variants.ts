@@ -1,10 +1,11 @@
 /**
- * Decides which calls may share a process. A process remembers what it has read, and a result that
- * was made from another call's values must never be cached. Cached calls therefore share a process
- * only if they differ in nothing but their item.
+ * Decides which calls may share a process. A process remembers what it has read, so it serves
+ * one version of one pipeline for one submitter. A result that was made from another call's values
+ * must never be cached, so cached calls share a process only if they differ in nothing but their item.
  */
 import { createHash, hash } from 'node:crypto';
 import { usesPackages } from '../../../../core/cell/cache/scope.ts';
+import { sourceFilesOf } from '../../hooks/source.ts';
 import { ITEM_PATH_VARIABLE, type PlacedFile } from '../../shared/messages.ts';
 import type { Task } from '../driver.ts';
 import type { CachedCall, CallHead } from './messages.ts';
@@ -36,8 +37,12 @@ export function cachedCallOf({ execution, needs }: Task): CachedCall {
   };
 }
 
-/** Returns text that is equal for calls that may share a process, as far as caching decides. */
-export function cachedVariantOf({ cached, inputs, export: name }: CallHead): string {
+/** Returns text that is equal for calls that may share a process, in any language. */
+export function variantOf(head: CallHead): string {
+  return JSON.stringify([head.owner, digestOf(sourceFilesOf(head.inputs))]) + cachedVariantOf(head);
+}
+
+function cachedVariantOf({ cached, inputs, export: name }: CallHead): string {
   if (cached === undefined) return '';
   const files = inputs
     .filter(({ variable }) => variable !== ITEM_PATH_VARIABLE)
@@ -48,7 +53,7 @@ export function cachedVariantOf({ cached, inputs, export: name }: CallHead): str
 const digests = new WeakMap<readonly PlacedFile[], string>();
 
 /** Identifies the content of files. The path of a blob contains its hash. */
-export function digestOf(files: readonly PlacedFile[]): string {
+function digestOf(files: readonly PlacedFile[]): string {
   if (files.length === 0) return '';
   let digest = digests.get(files);
   if (digest === undefined) {

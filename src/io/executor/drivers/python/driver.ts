@@ -5,14 +5,12 @@
 import { join } from 'node:path';
 import { pythonRunnerPath } from '../../../../programs.ts';
 import { findTool } from '../../../capabilities/tools.ts';
-import { sourceFilesOf } from '../../hooks/source.ts';
 import { mergeEnvironments } from '../../shared/environment.ts';
 import { PYTHON_IDLE_MS, PYTHON_WARM_COUNT } from '../../shared/limits.ts';
 import type { Task } from '../driver.ts';
 import type { Language } from '../function/language.ts';
 import type { CallHead } from '../function/messages.ts';
 import { pooledDriver } from '../function/pooled-driver.ts';
-import { digestOf } from '../function/variants.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -44,8 +42,8 @@ const python: Language = {
   ...(process.platform !== 'win32' && { abortSignal: 'SIGURG' }),
 
   variantOf(head) {
-    const { env, threads, inputs, sourceName } = head as PythonHead;
-    return JSON.stringify([sourceName, threads, env, digestOf(sourceFilesOf(inputs))]);
+    const { env, threads, sourceName } = head as PythonHead;
+    return JSON.stringify([sourceName, threads, env]);
   },
 
   programOf(head, bundleFile, init) {

@@ -9,6 +9,7 @@ import faulthandler
 import io
 import json
 import os
+import posixpath
 import sys
 import time
 from collections.abc import Awaitable
@@ -23,7 +24,8 @@ from .event_loop import EventLoop
 from .failures import Failure, exit_failure, report
 from .leftovers import Leftovers
 from .loader import Bundle, function_of, import_entry
-from .source_copy import SourceCopy
+from .own_files import OwnFiles
+from .source_copy import CURRENT_LINK, SourceCopy
 from .values import encode_outputs
 from .watched_context import StrictParams, WatchedContext, context_reads, watched_params
 
@@ -43,6 +45,7 @@ class Host:
         self._source: SourceCopy | None = None
         # This is the `max_tasks_per_child` of a SkeinExecutor.
         self._calls_left = float(os.environ.get("SKEIN_EXECUTOR_TASKS_MAX", "inf"))
+        self._own_files: OwnFiles | None = None
         # The digest of the installed packages, once a call has asked for it.
         self._packages = ""
         # The directories of the user's code.
@@ -98,8 +101,10 @@ class Host:
             # This is a child of `os.fork` that has left the function.
             os._exit(0 if failure is None else failure.exit_code or 1)
         self._calls_left -= 1
+        has_written = self._report_written(call_id, place)
         is_spent = (
             not _flush(streams)
+            or has_written
             or self._module is None
             or self._calls_left <= 0
             or cancellation.was_interrupted
@@ -110,6 +115,21 @@ class Host:
             self._channel.send("spent", call_id)
         facts = self._key_facts() if is_watched else {}
         self._channel.send("end", call_id, _end_head(failure, started, facts), outputs)
+
+    def _report_written(self, call_id: int, place: dict[str, Any]) -> bool:
+        """Reports the changes in this process's directory. Returns whether the call made any."""
+        files = self._own_files
+        if files is None or isinstance(self._bundle, Failure):
+            return False
+        files.check()
+        if files.by_call or (files.by_imports and place["hasSource"]):
+            written = {
+                "entryDirectory": posixpath.dirname(f"code/{self._bundle.entry}"),
+                "byImports": sorted(files.by_imports),
+                "byCall": sorted(files.by_call),
+            }
+            self._channel.send("written", call_id, json.dumps(written))
+        return bool(files.by_call)
 
     def _has_cached_result(self, head: dict[str, Any]) -> bool:
         """Returns whether the cluster has a result that was made with this process's packages."""
@@ -153,7 +173,10 @@ class Host:
             root = source and bundle.find_in(source, source_name)
             root = root or bundle.unpack(os.path.join(self._home, "code"))
             self._roots = [source, root] if source else [root]
-            return import_entry(root, bundle.entry, source)
+            self._own_files = OwnFiles(self._home, ignored=CURRENT_LINK)
+            self._own_files.watch_imports()
+            with self._own_files.importing():
+                return import_entry(root, bundle.entry, source)
         except (Exception, SystemExit) as error:
             problem = report(error, self._roots)
             raise Failure("MODULE_SPAWN", f"{source_name} could not be loaded: {problem}") from None

@@ -13,6 +13,7 @@ import shutil
 
 # A larger file is not copied. It is reached through a link to the current working directory.
 COPIED_BYTES_MAX = 1024 * 1024
+CURRENT_LINK = "current"
 NATIVE_LIBRARIES = (".so", ".pyd", ".dylib")
 
 
@@ -20,7 +21,7 @@ class SourceCopy:
     def __init__(self, home: str, work_dir: str, checkpoint_dir: str) -> None:
         """Copies `work_dir`, which the function has not changed yet, into `home`."""
         self.root = os.path.join(home, "source")
-        self._current = os.path.join(home, "current")
+        self._current = os.path.join(home, CURRENT_LINK)
         self._has_links = False
 
         def copy(source: str, target: str) -> None:

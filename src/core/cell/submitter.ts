@@ -1,0 +1,32 @@
+/** Identifies who started a run, so that nodes keep the processes of different submitters apart. */
+import { Hasher } from '../lib/hash.ts';
+import { originOf } from './state/lineage.ts';
+import type { CellState, RunRecord } from './state/state.ts';
+
+const TOKEN_IDS_LEVEL = 6;
+
+/** Returns the value of `RunRecord.tokenId` for a run that this actor submits now. */
+export function tokenIdOf({ level, tables }: CellState, actorName: string): string {
+  const rows = tables.tokens.rows.get(actorName);
+  return level >= TOKEN_IDS_LEVEL && rows?.length === 1 ? rows[0]!.id : '';
+}
+
+/**
+ * Returns a digest that two runs share only if the same token, node owner or trigger started them.
+ * A run whose token is unknown has a digest of its own.
+ */
+export function submitterOf(state: CellState, run: RunRecord): string {
+  const { startedBy, tokenId, spec } = run;
+  const home = originOf(state, run.number);
+  const isWebhook = startedBy === 'webhook' && spec.trigger?.kind === 'webhook';
+  // The name of a node's owner contains `@`, which the name of a token cannot.
+  const isKnown = tokenId !== '' || startedBy === '' || startedBy.includes('@') || isWebhook;
+  const hasher = new Hasher()
+    .text(startedBy)
+    .text(tokenId)
+    .text(spec.trigger?.name ?? '');
+  // Names are unique only within one cell. The runs of a trigger have a home cell of their own.
+  if (tokenId === '' || isWebhook) hasher.text(home.cell);
+  if (!isKnown) hasher.number(home.number).text(run.requestKey);
+  return hasher.hex();
+}
