@@ -77,6 +77,10 @@ scenario('SkeinExecutor', { skip }, async (cluster, step) => {
     await runScript(cluster, [sending], { env: { PYTHONPATH: cluster.root } });
   });
 
+  await step('it takes the options of ProcessPoolExecutor', async () => {
+    await runScript(cluster, [join(import.meta.dirname, 'python-executor/options.py')]);
+  });
+
   await step(
     'a scikit-learn sweep equals the local one although the leader is killed',
     async () => {
