@@ -53,7 +53,10 @@ class Options(unittest.TestCase):
             self.assertEqual(executor.submit(remember, 4).result(), [0, 1, 2, 3, 4])
             request("POST", f"/api/v1/nodes/{node}:drain", {})
             self.addCleanup(request, "POST", f"/api/v1/nodes/{node}:undrain", {})
-            with self.assertLogs("skein") as logs:
+            with (
+                self.assertLogs("skein") as logs,
+                self.assertWarnsRegex(RuntimeWarning, "replaced"),
+            ):
                 self.assertEqual(list(executor.map(remember, [5, 6])), [[5], [5, 6]])
             self.assertIn("new process", logs.output[0])
 
@@ -88,7 +91,8 @@ class Options(unittest.TestCase):
 
     def test_the_capacity_follows_the_requirements(self) -> None:
         options = [{}, {"cpu": 2}, {"cpu": 0.5}, {"gpu": 1}, {"labels": ["rack=n1"]}, {"cpu": 9}]
-        counts = [SkeinExecutor(**each)._max_workers for each in options]
+        with skein.Client() as client:
+            counts = [SkeinExecutor(client, **each)._max_workers for each in options]
         self.assertEqual(counts, [4, 1, 8, 3, 2, 1])
 
     def test_invalid_options(self) -> None:

@@ -19,6 +19,7 @@ class ExecutorNodes:
     def __init__(self, transport: Transport, template: Template, max_workers: int | None) -> None:
         self._transport = transport
         self._requires = template.module["requires"]
+        self._params = template.params
         self._is_single = max_workers == 1
         self._limits_tasks = TASKS_MAX_VARIABLE in template.module["env"]
         self._needs_check = self._is_single or self._limits_tasks
@@ -43,6 +44,9 @@ class ExecutorNodes:
 
     def pin(self, run_id: str, module: str) -> None:
         """Sends the further calls of a single worker to the node that ran this module."""
+        if self._is_single and not self._limits_tasks:
+            # From now on, a new process warns that it lacks the state of the earlier calls.
+            self._params["continues"] = True
         if not self._is_single or self._requires["tools"].get(_NODE_TOOL) != "*":
             return
         with contextlib.suppress(NotFoundError):

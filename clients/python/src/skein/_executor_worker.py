@@ -77,6 +77,11 @@ def run_calls(ctx: Any) -> dict[str, str]:
     if not this_process.directory:
         _prepare_process(ctx.params["pickler"])
         this_process.env_names = list(ctx.env)
+        if ctx.params.get("continues"):
+            this_process.warn(
+                f"The executor's only process was replaced before run {ctx.run_id}, so the state"
+                " that earlier calls left in it is lost"
+            )
     task = _TaskRun(ctx)
     try:
         task.run()
