@@ -3,17 +3,18 @@ import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Cluster } from './support/cluster.ts';
 import { programsWithoutTools } from './support/programs.ts';
 import { scenario } from './support/scenario.ts';
 
 const PYTHON = '/usr/bin/python3';
+const hasSuite =
+  process.platform === 'linux' &&
+  spawnSync(PYTHON, ['-Bc', 'import test.test_concurrent_futures']).status === 0;
+const skip = hasSuite
+  ? undefined
+  : `it needs Linux and the test suite of ${PYTHON}, which is libpython3.N-testsuite on Debian`;
 
-function skipUnless(program: string, reason: string): { skip: string | undefined } {
-  return { skip: spawnSync(PYTHON, ['-Bc', program]).status === 0 ? undefined : reason };
-}
-
-async function runOnOneNode(cluster: Cluster, file: string): Promise<void> {
+scenario("SkeinExecutor with the system's Python", { skip }, async (cluster, step) => {
   const bin = join(cluster.root, 'bin');
   mkdirSync(bin);
   symlinkSync(PYTHON, join(bin, 'python3'));
@@ -22,29 +23,16 @@ async function runOnOneNode(cluster: Cluster, file: string): Promise<void> {
     env: { PATH: `${bin}:${programsWithoutTools()}` },
   });
   await cluster.ready();
-  await promisify(execFile)(PYTHON, ['-B', join(import.meta.dirname, 'python-executor', file)], {
-    env: {
-      ...cluster.environmentOf('python'),
-      PYTHONPATH: join(import.meta.dirname, '../../clients/python/src'),
-      SKEIN_DATA_DIR: node.dataDir,
-    },
-  });
-}
+  const env = {
+    ...cluster.environmentOf('python'),
+    PYTHONPATH: join(import.meta.dirname, '../../clients/python/src'),
+    SKEIN_DATA_DIR: node.dataDir,
+  };
+  const run = async (file: string): Promise<void> => {
+    const script = join(import.meta.dirname, 'python-executor', file);
+    await promisify(execFile)(PYTHON, ['-B', script], { env });
+  };
 
-scenario(
-  "SkeinExecutor passes CPython's tests of concurrent.futures",
-  skipUnless(
-    'import test.test_concurrent_futures',
-    `${PYTHON} lacks its test suite, which is libpython3.N-testsuite on Debian`,
-  ),
-  (cluster) => runOnOneNode(cluster, 'cpython.py'),
-);
-
-scenario(
-  'nested Python calls and runs finish or report a deadlock',
-  skipUnless(
-    'import sys; assert sys.version_info >= (3, 9) and sys.platform == "linux"',
-    `${PYTHON} is not Python 3.9 or later on Linux`,
-  ),
-  (cluster) => runOnOneNode(cluster, 'nested.py'),
-);
+  await step("it passes CPython's tests of concurrent.futures", () => run('cpython.py'));
+  await step('nested calls and runs finish or report a deadlock', () => run('nested.py'));
+});
