@@ -145,6 +145,13 @@ class Modules(Case):
         with self.assertWarnsRegex(RuntimeWarning, "streaming.rows cannot be sent"):
             call(module.read)
 
+    def test_a_change_in_an_unpicklable_object_draws_a_warning(self):
+        module = load("guarded", "import threading\nstate = {'lock': threading.Lock(), 'size': 1}")
+        self.assertEqual(call(lambda: module.state["size"]), 1)
+        module.state["size"] = 2
+        with SkeinExecutor() as pool, self.assertWarnsRegex(RuntimeWarning, "guarded.state"):
+            pool.submit(lambda: module.state["size"]).result()
+
     def test_a_seed_that_does_not_arrive_draws_a_warning(self):
         module = load(
             "dice", "import random\nrng = random.Random()\ndef roll(): return rng.random()"

@@ -5,6 +5,7 @@ Pickles refer to the functions named `_skein_*`. Each side resolves them to its 
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import importlib
@@ -29,6 +30,9 @@ _CACHED_FUNCTION: Any = type(functools.lru_cache(abs))
 _DEFINITION_TYPES: Any = (type, types.FunctionType, _CACHED_FUNCTION, TypeVar)
 _FUNCTION_PARTS = operator.attrgetter("__code__", "__defaults__", "__kwdefaults__")
 _FUNCTION_FIELDS = ("__name__", "__qualname__", "__module__", "__doc__", "__dict__")
+#: The pickles of these types, and of the types in these modules, do not change.
+_CONSTANT_TYPES = (object, range, types.ModuleType, types.GenericAlias)
+_CONSTANT_MODULES = ("re", "typing", "pathlib", "datetime", "dataclasses", "__future__")
 #: Every process has its own instance of these, so a copy would be wrong.
 _PROCESS_OBJECTS = (("random", "_inst"), ("numpy.random.mtrand", "_rand"), ("os", "environ"))
 
@@ -67,6 +71,14 @@ def definition_key(value: Any) -> VariableKey | None:
     return key if (found.__func__ if type(found) is staticmethod else found) is value else None
 
 
+def attributes_of(value: Any) -> Any:
+    """Returns the dictionary of an ordinary instance, and any other value as it is."""
+    if not issubclass(type(value), (type, types.ModuleType, types.FunctionType, dict, list)):
+        with contextlib.suppress(AttributeError, TypeError):
+            return object.__getattribute__(value, "__dict__")
+    return value
+
+
 def describe_value(value: Any) -> str:
     """Returns what can be compared between processes without pickling the value."""
     if is_class(value):
@@ -77,6 +89,14 @@ def describe_value(value: Any) -> str:
     if type(value) is types.FunctionType:
         return f"{value.__code__.co_name} {value.__code__.co_code.hex()}"
     return "" if value is UNBOUND else type(value).__qualname__
+
+
+def describe_settings(value: Any) -> str:
+    """Adds the public numbers and strings in an object to its description."""
+    members = attributes_of(value)
+    items = list(members.items()) if type(members) is dict else []
+    plain = [item for item in items if ATOM_TYPES.issuperset(map(type, item))]
+    return describe_value(value) + "".join(repr(each) for each in plain if str(each[0])[:1] != "_")
 
 
 def is_random_generator(value: object) -> bool:
@@ -141,7 +161,13 @@ class ValueSnapshot:
             return self._watch(value.__func__, is_root)
         if kind is property:
             return value.fget, value.fset, value.fdel
-        if kind not in (object, types.ModuleType):
+        if kind is _CACHED_FUNCTION:
+            return [value.__wrapped__]
+        if kind is functools.partial:
+            return value.func, value.args, value.keywords
+        if kind is types.BuiltinFunctionType:
+            return [value.__self__]
+        if kind.__module__ not in _CONSTANT_MODULES and kind not in _CONSTANT_TYPES:
             self.is_complete = False
         return ()
 

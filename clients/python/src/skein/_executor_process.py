@@ -22,9 +22,10 @@ from ._executor_objects import (
     DigestWriter,
     ValueSnapshot,
     VariableKey,
+    attributes_of,
     cell_value,
     definition_key,
-    describe_value,
+    describe_settings,
     is_class,
     is_random_generator,
     module_variables,
@@ -42,7 +43,7 @@ class VariableGroup(NamedTuple):
     file: bytes
     #: Why it cannot be pickled, or "".
     problem: str
-    #: The `describe_value` of the first variable, which is empty if that does not exist.
+    #: A description of the first variable, which is empty if that does not exist.
     description: str
     is_class: bool
     has_generator: bool
@@ -234,7 +235,7 @@ class WorkerProcess:
     def pinning(self) -> Iterator[None]:
         """Protects the variables that the block changes from being overwritten later."""
         before = {key: read_variable(key) for key in self._versions}
-        snapshots = {key: ValueSnapshot([_attributes_of(value)]) for key, value in before.items()}
+        snapshots = {key: ValueSnapshot([attributes_of(value)]) for key, value in before.items()}
         yield
         for key, value in before.items():
             if read_variable(key) is not value or not snapshots[key].is_current():
@@ -296,7 +297,7 @@ class WorkerProcess:
                 _write_variable(first, UNBOUND)
             return
         if group.is_class or group.problem:
-            if not is_changed and describe_value(own[first]) == group.description:
+            if not is_changed and describe_settings(own[first]) == group.description:
                 return
             if group.problem:
                 raise pickle.PicklingError(group.problem)
@@ -369,16 +370,8 @@ class WorkerProcess:
         return file.hash.digest()
 
 
-def _attributes_of(value: Any) -> Any:
-    """Returns the dictionary of an ordinary instance, and any other value as it is."""
-    if not issubclass(type(value), (type, types.ModuleType, types.FunctionType, dict, list)):
-        with contextlib.suppress(AttributeError, TypeError):
-            return object.__getattribute__(value, "__dict__")
-    return value
-
-
 def _members_of(value: Any) -> dict[Any, Any]:
-    value = _attributes_of(value)
+    value = attributes_of(value)
     if type(value) in (list, tuple):
         return dict(enumerate(value))
     return dict(value) if issubclass(type(value), dict) else {}
@@ -408,7 +401,7 @@ def _substitute(value: Any, originals: dict[int, Any]) -> Any:
         value.__kwdefaults__ = _substitute(value.__kwdefaults__, originals)
     for key, member in _members_of(value).items():
         if (replaced := _substitute(member, originals)) is not member:
-            _attributes_of(value)[key] = replaced
+            attributes_of(value)[key] = replaced
     return value
 
 

@@ -34,6 +34,7 @@ from ._executor_objects import (
     _skein_new,
     cell_value,
     definition_key,
+    describe_settings,
     describe_value,
     is_class,
     is_random_generator,
@@ -224,6 +225,7 @@ class _FingerprintPickler(SendingPickler):
     """Ignores the state of a module's random generators, as drawing does not set a variable."""
 
     has_generator = False
+    has_failed = False
 
     def reduce_value(self, value: Any) -> Any:
         reduced = super().reduce_value(value)
@@ -252,7 +254,7 @@ class _Variable:
         self.has_generator = pickler.has_generator
         #: The mutable objects in it, by ID.
         self.parts: dict[int, Any] = {}
-        if self._digest and not self.is_class and value is not UNBOUND:
+        if not pickler.has_failed and not self.is_class and value is not UNBOUND:
             memo: Any = pickler.memo
             self.parts = {id(each): each for _, each in memo.copy().values() if _is_mutable(each)}
 
@@ -274,7 +276,8 @@ class _Variable:
             pickler.dump(self.sent)
         except Exception:
             # Pickling its group reports the error.
-            return b"", pickler
+            pickler.has_failed = True
+            return describe_settings(self.value).encode(), pickler
         return file.hash.digest(), pickler
 
 
@@ -411,7 +414,7 @@ class _PickledGroup:
             data=b"" if self.file else payload.data,
             file=payload.digest if self.file else b"",
             problem=problem,
-            description=describe_value(first.value),
+            description=(describe_settings if problem else describe_value)(first.value),
             is_class=first.is_class,
             has_generator=any(each.has_generator for each in members),
             may_be_reseeded=any(
