@@ -81,6 +81,8 @@ def call(function, *args):
 class Case(unittest.TestCase):
     def setUp(self):
         warnings.simplefilter("error", RuntimeWarning)
+        # The tests of a crash and of a reload end the shared executor's process.
+        warnings.filterwarnings("ignore", "The executor's only process was replaced")
 
 
 class Modules(Case):
@@ -212,7 +214,8 @@ class Modules(Case):
     def test_an_unchanged_table_is_not_pickled_again(self):
         module = load("table", "ROWS = list(range(50_000))\ndef last(): return ROWS[-1]")
         self.assertEqual(call(module.last), 49_999)
-        with mock.patch("skein._executor_variables.DigestWriter", side_effect=AssertionError):
+        tracker = type(executor._pickler._project).__module__
+        with mock.patch(f"{tracker}.DigestWriter", side_effect=AssertionError):
             self.assertEqual(call(module.last), 49_999)
         module.ROWS[-1] = 0
         self.assertEqual(call(module.last), 0)
