@@ -81,6 +81,17 @@ export interface Execution {
    * @default all succeeded
    */
   readonly needEnds?: Readonly<Record<string, NeedEnd>>;
+  /**
+   * Set for a Python function that gets and returns values with their types
+   * (`core/lib/value-types.ts`). `needs` has those of each dependency's outputs.
+   */
+  readonly types?: {
+    readonly params: Json;
+    readonly item: Json;
+    readonly needs: Readonly<Record<string, Json>>;
+  };
+  /** Names a whole float that a Python function gets as an integer, because it has no `types`. */
+  readonly untyped?: string;
   /** If the module has `foreach`, the item that this execution processes. */
   readonly item?: ExecutionItem;
   /** The input files, each with the environment variable that gives the command their path. */

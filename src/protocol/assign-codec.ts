@@ -100,9 +100,10 @@ export function assignFields(item: AssignItem): unknown[] {
 function lastFields(
   written: unknown,
   needEnds: unknown,
-  { memory, idempotencyKey, secrets, reusablePackages, submitter }: AssignItem,
+  { memory, idempotencyKey, secrets, reusablePackages, submitter, item }: AssignItem,
 ): unknown[] {
-  if (secrets !== undefined || reusablePackages !== undefined || submitter !== undefined) {
+  const types = item?.source.type === 'value' ? item.source.types : undefined;
+  if ((secrets ?? reusablePackages ?? submitter ?? types) !== undefined) {
     const list = secrets?.list.map(({ name, count, sealed }) => [name, count, ...sealed]) ?? [];
     const fields = [
       written,
@@ -112,6 +113,7 @@ function lastFields(
       secrets?.version ?? '',
       list,
     ];
+    if (types !== undefined) return [...fields, reusablePackages ?? [], submitter ?? '', types];
     if (submitter !== undefined) return [...fields, reusablePackages ?? [], submitter];
     return reusablePackages === undefined ? fields : [...fields, reusablePackages];
   }
@@ -159,7 +161,8 @@ export function readAssign(r: Reader): AssignItem {
   const idempotencyKey = r.remaining === 0 ? '' : r.text();
   const secrets = r.remaining === 0 ? undefined : { version: r.string(), list: r.list(readSecret) };
   const reusablePackages = r.remaining === 0 ? [] : r.strings(REUSABLE_PACKAGES_MAX);
-  const submitter = r.remaining === 0 ? undefined : r.string();
+  const submitter = r.remaining === 0 ? '' : r.string();
+  const types = r.remaining === 0 ? null : r.json();
   const ended = {
     ...claim,
     ...(needEnds.length === 0 ? {} : { needEnds }),
@@ -167,11 +170,16 @@ export function readAssign(r: Reader): AssignItem {
     ...(idempotencyKey === '' ? {} : { idempotencyKey }),
     ...(secrets === undefined || secrets.version === '' ? {} : { secrets }),
     ...(reusablePackages.length > 0 && { reusablePackages }),
-    ...(submitter !== undefined && { submitter }),
+    ...(submitter !== '' && { submitter }),
   };
   const { item } = claim;
-  if (written === null || item?.source.type !== 'value') return ended;
-  return { ...ended, item: { ...item, source: { ...item.source, written } } };
+  if ((written ?? types) === null || item?.source.type !== 'value') return ended;
+  const source = {
+    ...item.source,
+    ...(written !== null && { written }),
+    ...(types !== null && { types }),
+  };
+  return { ...ended, item: { ...item, source } };
 }
 
 function readSecret(r: Reader): SealedSecret {

@@ -13,6 +13,7 @@ import type { AssignItem, WorkMessage } from './messages.ts';
 import { PACKS_LEVEL } from '../core/cell/spec/level.ts';
 import { LEGACY_VALUES_PER_MODULE_BYTES_MAX } from '../core/cell/spec/limits.ts';
 import { utf8Length } from '../core/lib/json-text.ts';
+import { withoutTypes } from '../core/lib/value-types.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(given: Command, level: number): Command {
@@ -123,6 +124,18 @@ export function withoutPackages<M extends Command | WorkMessage>(message: M): M 
     return packages === undefined ? item : { ...item, outcome };
   });
   return items === message.items ? message : { ...message, items };
+}
+
+/** Removes the types of values from assignments to nodes below level 6. */
+export function withoutValueTypes(message: WorkMessage): WorkMessage {
+  if (message.type !== 'assign') return message;
+  const items = message.items.map((claim): AssignItem => {
+    const needs = claim.needs.map(withoutTypes);
+    if (claim.item?.source.type !== 'value') return { ...claim, needs };
+    const { types: _types, ...source } = claim.item.source;
+    return { ...claim, needs, item: { ...claim.item, source } };
+  });
+  return { ...message, items };
 }
 
 /** Removes idempotency keys from assignments to older nodes, which compute the key themselves. */

@@ -9,6 +9,7 @@ import {
   withoutLogDetails,
   withoutNeedEnds,
   withoutLargeValues,
+  withoutValueTypes,
 } from './downgrade.ts';
 import { encodeMessage } from './message-bytes.ts';
 import { workMessage, type WorkMessage } from './messages.ts';
@@ -30,7 +31,7 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
 export function encodeWork(given: WorkMessage, level: number): Uint8Array {
   const message = level >= PACKS_LEVEL ? given : withoutLargeValues(given);
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
-  const plain = level >= 6 ? keyed : withoutPackages(keyed);
+  const plain = level >= 6 ? keyed : withoutValueTypes(withoutPackages(keyed));
   const latest = level >= 3 ? plain : beforeLevel3(plain);
   const recent = level >= 2 ? latest : withoutNeedEnds(latest);
   const said = level >= 1 ? recent : messageAtLevel0(recent);

@@ -278,6 +278,8 @@ const foreachSource = union({
     fields: added(3, names),
     /** If only some items were selected, the index of each in the whole list. */
     indexes: added(6, values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
+    /** For a Python function, the types of each item (`core/lib/value-types.ts`). */
+    types: added(6, jsonList(limits.FOREACH_ITEMS_MAX)),
   }),
 });
 

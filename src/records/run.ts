@@ -197,6 +197,10 @@ export const runRest = struct({
   noCache: added(6, flag),
   /** The modules that execute and replace their cached results (`core/cell/cache/bypass.ts`). */
   repeats: added(6, list(repeatedModule, limits.MODULES_PER_RUN_MAX)),
+  /** Whether the run's Python functions get and return values with their types (`core/lib/value-types.ts`). */
+  keepsTypes: added(6, flag),
+  /** The text of each parameter that is a whole float or a large integer, if the run keeps types. */
+  typedParams: added(6, textMap(text(limits.ENV_VALUE_LENGTH_MAX), limits.ENTRIES_PER_RECORD_MAX)),
 });
 
 export type RunPolicy = Infer<typeof runPolicy>;

@@ -117,6 +117,7 @@ scenario('the Python client', { skip }, async (cluster, step, t) => {
     'it submits, and reads results, logs and artifacts',
     async () => void (await cases('runs.py')),
   );
+  await step('numbers keep their types', async () => void (await cases('number_types.py')));
   await step(
     'it sends the same files as the command line',
     async () => void (await cases('files.py')),

@@ -9,6 +9,40 @@ import type { Json } from '../../records/json.ts';
 export interface SpelledValue {
   readonly value: Json;
   readonly written?: Json;
+  /**
+   * Has the shape of `value`, with `true` for each string that was written as an integer. It is
+   * omitted if there is no such string, and is never stored.
+   */
+  readonly largeIntegers?: Json;
+}
+
+export interface SpelledList {
+  readonly values: readonly Json[];
+  readonly written?: readonly Json[];
+  readonly largeIntegers?: Json;
+}
+
+/** Returns an element of a list, or a field of a map. */
+export function memberOf(
+  { value, written = value, largeIntegers = null }: SpelledValue,
+  key: string | number,
+): SpelledValue {
+  const at = (whole: Json): Json => (whole as Readonly<Record<string, Json>> | null)?.[key] ?? null;
+  const large = at(largeIntegers);
+  return {
+    value: at(value),
+    written: at(written),
+    ...(large !== null && { largeIntegers: large }),
+  };
+}
+
+export function listAsValue({ values, ...spelling }: SpelledList): SpelledValue {
+  return { ...spelling, value: values };
+}
+
+/** The value must be a list. */
+export function valueAsList({ value, ...spelling }: SpelledValue): SpelledList {
+  return { ...spelling, values: value } as SpelledList;
 }
 
 /** Whether JavaScript prints this number exactly as it is spelled in `text`. */
@@ -29,30 +63,41 @@ export function numberOrText(text: string): number | string {
   return isHeld ? value : text;
 }
 
-export function spelledList(items: readonly SpelledValue[]): {
-  readonly values: readonly Json[];
-  readonly written?: readonly Json[];
-} {
-  const values = items.map(({ value }) => value);
-  return items.some(({ written }) => written !== undefined)
-    ? { values, written: items.map(({ value, written = value }) => written) }
-    : { values };
+export function spelledList(items: readonly SpelledValue[]): SpelledList {
+  return valueAsList(collected(items, (parts) => parts));
 }
 
 export function spelledMap(entries: readonly (readonly [string, SpelledValue])[]): SpelledValue {
-  const value = Object.fromEntries(entries.map(([key, item]) => [key, item.value]));
-  return entries.some(([, { written }]) => written !== undefined)
-    ? {
-        value,
-        written: Object.fromEntries(
-          entries.map(([key, item]) => [key, item.written ?? item.value]),
-        ),
-      }
-    : { value };
+  return collected(
+    entries.map(([, item]) => item),
+    (parts) => Object.fromEntries(entries.map(([key], at) => [key, parts[at]!])),
+  );
+}
+
+function collected(items: readonly SpelledValue[], join: (parts: Json[]) => Json): SpelledValue {
+  return {
+    value: join(items.map(({ value }) => value)),
+    ...(items.some(({ written }) => written !== undefined) && {
+      written: join(items.map(({ value, written = value }) => written)),
+    }),
+    ...(items.some(({ largeIntegers }) => largeIntegers !== undefined) && {
+      largeIntegers: join(items.map(({ largeIntegers = null }) => largeIntegers)),
+    }),
+  };
+}
+
+/** Whether `text` is a decimal integer that JavaScript may round. */
+export function isLargeInteger(text: string): boolean {
+  return /^[+-]?\d+$/.test(text) && !Number.isSafeInteger(Number(text));
 }
 
 export function spelledNumber(text: string): SpelledValue {
-  return isAsWritten(text) ? { value: Number(text) } : { value: numberOrText(text), written: text };
+  if (isAsWritten(text)) return { value: Number(text) };
+  return {
+    value: numberOrText(text),
+    written: text,
+    ...(isLargeInteger(text) && { largeIntegers: true }),
+  };
 }
 
 type Reviver = (key: string, value: unknown, context: { readonly source?: string }) => unknown;
@@ -73,17 +118,21 @@ export function parseSpelled(text: string): SpelledValue {
     ? text.replaceAll(stringOrNumber, (found) => (found.startsWith('"') ? found : `"${found}"`))
     : text;
   let isNoted = false;
+  let hasLarge = false;
   const reading =
     (ofNumber: (source: string) => Json): Reviver =>
     (_key, value, { source }) => {
       if (typeof value !== 'number' || source === undefined || isAsWritten(source)) return value;
       isNoted = true;
+      hasLarge ||= isLargeInteger(source);
       return ofNumber(source);
     };
-  const written = JSON.parse(json, reading((source) => source) as () => unknown) as Json;
-  return isNoted
-    ? { value: JSON.parse(json, reading(numberOrText) as () => unknown) as Json, written }
-    : { value: written };
+  const parsed = (ofNumber: (source: string) => Json): Json =>
+    JSON.parse(json, reading(ofNumber) as () => unknown) as Json;
+  const written = parsed((source) => source);
+  if (!isNoted) return { value: written };
+  const spelled = { value: parsed(numberOrText), written };
+  return hasLarge ? { ...spelled, largeIntegers: parsed(isLargeInteger) } : spelled;
 }
 
 /**
@@ -95,7 +144,23 @@ export function parseAsWritten(text: string): Json {
   return written;
 }
 
+/**
+ * Preserves the spelling of the numeric `params` in a request, so that `3.10` stays `3.10` until
+ * the pipeline determines its type.
+ * @param text The JSON from which `body` was parsed.
+ */
+export function withWrittenParams(body: unknown, text: string): unknown {
+  const { params } = (body ?? {}) as Readonly<Record<string, unknown>>;
+  if (!/\d/.test(JSON.stringify(params ?? null))) return body;
+  const { params: written } = parseAsWritten(text) as Readonly<Record<string, Json>>;
+  return { ...(body as object), params: written };
+}
+
 const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
+
+export function isJsonNumber(text: string): boolean {
+  return jsonNumber.test(text);
+}
 
 /**
  * Returns a value that `JSON.stringify` emits as the number spelled in `text`, or as a string if

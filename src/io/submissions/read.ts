@@ -2,8 +2,8 @@
  * Parses a submission from JSON into a validated run specification. This code runs on any thread.
  */
 import { parse } from 'secure-json-parse';
-import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
-import { parseAsWritten } from '../../core/lib/spelled-numbers.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { withWrittenParams } from '../../core/lib/spelled-numbers.ts';
 import { SkeinError } from '../../errors.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
@@ -53,22 +53,12 @@ export function parseSubmission(bytes: Uint8Array): unknown {
   const decoded = decodeText(bytes);
   if ('fault' in decoded) throw new SkeinError('REQUEST_INVALID', `The body ${decoded.fault}`);
   try {
-    return withWrittenParams(parse(decoded.text), decoded.text);
+    const body = parse(decoded.text) as { readonly pipeline?: unknown } | null;
+    return typeof body?.pipeline === 'string' ? withWrittenParams(body, decoded.text) : body;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     throw new SkeinError('REQUEST_INVALID', `The body is not valid JSON: ${message.slice(0, 300)}`);
   }
-}
-
-/**
- * Preserves the spelling of numeric parameters, so that `3.10` stays `3.10` until the pipeline
- * determines its type.
- */
-function withWrittenParams(body: unknown, text: string): unknown {
-  const { pipeline, params } = (body ?? {}) as Readonly<Record<string, unknown>>;
-  if (typeof pipeline !== 'string' || !/\d/.test(JSON.stringify(params ?? null))) return body;
-  const { params: written } = parseAsWritten(text) as Readonly<Record<string, Json>>;
-  return { ...(body as object), params: written };
 }
 
 /** @throws SkeinError REQUEST_INVALID, and the errors of `compile`. */

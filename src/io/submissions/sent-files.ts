@@ -114,7 +114,11 @@ function refuseOtherFiles(pipeline: Pipeline): void {
 
 /** Returns the file parameters whose values are still paths on the client. */
 function paramsWithPaths(pipeline: Pipeline, given: Readonly<Record<string, Json>>): object[] {
-  const values = resolveParams(pipeline, given);
+  // The compiler fills in the computed defaults that are not given.
+  const declared = Object.entries(pipeline.params).map(
+    ([name, spec]) => [name, spec.computed ? { ...spec, required: false } : spec] as const,
+  );
+  const values = resolveParams({ ...pipeline, params: Object.fromEntries(declared) }, given);
   return Object.entries(pipeline.params).flatMap(([name, { type }]) => {
     const files = isFileType(type) ? readGivenFiles(values[name] ?? null, type) : undefined;
     return files?.from === 'paths' ? [{ name, type, paths: files.paths }] : [];

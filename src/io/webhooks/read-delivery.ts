@@ -5,6 +5,7 @@ import type { WebhookProvider, WebhookSettings } from '../../records/automation/
 import type { Json } from '../../records/json.ts';
 import { giteaHeaderOf, headerOf, payloadOf, type Delivery } from './delivery.ts';
 import { isSelected } from './ref-patterns.ts';
+import { parseAsWritten } from '../../core/lib/spelled-numbers.ts';
 
 export interface Push {
   /** The full name of the branch or tag. */
@@ -38,13 +39,19 @@ export function readDelivery(
   if (settings.events.length > 0 && !settings.events.includes(event))
     return `the event ${quoted(event)} is not in \`events\` (${settings.events.join(', ')})`;
   const push = event === 'push' ? pushOf(json) : undefined;
-  return (push && whyIgnored(push, settings)) ?? { payload, push, params: mapped(settings, json) };
+  return (
+    (push && whyIgnored(push, settings)) ?? {
+      payload,
+      push,
+      params: mapped(settings, json, payload),
+    }
+  );
 }
 
 /** Returns undefined if the payload is not JSON, which matters only if a field is needed. */
-function parse(payload: Uint8Array): Json | undefined {
+function parse(payload: Uint8Array, read: (text: string) => Json = JSON.parse): Json | undefined {
   try {
-    return JSON.parse(new TextDecoder().decode(payload)) as Json;
+    return read(new TextDecoder().decode(payload));
   } catch {
     return undefined;
   }
@@ -95,13 +102,23 @@ function whyIgnored({ ref, commit }: Push, settings: WebhookSettings): string | 
 }
 
 /** A field that is null leaves its parameter as it was registered. A missing one is an error. */
-function mapped({ params }: WebhookSettings, json: Json | undefined): Record<string, Json> {
+function mapped(
+  { params }: WebhookSettings,
+  json: Json | undefined,
+  payload: Uint8Array,
+): Record<string, Json> {
+  let written: Json | undefined;
+  // Only its text shows whether a whole number is a float, such as `1.0`.
+  const typed = (value: Json, path: string): Json =>
+    Number.isInteger(value)
+      ? (fieldOf((written ??= parse(payload, parseAsWritten)), path) ?? value)
+      : value;
   const entries = Object.entries(params).flatMap(([param, path]) => {
     const value = fieldOf(json, path);
     if (value === null) return [];
     const fault =
       json === undefined ? 'cannot be read, because the payload is not JSON' : faultOf(value);
-    if (fault === undefined) return [[param, value!] as const];
+    if (fault === undefined) return [[param, typed(value!, path)] as const];
     throw new SkeinError('PARAM_INVALID', `parameter \`${param}\`: the field \`${path}\` ${fault}`);
   });
   return Object.fromEntries(entries);

@@ -33,7 +33,7 @@ import { refuseCachedNodeName } from './cached-node-name.ts';
 import { resolveGit, type GitContextOptions } from './git-context.ts';
 import { expandPipeline, expandReusableForParams } from '../load.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
-import { withWrittenNumbers, writtenNumbers } from '../params/number-params.ts';
+import { withWrittenNumbers, writtenNumbers, typedParams } from '../params/number-params.ts';
 import { explicitParams } from '../params/given.ts';
 import { placeholdersFor } from '../params/placeholders.ts';
 import type { Params } from '../params/spec.ts';
@@ -52,6 +52,7 @@ import { withEmptyTrigger } from './trigger-context.ts';
 import { withoutExecution } from './waits.ts';
 import { checkSecretUses, secretsLister } from './secrets.ts';
 import { withheldWarnings } from './strict-cache.ts';
+import { withNumberTypes } from '../../core/cell/spec/python/number-types.ts';
 
 /** The files of a pipeline that has no directory, which its client sent instead. */
 export interface SentFiles extends Pick<AttachedFiles, 'sources' | 'cacheHints'> {
@@ -155,7 +156,13 @@ async function settleParams(
   typed: Params,
   { isOnlySeen = false, only = [], onDoubt, beside }: CompileOptions,
   reader: GitReader | undefined,
-): Promise<{ readonly pipeline: Pipeline; readonly resolved: Params; readonly standIns: Params }> {
+): Promise<{
+  readonly pipeline: Pipeline;
+  readonly resolved: Params;
+  readonly standIns: Params;
+  /** The given values and the computed defaults, before their conversion. */
+  readonly texts: Params;
+}> {
   const fill = async (pipeline: Pipeline, given: Params) =>
     reader === undefined
       ? { pipeline, given }
@@ -170,7 +177,7 @@ async function settleParams(
   );
   const { pipeline, given } = await fill(expanded, Object.fromEntries(kept));
   const resolved = resolveParams(pipeline, given);
-  return { pipeline: onlyModules(pipeline, only, resolved), resolved, standIns };
+  return { pipeline: onlyModules(pipeline, only, resolved), resolved, standIns, texts: given };
 }
 
 /** Returns the values of the parameters that the reusable pipelines of generated modules add. */
@@ -201,7 +208,12 @@ async function compileWith(
   const isUnfetched = whole.remote !== undefined && checkout === undefined;
   const reader = gitReaderOf(whole, options, checkout);
   const defaults = isUnfetched && beside === undefined ? undefined : reader;
-  const { pipeline, resolved, standIns } = await settleParams(whole, given, options, defaults);
+  const { pipeline, resolved, standIns, texts } = await settleParams(
+    whole,
+    given,
+    options,
+    defaults,
+  );
   const wanted = await findParamFiles(pipeline, resolved, given, files);
   // Report every error that can be found locally before uploading any files.
   const source =
@@ -301,7 +313,7 @@ async function compileWith(
   for (const field of pipelineFields) Object.assign(spec, field.compile?.(expanded, context));
   refuseCachedNodeName(spec);
   for (const warning of withheldWarnings(spec, bundled)) warn?.(warning);
-  return spec;
+  return withNumberTypes(spec, typedParams(pipeline.params, texts));
 }
 
 function fileWarnings(wanted: readonly ParamFiles[], source: FoundSource | undefined): string[] {

@@ -68,6 +68,7 @@ export function withItems(module: ModuleSpec, source: List, places: readonly num
     ...(!isRewritable(module) && indexes.some((index, at) => index !== at) && { indexes }),
     values: chosen(source.values),
     ...(source.written === undefined ? {} : { written: chosen(source.written) }),
+    ...(source.types && { types: chosen(source.types) }),
     ...(source.requires === undefined ? {} : { requires: chosen(source.requires) }),
   };
   const excused = places.flatMap((place, at) =>

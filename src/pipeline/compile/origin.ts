@@ -81,8 +81,12 @@ export function textOf({ origin, bundles }: RunSpec): string | FilesRef | undefi
 }
 
 /** Returns the parameters of a run in a form that can be submitted again. */
-export function paramsForRerun({ params, origin }: RunSpec): Readonly<Record<string, Json>> {
-  return { ...declaredParams(params), ...origin?.written };
+export function paramsForRerun({
+  params,
+  origin,
+  typedParams,
+}: RunSpec): Readonly<Record<string, Json>> {
+  return { ...declaredParams(params), ...typedParams, ...origin?.written };
 }
 
 /** Returns the parameters of a trigger's run that have real values. */

@@ -9,6 +9,8 @@ import type { ResumedModule, Resumes } from '../../records/run.ts';
 import { compareModules, type IgnoredPart } from './resume-changes.ts';
 import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.ts';
 import { usesImages } from '../../core/cell/images/pins.ts';
+import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
+import { typedNumbersText } from '../../core/lib/value-types.ts';
 
 /** One of the two runs that are compared. */
 export interface ComparedRun {
@@ -265,7 +267,8 @@ function unsettledModules(
 function changedParams(now: RunSpec, then: RunSpec): ReadonlySet<string> {
   const hasChanged = (name: string): boolean =>
     Object.hasOwn(then.params, name)
-      ? paramDigest(now, name) !== paramDigest(then, name)
+      ? paramDigest(now, name) !== paramDigest(then, name) ||
+        typeOfParam(now, name) !== typeOfParam(then, name)
       : now.params[name] !== null;
   return new Set(Object.keys(now.params).filter(hasChanged));
 }
@@ -281,7 +284,11 @@ function itemKeys({ files }: ComparedRun, { foreach }: ModuleSpec): readonly str
   const source = foreach?.source;
   if (source?.type === 'param') return files.get(source.param);
   if (source?.type !== 'list') return undefined;
-  return source.values.map((value, at) => jsonText([value, source.written?.[at] ?? value]));
+  return source.values.map(
+    (value, at) =>
+      jsonText([value, source.written?.[at] ?? value]) +
+      typedNumbersText(value, source.types?.[at]),
+  );
 }
 
 /** Pairs each item with an equal earlier item that succeeded. See `ResumedModule.items`. */

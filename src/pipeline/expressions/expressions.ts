@@ -35,6 +35,7 @@ import { triggerValues } from './trigger-values.ts';
 import type { TriggerFacts } from '../../ports/conditions.ts';
 import { executionContexts } from '../../records/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
+import { compareExactly } from './large-integers.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged
@@ -112,10 +113,19 @@ export function evaluateEnv(
 class MeteredEvaluator extends Evaluator {
   readonly #meter: Meter;
   #parent: Expr | undefined;
+  /** The operands of the comparisons in progress. */
+  readonly #operands: Value[] = [];
 
   constructor(meter: Meter, ...rest: ConstructorParameters<typeof Evaluator>) {
     super(...rest);
     this.#meter = meter;
+  }
+
+  override visitBinary(binary: Binary): Value {
+    const rounded = super.visitBinary(binary);
+    const [left, right] = this.#operands.splice(-2);
+    const exact = compareExactly(binary, left!, right!);
+    return exact === undefined ? rounded : new data.BooleanData(exact);
   }
 
   protected override eval(expression: Expr): Value {
@@ -123,7 +133,10 @@ class MeteredEvaluator extends Evaluator {
     this.#parent = expression;
     const value = super.eval(expression);
     this.#parent = parent;
-    if (parent instanceof Binary) chargeCaseFolding(this.#meter, value);
+    if (parent instanceof Binary) {
+      chargeCaseFolding(this.#meter, value);
+      this.#operands.push(value);
+    }
     const size =
       value instanceof FilteredArray
         ? value.values().length

@@ -57,7 +57,7 @@ export function meteredFunctions(meter: Meter, more: Functions): Map<string, Fun
     fromjson: (value) => {
       const text = value.coerceString();
       if (parsed?.text !== text) parsed = { text, noted: parseJson(meter, text) };
-      return dataOf(meter, parsed.noted.value, parsed.noted.written);
+      return dataOf(meter, parsed.noted.value, parsed.noted.written, parsed.noted.largeIntegers);
     },
     join: (list, separator?: Value) => new data.StringData(join(meter, list, separator)),
     format: (form, ...values) => new data.StringData(format(meter, form.coerceString(), values)),

@@ -362,7 +362,7 @@ function collect(
   }
 }
 
-function childrenOf(expression: Expr): Expr[] {
+export function childrenOf(expression: Expr): Expr[] {
   if (expression instanceof Grouping) return [expression.group];
   if (expression instanceof Unary) return [expression.expr];
   if (expression instanceof Binary) return [expression.left, expression.right];

@@ -9,6 +9,7 @@ import {
   spelledMap,
   rawNumber,
   type SpelledValue,
+  listAsValue,
 } from '../../core/lib/spelled-numbers.ts';
 import { CHARACTERS_PER_STEP, type Meter } from './meter.ts';
 
@@ -119,13 +120,19 @@ class WrittenNumber extends data.NumberData {
   }
 }
 
+/** An integer that is too large for a number. It behaves as the string of its digits. */
+class LargeInteger extends data.StringData {}
+
 export function dataOf(
   meter: Meter,
   value: Json | undefined,
   written: Json | undefined = value,
+  largeIntegers?: Json,
 ): Value {
   if (value === null || value === undefined) return new data.Null();
-  if (typeof value === 'string') return new data.StringData(value);
+  if (typeof value === 'string')
+    return largeIntegers === true ? new LargeInteger(value) : new data.StringData(value);
+  const large = largeIntegers as JsonMap | null | undefined;
   if (typeof value === 'number')
     return typeof written === 'string'
       ? new WrittenNumber(value, written)
@@ -135,7 +142,7 @@ export function dataOf(
     return new LazyList(() => {
       meter.charge(value.length * STEPS_PER_VALUE);
       return (value as readonly Json[]).map((item, at) =>
-        dataOf(meter, item, (written as readonly Json[])[at]),
+        dataOf(meter, item, (written as readonly Json[])[at], large?.[at]),
       );
     });
   return new LazyMap(
@@ -143,7 +150,7 @@ export function dataOf(
     () => Object.keys(value),
     (name) =>
       Object.hasOwn(value, name)
-        ? dataOf(meter, (value as JsonMap)[name], (written as JsonMap)[name])
+        ? dataOf(meter, (value as JsonMap)[name], (written as JsonMap)[name], large?.[name])
         : undefined,
   );
 }
@@ -170,12 +177,9 @@ export function spelledValueOf(meter: Meter, value: Value): SpelledValue {
   meter.charge(STEPS_PER_VALUE);
   if (value instanceof data.Dictionary)
     return spelledMap(value.pairs().map((pair) => [pair.key, spelledValueOf(meter, pair.value)]));
-  if (value instanceof data.Array) {
-    const { values, written } = spelledList(
-      value.values().map((item) => spelledValueOf(meter, item)),
-    );
-    return written === undefined ? { value: values } : { value: values, written };
-  }
+  if (value instanceof data.Array)
+    return listAsValue(spelledList(value.values().map((item) => spelledValueOf(meter, item))));
+  if (value instanceof LargeInteger) return { value: value.value, largeIntegers: true };
   return value instanceof WrittenNumber
     ? { value: value.value, written: value.text }
     : { value: primitiveOf(value) };

@@ -1,4 +1,6 @@
 /** Evaluates a parameter's default that is an expression over `git` and other parameters. */
+import type { Expr } from '@actions/expressions';
+import { Literal } from '@actions/expressions/ast';
 import { SkeinError } from '../../errors.ts';
 import type { Json } from '../../records/json.ts';
 import type { GitFacts } from '../../records/run.ts';
@@ -6,11 +8,20 @@ import { Scope } from '../expressions/expressions.ts';
 import { gitNames, gitValues, whyUnknown } from '../expressions/git-values.ts';
 import { Meter } from '../expressions/meter.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
-import { parseExpression, parseTemplate } from '../expressions/syntax.ts';
-import { dataOf, LazyMap, textOf } from '../expressions/values.ts';
+import { parseExpression, parseTemplate, childrenOf } from '../expressions/syntax.ts';
+import { dataOf, LazyMap, textOf, type Value } from '../expressions/values.ts';
 import { quote } from '../text/problems.ts';
 import { paramValue } from './resolve.ts';
-import { GIVEN, isGiven, type Params, type ParamSpecs, type UnknownDefault } from './spec.ts';
+import {
+  GIVEN,
+  isGiven,
+  type Params,
+  type ParamSpecs,
+  type UnknownDefault,
+  type ParamType,
+} from './spec.ts';
+import { typeOfNumber } from '../../core/lib/value-types.ts';
+import { isLargeInteger } from '../../core/lib/spelled-numbers.ts';
 
 export interface DefaultSources {
   readonly specs: ParamSpecs;
@@ -65,9 +76,14 @@ export function computedDefault(
       : undefined,
   );
   try {
-    const texts = parseTemplate(template).map(({ kind, text }) =>
-      kind === 'literal' ? text : textOf(meter, scope.evaluate(parseExpression(text))),
-    );
+    const texts = parseTemplate(template).map(({ kind, text }, _at, { length }) => {
+      if (kind === 'literal') return text;
+      const expression = parseExpression(text);
+      const result = scope.evaluate(expression);
+      const written = literalText(expression, result);
+      const plain = textOf(meter, result);
+      return length === 1 ? typedText(plain, written ?? '', specs[name]!.type) : plain;
+    });
     const value = meter.join(texts);
     if (value !== '' || specs[name]!.type === 'string') return { value };
     return { unknown: 'its default has no value for this run' };
@@ -76,6 +92,22 @@ export function computedDefault(
     const message = `parameter ${quote(name)}: \`default\` cannot be evaluated: ${(error as Error).message}`;
     throw new SkeinError('PARAM_INVALID', message, {}, { cause: error });
   }
+}
+
+/** Returns the text of the literal in an expression from which `value` comes, if it comes from one. */
+function literalText(expression: Expr, value: Value): string | undefined {
+  if (expression instanceof Literal)
+    return expression.literal === value ? expression.token.lexeme : undefined;
+  return childrenOf(expression)
+    .map((part) => literalText(part, value))
+    .find(Boolean);
+}
+
+/** Restores the type of a numeric default. Commands get `1` for `1e0`, and Python gets a float. */
+function typedText(plain: string, written: string, type: ParamType): string {
+  if ((type === 'number' || type === 'integer') && isLargeInteger(written)) return written;
+  const isFloat = type === 'number' && written !== '' && typeOfNumber(written) !== 0;
+  return isFloat && /^-?\d+$/.test(plain) ? `${plain}e0` : plain;
 }
 
 /**
@@ -99,7 +131,11 @@ export function withoutDefaults(
   }
   const differs = ([name, value]: readonly [string, Json]): boolean => {
     const found = computedDefault(name, { specs, given, values, git });
-    return !('value' in found) || typeof value === 'object' || found.value !== String(value);
+    return (
+      !('value' in found) ||
+      typeof value === 'object' ||
+      ![String(value), `${value}e0`].includes(found.value)
+    );
   };
   // A value that is kept counts as given, which can change the other defaults.
   for (;;) {

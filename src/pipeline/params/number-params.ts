@@ -4,7 +4,7 @@
  * its original text.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
-import { isAsWritten } from '../../core/lib/spelled-numbers.ts';
+import { isAsWritten, isLargeInteger } from '../../core/lib/spelled-numbers.ts';
 import {
   hasExpression,
   parseStepCondition,
@@ -13,6 +13,7 @@ import {
   type TemplatePart,
 } from '../expressions/syntax.ts';
 import type { ParamSpec } from './spec.ts';
+import { typeOfNumber } from '../../core/lib/value-types.ts';
 
 type Texts = ReadonlyMap<string, string>;
 
@@ -30,9 +31,31 @@ export function writtenNumbers(
     if (type !== 'number') continue;
     const value = (Object.hasOwn(given, name) ? given[name] : undefined) ?? written;
     const text = typeof value === 'string' ? value.trim() : '';
-    // Only plain decimals such as `3.10` keep their spelling. Other forms are normalised, so `1e3`
-    // becomes `1000`.
-    if (/^-?(?:0|[1-9]\d*)\.\d+$/.test(text) && !isAsWritten(text)) texts.set(name, text);
+    // Only plain decimals such as `3.10` and large integers keep their spelling. Other forms are
+    // normalised, so `1e3` becomes `1000`.
+    if (/^-?(?:(?:0|[1-9]\d*)\.\d+|[1-9]\d{15,99})$/.test(text) && !isAsWritten(text))
+      texts.set(name, text);
+  }
+  return texts;
+}
+
+/** Returns the text of each parameter that is a whole float, such as `1.0`, or a large integer. */
+export function typedParams(
+  params: Readonly<Record<string, ParamSpec>>,
+  given: Readonly<Record<string, Json>>,
+): Record<string, string> {
+  const texts: Record<string, string> = {};
+  for (const [name, spec] of Object.entries(params)) {
+    const value =
+      (Object.hasOwn(given, name) ? given[name] : undefined) ?? spec.written ?? spec.default;
+    if (typeof value !== 'string') continue;
+    const text = value.trim();
+    if (
+      spec.type === 'number'
+        ? typeOfNumber(text) !== 0
+        : spec.type === 'integer' && isLargeInteger(text)
+    )
+      texts[name] = text;
   }
   return texts;
 }

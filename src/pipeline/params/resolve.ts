@@ -5,7 +5,13 @@ import { valueFault } from '../text/map-reader.ts';
 import { didYouMean, quote } from '../text/problems.ts';
 import { suggest } from '../text/suggest.ts';
 import { filesForm, isFileType, readGivenFiles } from './given-files.ts';
-import { paramFault, type ParamSpec, type ParamSpecs, type ParamValue } from './spec.ts';
+import {
+  paramFault,
+  type ParamSpec,
+  type ParamSpecs,
+  type ParamValue,
+  largeInteger,
+} from './spec.ts';
 
 /**
  * Checks parameter names, converts text such as `-p crf=23` to the declared types, and fills in
@@ -91,7 +97,8 @@ function convert(given: Json, spec: ParamSpec): Converted {
 /** Matches decimal numbers and YAML's hex and octal forms, such as `0x1F` and `0o17`. */
 const numeral = /^(?:[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|0x[\da-f]+|0o[0-7]+)$/i;
 
-function toType(given: Json, { type }: ParamSpec): ParamValue | undefined {
+function toType(given: Json, spec: ParamSpec): ParamValue | undefined {
+  const { type } = spec;
   if (type === 'string')
     return typeof given === 'string'
       ? given
@@ -103,6 +110,8 @@ function toType(given: Json, { type }: ParamSpec): ParamValue | undefined {
     const found = /^(?:(true|True|TRUE)|false|False|FALSE)$/.exec(given as string);
     return found === null ? undefined : found[1] !== undefined;
   }
+  const large = typeof given === 'string' ? largeInteger(given.trim(), spec) : undefined;
+  if (large !== undefined) return large;
   const value = typeof given === 'string' && numeral.test(given.trim()) ? Number(given) : given;
   if (typeof value !== 'number' || !Number.isFinite(value)) return undefined;
   return type === 'number' || Number.isSafeInteger(value) ? value : undefined;

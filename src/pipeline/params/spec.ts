@@ -1,6 +1,7 @@
 /** The declaration of a pipeline's parameters, and the values that a run gives them. */
 import type { Json } from '../../records/json.ts';
 import { valueFault } from '../text/map-reader.ts';
+import { isLargeInteger } from '../../core/lib/spelled-numbers.ts';
 
 /** `file` is one file from the submitter's machine. `files` is any number of files with paths. */
 export type ParamType = 'string' | 'integer' | 'number' | 'boolean' | 'file' | 'files';
@@ -65,6 +66,20 @@ export interface KnownParams extends GivenParams {
    * caused by those values are ignored.
    */
   readonly isOnlySeen: boolean;
+}
+
+/** Python refuses to parse longer integers. */
+const INTEGER_DIGITS_MAX = 4300;
+
+/**
+ * Returns the value of an `integer` parameter that a number cannot hold, as a string of digits. It
+ * is undefined for any other text, and outside the parameter's bounds.
+ */
+export function largeInteger(text: string, { type, min, max }: ParamSpec): string | undefined {
+  if (type !== 'integer' || text.length > INTEGER_DIGITS_MAX || !isLargeInteger(text))
+    return undefined;
+  // Bounds are safe integers, so any bound on the same side excludes the value.
+  return (text.startsWith('-') ? min : max) === null ? String(BigInt(text)) : undefined;
 }
 
 /**

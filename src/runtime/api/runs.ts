@@ -217,6 +217,8 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly indexUnread?: true;
   /** Output values by name. */
   readonly values: Readonly<Record<string, Json>>;
+  /** A Python function's `values` as JSON text, if they have lost number types or key order. */
+  readonly valuesJson?: string;
   readonly exitCode: number | null;
   readonly error: ModuleError | null;
   /** The end of the module's log, at most 2 KB. */
@@ -472,6 +474,10 @@ export interface ResultRow {
   /** The combination of a matrix. Any other item is under the key `item`. */
   readonly item: Readonly<Record<string, Json>>;
   readonly values: Readonly<Record<string, Json>>;
+  /** `item` as JSON text with exact numbers and key order, if `item` lacks them. */
+  readonly itemJson?: string;
+  /** The same for `values`. */
+  readonly valuesJson?: string;
   /** Whether the values are missing: an older version dropped them, or they are unavailable. */
   readonly valuesDropped: boolean;
   /** Set if no reachable node has the values. See `ReadOptions.partial`. */

@@ -23,6 +23,7 @@ import type { Timer } from '../../ports/clock.ts';
 import type { ConditionContext, ConditionItem, EvaluateCondition } from '../../ports/conditions.ts';
 import type { NodeContext } from '../context.ts';
 import { stepsPerTurn } from '../turns.ts';
+import { withoutTypes } from '../../core/lib/value-types.ts';
 
 /**
  * The maximum number of decisions per log entry. A decision for a `foreach` module may need 10,000
@@ -190,7 +191,11 @@ function* contextOf(module: ModuleRecord, slice: Slice): Generator<undefined, Co
     const start = neverStarted(run, need) ? { neverStarted: true } : {};
     needs.push([
       name,
-      { outputs: valuesFor(run, specOf(module), need), ...needEnd(run, need), ...start },
+      {
+        outputs: withoutTypes(valuesFor(run, specOf(module), need)),
+        ...needEnd(run, need),
+        ...start,
+      },
     ]);
     if (slice.spent(STEPS_PER_NEED + (run.expansions.get(need)?.count ?? 0))) yield undefined;
   }

@@ -22,13 +22,24 @@ import {
 } from '../../core/cell/cache/scope.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
+import {
+  typesOfOutputs,
+  withoutTypes,
+  typedNumbersText,
+  typeOfNumber,
+  typesOf,
+} from '../../core/lib/value-types.ts';
+import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
 
 export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Execution {
   const { item: own } = item;
   const template = spec.modules[own?.template ?? item.module]!;
   const module = own === null ? template : { ...template, name: `${template.name}[${own.number}]` };
   const needs = Object.fromEntries(
-    module.needs.map((need, position) => [spec.modules[need]!.name, item.needs[position] ?? {}]),
+    module.needs.map((need, position) => [
+      spec.modules[need]!.name,
+      withoutTypes(item.needs[position] ?? {}),
+    ]),
   );
   const trigger = visibleTrigger(spec, templateOf(item));
   return {
@@ -54,6 +65,8 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(spec.keepFailed === true && { keepFailed: true }),
     ...((spec.noCache === true || spec.repeats !== undefined) && { replacesResults: true }),
     needs,
+    ...(template.action.type === 'python' &&
+      (spec.keepsTypes === true ? { types: typesOfClaim(item, spec) } : untypedOf(item, spec))),
     ...(item.needEnds === undefined
       ? {}
       : {
@@ -73,6 +86,30 @@ export function executionOf(item: AssignItem, runId: RunId, spec: RunSpec): Exec
     ...(item.idempotencyKey === undefined && { sharesServiceLogs: true }),
     bundle: (name) => entryOf(spec.bundles, name),
   };
+}
+
+function typesOfClaim(claim: AssignItem, spec: RunSpec): NonNullable<Execution['types']> {
+  const template = templateOf(claim);
+  const source = claim.item?.source;
+  const needs = spec.modules[template]!.needs.map(
+    (need, at) => [spec.modules[need]!.name, typesOfOutputs(claim.needs[at] ?? {})] as const,
+  );
+  return {
+    params: Object.keys(visibleParams(spec, template)).flatMap((name) => [
+      name,
+      typeOfParam(spec, name),
+    ]),
+    item: source?.type === 'value' ? (source.types ?? 0) : 0,
+    needs: Object.fromEntries(needs),
+  };
+}
+
+function untypedOf({ item }: AssignItem, { origin }: RunSpec): Pick<Execution, 'untyped'> {
+  const source = item?.source;
+  if (source?.type === 'value' && typedNumbersText(source.value, typesOf(source)) !== '')
+    return { untyped: 'a float in the item' };
+  const param = Object.entries(origin?.written ?? {}).find(([, text]) => typeOfNumber(text) !== 0);
+  return param === undefined ? {} : { untyped: `parameter ${param[0]}` };
 }
 
 function valueOf(source: ItemSource): SpelledValue {

@@ -123,3 +123,11 @@ test('a payload that is sent as a form is decoded', () => {
     push: { ref: 'refs/heads/a+b&c', commit: after },
   });
 });
+
+test('a whole float in the payload keeps its type', () => {
+  const wanted = readDelivery(
+    { ...plain, params: { a: 'a', b: 'b' } },
+    { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 1.0, "b": 1}') },
+  );
+  assert.deepEqual(typeof wanted === 'object' && wanted.params, { a: '1.0', b: 1 });
+});

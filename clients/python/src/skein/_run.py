@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -95,6 +96,9 @@ class Run:
                     f"The output values of {row['name']} were too large to be kept after the run."
                     " Return large results as artifacts."
                 )
+            for field in ("item", "values"):
+                if f"{field}Json" in row:
+                    row[field] = json.loads(row.pop(f"{field}Json"))
         return rows
 
     def outputs(self, module: str) -> dict[str, Any]:
@@ -102,6 +106,8 @@ class Run:
         found = self._succeeded(module)
         if found["items"] is not None:
             raise ResultError(f"The module {module} has items; read them with results({module!r})")
+        if "valuesJson" in found:
+            return dict(json.loads(found["valuesJson"]))
         return dict(found["values"] or self.results(module)[0]["values"])
 
     def artifacts(self) -> list[Artifact]:

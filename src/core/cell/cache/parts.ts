@@ -12,6 +12,7 @@ import type { FilesRef, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { filesText, paramDigest, sorted } from './released/parts.ts';
 import { level5Fields } from './released/scope.ts';
 import { cacheScope, withheldFile } from './scope.ts';
+import { getsTypes, typeOfParam } from '../spec/python/number-types.ts';
 
 /** The kinds of part. They are hashed, so renaming one invalidates stored keys. */
 export const cachePartKinds = [
@@ -71,12 +72,20 @@ export function specParts(spec: RunSpec, template: number): CachePart[] {
     scope.watchedParams.includes(name)
       ? [part('parameter', name, ''), part('parameter', name, digest, CONTEXT_BITS.params)]
       : [part('parameter', name, digest)];
+  const typeParts = (name: string): CachePart[] => {
+    const type = typeOfParam(spec, name);
+    const unless = scope.watchedParams.includes(name) ? CONTEXT_BITS.params : 0;
+    return type === 0 ? [] : [newPart('parameter', name, jsonText(type), unless)];
+  };
   const nameParts = (name: string, text: string, isNamed: boolean): CachePart[] =>
     isNamed || scope.isFunction ? [part('name', name, text, isNamed ? 0 : CONTEXT_BITS.names)] : [];
   return [
     part('command', '', jsonText(action)),
     ...sorted({ ...spec.env, ...env }).map(([name, value]) => part('variable', name, value)),
     ...sorted(scope.visibleParams).flatMap(([name]) => paramParts(name, paramDigest(spec, name))),
+    ...(getsTypes(spec, module)
+      ? sorted(scope.visibleParams).flatMap(([name]) => typeParts(name))
+      : []),
     ...inputs.flatMap((input) =>
       'param' in input
         ? inputParts(module, input.variable, filesOfParam(spec.params, input.param))
@@ -166,7 +175,7 @@ const subjects: Readonly<Record<CachePart['kind'], (name: string) => string>> = 
   outputs: () => '`outputs`',
   setting: (name) => (name === 'strictCache' ? '`cache: strict`' : `\`${name}\``),
   name: (name) => `the name of the ${name}`,
-  item: () => "the item's file",
+  item: (name) => `the item's ${name || 'file'}`,
   index: () => "the item's index",
 };
 

@@ -18,6 +18,7 @@ import {
   listedFile,
   producersOf,
   valuesFor,
+  itemSource,
 } from '../state/foreach.ts';
 import { valuesDigestOf } from '../state/inputs.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
@@ -28,6 +29,7 @@ import { filesText, itemText, listModules, sorted } from './released/parts.ts';
 import { cacheScope, visibleTrigger } from './scope.ts';
 import { imagesUsedBy } from '../images/pins.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
+import { typedNumbersText, typedJson } from '../../lib/value-types.ts';
 
 /** Returns the parts that all items of a module have in common. Its dependencies must have ended. */
 export function sharedParts(state: CellState, { run, template }: ModuleRecord): CachePart[] {
@@ -62,11 +64,27 @@ export function ownParts(state: CellState, module: ModuleRecord): CachePart[] {
   );
   return [
     part('item', '', itemTextOf(module)),
+    ...itemTypeParts(module),
     ...(namesIndex || (isFunction && !hidesIndex) ? [index] : []),
     ...selectedNameParts(module),
     ...resources,
     ...pairedParts(state, module),
     ...workParts(state, module),
+  ];
+}
+
+/** A result of a released version still counts if only the order of its item's keys was lost. */
+function itemTypeParts(module: ModuleRecord): CachePart[] {
+  if (module.run.spec.keepsTypes !== true || isFiles(specOf(module).foreach!.source)) return [];
+  const item = itemSource(module);
+  if (item.type !== 'value' || item.types === undefined) return [];
+  const { value, types } = item;
+  return [
+    (typedNumbersText(value, types) === '' ? part : newPart)(
+      'item',
+      'type',
+      typedJson(value, types),
+    ),
   ];
 }
 

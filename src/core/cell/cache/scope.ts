@@ -69,6 +69,8 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'repeats',
   // The key has the values that a module gets instead.
   'alignsValues',
+  'keepsTypes',
+  'typedParams',
   // The compiler writes the facts that a module uses into its expressions.
   'git',
   // The key has it only for a module that names it (`visibleTrigger`).

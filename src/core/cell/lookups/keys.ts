@@ -28,6 +28,7 @@ import { indexOfItem } from '../spec/foreach-spec.ts';
 import { keyInEpoch, splitKey } from '../state/cache/result-cache.ts';
 import { currentEpoch } from '../state/cache/epochs.ts';
 import { earlierResource } from './released-resources.ts';
+import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 
 /** The parts of a key that only the executing node knows. */
 export interface NodeFacts {
@@ -111,6 +112,9 @@ function keysOf(
     node.text(facts.secretsVersion ?? secretsVersion(state, spec.secrets));
   if (!mutant(state.hooks, 'cache-ignores-images'))
     for (const { name, id } of images) node.text(name).text(id);
+  // A function that ran without types may have got or returned `1` for `1.0`.
+  const hasTypes = module.run.spec.keepsTypes === true && NUMBER_TYPES_TOOL in capabilities.tools;
+  if (spec.action.type === 'python' && !hasTypes) node.text('untyped');
   const nodeDigest = node.hex();
   const { optional, work, hashOf } = workOf(state, module);
   const epoch = epochOf(state, module, work);

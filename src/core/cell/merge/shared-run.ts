@@ -31,6 +31,7 @@ import { failIfBypassed, takeWait } from './waits.ts';
 import { requeueClaim } from '../rules/attempts.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
 import { valuesKey } from '../state/packs/refs.ts';
+import { typesName } from '../../lib/value-types.ts';
 
 export function takeResults(
   state: CellState,
@@ -128,7 +129,13 @@ function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord
   if (state.level < TABLES_LEVEL || source === undefined || !('module' in source)) return false;
   const listText = ({ outcome }: ModuleRecord): string =>
     jsonText(
-      JSON.parse(JSON.stringify([outcome?.values[source.output], outcome?.files?.[source.output]])),
+      JSON.parse(
+        JSON.stringify([
+          outcome?.values[source.output],
+          outcome?.values[typesName(source.output)],
+          outcome?.files?.[source.output],
+        ]),
+      ),
     );
   for (const [ours, theirs] of pairs(template.run, other, source.module)) {
     if (ours.acceptedFence === theirs.acceptedFence) continue;

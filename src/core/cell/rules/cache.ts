@@ -17,7 +17,7 @@ import {
   ITEM_KEYS_LEVEL,
 } from '../cache/released/scope.ts';
 import { usesImages } from '../images/pins.ts';
-import { ITEM_INDEXES_TOOL, systemText } from '../spec/builtin-tools.ts';
+import { ITEM_INDEXES_TOOL, systemText, NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 import type { Requirement } from '../spec/matching.ts';
 import type { Capabilities, ModuleSpec, Outcome } from '../spec/types.ts';
 import { findRun, sessionOf, specOf } from '../state/accessors.ts';
@@ -57,6 +57,8 @@ export function platformText(
   const versions = Object.keys(requires.tools)
     // A selected item does the same work as in a whole run.
     .filter((tool) => tool !== ITEM_INDEXES_TOOL)
+    // An item does the same work whatever the types of the other items are.
+    .filter((tool) => tool !== NUMBER_TYPES_TOOL || level < LOOKUPS_LEVEL)
     .sort()
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   // A program may divide its work by the number of devices.

@@ -42,6 +42,8 @@ import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../
 import { sentence } from '../spec/sentences.ts';
 import type { Lookup } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
+import { getsTypes } from '../spec/python/number-types.ts';
+import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 
 /**
  * From this level on, a failure listed in `retry.never` ends both executions of a hedged module.
@@ -308,6 +310,15 @@ function underEarlierFence(
   return 'accepted';
 }
 
+/** An older node may run a Python function whose whole floats were not known at submission. */
+function withUntypedWarning(state: CellState, module: ModuleRecord, remark = ''): string {
+  if (module.nodeId === '' || !getsTypes(module.run.spec, specOf(module))) return remark;
+  const session = sessionOf(state, module.nodeId);
+  if (session === undefined || NUMBER_TYPES_TOOL in session.capabilities.tools) return remark;
+  const warning = sentence('warning', { warning: sentence('untypedNode', { node: session.name }) });
+  return remark === '' ? warning : `${warning}; ${remark}`;
+}
+
 function succeed(
   state: CellState,
   module: ModuleRecord,
@@ -323,7 +334,10 @@ function succeed(
   recordUse(state, module, item.outcome.images);
   if (state.level < LOOKUPS_LEVEL) rememberResult(state, module, item.outcome);
   else storeResult(state, module, item.lookup);
-  const remark = clip(item.outcome.remark ?? '', ERROR_MESSAGE_LENGTH_MAX);
+  const remark = clip(
+    withUntypedWarning(state, module, item.outcome.remark),
+    ERROR_MESSAGE_LENGTH_MAX,
+  );
   endModule(state, module, 'succeeded', remark, events);
   if (item.outcome.images !== undefined)
     failIfMixed(state, module.run, item.outcome.images, events);

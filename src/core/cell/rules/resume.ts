@@ -10,7 +10,6 @@ import { own } from '../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../records/run.ts';
 import { imagesUsedBy, isMixed, isSameName, usesImages } from '../images/pins.ts';
 import { contentText } from '../spec/files.ts';
-import type { ForeachSource } from '../spec/foreach-spec.ts';
 import { outputsReadIndex } from '../spec/item-files.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
@@ -159,8 +158,7 @@ function compare(
     const earlier = earlierOf(need);
     return earlier !== undefined && isSameDependency(state, spec, run, need, before, earlier);
   });
-  const keys =
-    entry.items === undefined ? earlierKeys(spec.foreach?.source, before, earlierOf) : [];
+  const keys = entry.items === undefined ? earlierKeys(spec, before, earlierOf) : [];
   const items = new Map<string, Set<number>>();
   for (const [at, key] of keys.entries()) items.set(key, (items.get(key) ?? new Set()).add(at));
   const count = before.expansions.get(entry.earlier)?.count ?? 0;
@@ -171,13 +169,14 @@ function compare(
 }
 
 function earlierKeys(
-  source: ForeachSource | undefined,
+  reader: ModuleSpec,
   before: RunRecord,
   earlierOf: (need: number) => number | undefined,
 ): readonly string[] {
+  const source = reader.foreach?.source;
   if (source === undefined || !('module' in source)) return [];
   const module = earlierOf(source.module);
-  return module === undefined ? [] : itemKeysOf(before, { ...source, module });
+  return module === undefined ? [] : itemKeysOf(before, reader, { ...source, module });
 }
 
 /** Whether a dependency gives a module what it gave it in the earlier run, apart from its list. */

@@ -35,6 +35,9 @@ export const SECRETS_TOOL = 'skein:secrets';
 /** The tool that a node advertises if it has the driver for Python functions. */
 export const PYTHON_TOOL = 'skein:python';
 
+/** The tool that a node advertises if its Python functions tell `1.0` from `1`. */
+export const NUMBER_TYPES_TOOL = 'skein:number-types';
+
 /**
  * The tool that a node advertises if it supports `home` and the newer names in expressions
  * (`records/expression-names.ts`).
@@ -90,6 +93,7 @@ export const ownTools: Readonly<Record<string, string>> = {
   [SECRETS_TOOL]: '',
   [PYTHON_TOOL]: '',
   [CONTEXTS_TOOL]: '',
+  [NUMBER_TYPES_TOOL]: '',
 };
 
 /** Whether a tool name is built in. No real program has such a name. */

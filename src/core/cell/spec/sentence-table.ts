@@ -73,6 +73,12 @@ export const notes = {
   failedItemsOf: { stored: 'the failed items of {module} ({count} of {total})' },
   failedDependency: { stored: 'the failed module {module}' },
   imageDoubtful: { stored: 'image {image} may be outdated: {why}' },
+  valueLoses: { stored: 'in the return value, {losses}' },
+  untypedNode: { stored: 'its node turns a number such as 1.0 into 1; upgrade Skein on {node}' },
+  untypedRun: {
+    stored:
+      'until all nodes and clients are upgraded and the pipeline is submitted or registered again, Python gets an integer for {value}',
+  },
   listEmpty: { stored: 'its list is empty', shown: 'its `foreach` list is empty' },
   runCancelled: { stored: 'the run was cancelled' },
   runCancelledFor: { stored: 'the run was cancelled: {reason}' },

@@ -164,7 +164,14 @@ export function shownError(error: ModuleError | null | undefined): ModuleError |
   return { ...error, message: translate(error.message, 'error') };
 }
 
-const warnings: readonly SentenceCode[] = ['failedValuesUnset', 'itemsDiscarded', 'imageDoubtful'];
+const warnings: readonly SentenceCode[] = [
+  'failedValuesUnset',
+  'itemsDiscarded',
+  'imageDoubtful',
+  'valueLoses',
+  'untypedNode',
+  'untypedRun',
+];
 
 /** Returns the warning that Skein has added to a module's note. */
 export function warningIn(note: string): string | undefined {

@@ -12,6 +12,7 @@ import { indexesOfItems, needsIndexes, requiresOf, requiresOfItems } from './for
 import { withoutOrigin } from './source.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { usesItemPaths } from './item-files.ts';
+import { withoutNumberTypesTool } from './python/number-types.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -157,6 +158,12 @@ const features: readonly VersionedFeature[] = [
     usage: ofModules(({ action }) => (action.type === 'worker' ? true : undefined)),
   },
   { since: 6, name: '`cache: strict`', usage: ofModules(({ strictCache }) => strictCache) },
+  {
+    since: 6,
+    name: 'an `integer` parameter beyond 2^53 - 1',
+    usage: ({ params, typedParams = {} }) =>
+      Object.keys(typedParams).some((name) => typeof params[name] === 'string') ? true : undefined,
+  },
   { since: 6, name: '`failed-values`', usage: ofModules(({ failedValues }) => failedValues) },
   {
     since: 6,
@@ -223,7 +230,8 @@ export function needsNewer(word: string): SkeinError {
  * none.
  */
 export function reducedTo(level: number, given: RunSpec): RunSpec {
-  const spec = level < 2 ? withoutOrigin(given) : given;
+  const placeable = level < 6 ? withoutNumberTypesTool(given) : given;
+  const spec = level < 2 ? withoutOrigin(placeable) : placeable;
   const params = level >= 1 ? spec.params : bareParams(spec.params);
   return specAtLevel(params === spec.params ? spec : { ...spec, params }, level);
 }
@@ -241,7 +249,7 @@ function withoutReusable(spec: RunSpec): RunSpec {
  * cell's level at the time of submission.
  */
 export function versionedFingerprint(spec: RunSpec): string {
-  const own = withoutReusable(spec);
+  const own = withoutReusable(withoutNumberTypesTool(spec));
   // Ignore subfields that were added at a later level than the feature itself, because they may
   // have been dropped when the run was submitted.
   return jsonText(

@@ -6,11 +6,9 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
-import { jsonProblem, jsonText } from '../../lib/json-text.ts';
+import { jsonText } from '../../lib/json-text.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
-import { combinationsOfValue, MatrixProblem } from '../../lib/matrix/combinations.ts';
 import { own } from '../../lib/own.ts';
-import { spelledList, parseSpelled, type SpelledValue } from '../../lib/spelled-numbers.ts';
 import { specOf } from './accessors.ts';
 import { namesIn, pathsIn } from '../spec/file-names.ts';
 import { contentText, filesOfParam } from '../spec/files.ts';
@@ -19,26 +17,27 @@ import type { Requirement } from '../spec/matching.ts';
 import { newModule, internRequirement } from './run-record.ts';
 import { isFinal, type Expansion, type ModuleRecord, type RunRecord } from './state.ts';
 import { requiresOfItems, type ForeachSource, type ForeachSpec } from '../spec/foreach-spec.ts';
-import type { FilesRef, Json, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
+import type { FilesRef, Limit, ModuleSpec, Outcome } from '../spec/types.ts';
 import { ownKey } from '../spec/policy.ts';
 import { sentence } from '../spec/sentences.ts';
 import { omitsFailedValues } from './failed-values/rule.ts';
+import { getsTypes } from '../spec/python/number-types.ts';
+import { typedNumbersText, typesName, withoutTypes } from '../../lib/value-types.ts';
+import {
+  isProblem,
+  listFor,
+  listOf,
+  outputItem,
+  valueAt,
+  type ListProblem,
+  type ValueItem,
+  type ValueSource,
+} from './lists/value-lists.ts';
 
 /** The content of one item: a value, or the file at `position` in an output. */
 export type ItemSource =
-  | ({ readonly type: 'value' } & SpelledValue)
+  | ValueItem
   | { readonly type: 'file'; readonly files: FilesRef; readonly position: number };
-
-const NAMES_SHOWN_MAX = 5;
-
-/** The error message for a list that cannot be used. */
-interface ListProblem {
-  readonly problem: string;
-}
-
-function isProblem(list: NotedList | ListProblem): list is ListProblem {
-  return 'problem' in list;
-}
 
 /**
  * Returns the modules that produce a dependency's results: the module itself, or its items in
@@ -169,7 +168,8 @@ export function valuesOfNeed(
 
 /** Returns the output values that `reader` gets from its dependency at `position`. */
 export function valuesFor(run: RunRecord, reader: ModuleSpec, position: number): Outcome['values'] {
-  return valuesOfNeed(run, position, omitsFailedValues(run.spec, reader, position));
+  const values = valuesOfNeed(run, position, omitsFailedValues(run.spec, reader, position));
+  return getsTypes(run.spec, reader) ? values : withoutTypes(values);
 }
 
 /**
@@ -193,9 +193,9 @@ export function forgetGathered(template: ModuleRecord): void {
 export function valuesForItem(item: ModuleRecord, position: number): Outcome['values'] {
   const spec = specOf(item);
   const values = valuesFor(item.run, spec, position);
-  const list = Object.keys(values).find((name) => isOnlyList(spec, position, name));
+  const list = Object.keys(withoutTypes(values)).find((name) => isOnlyList(spec, position, name));
   if (list === undefined) return values;
-  const { [list]: _list, ...rest } = values;
+  const { [list]: _list, [typesName(list)]: _types, ...rest } = values;
   return rest;
 }
 
@@ -210,7 +210,6 @@ export function countItems(run: RunRecord, module: ModuleSpec): number | ListPro
   return { problem: sentence('listTooLong', { count, max: FOREACH_ITEMS_MAX }) };
 }
 
-type ValueSource = Extract<ForeachSource, { type: 'value' }>;
 type FilesSource = Extract<ForeachSource, { type: 'files' | 'param' }>;
 
 export function isFiles(source: ForeachSource): source is FilesSource {
@@ -305,77 +304,6 @@ function countValues(
   return isProblem(list) ? list : list.values.length;
 }
 
-interface NotedList {
-  readonly values: readonly Json[];
-  readonly written?: readonly Json[];
-}
-
-/** Memoises lists that were parsed from text. This is safe because an outcome never changes. */
-const parsedLists = new WeakMap<Outcome, Map<string, NotedList | ListProblem>>();
-
-function listOf(
-  run: RunRecord,
-  { module: position, output, noted = false, matrix = false, loose = false }: ValueSource,
-): NotedList | ListProblem {
-  const { outcome } = run.modules[position]!;
-  const value = own(outcome?.values, output);
-  if (Array.isArray(value) && !matrix) return { values: value as readonly Json[] };
-  const what = { output, module: run.spec.modules[position]!.name };
-  if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
-  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
-  const key = `${output} ${matrix ? `matrix ${loose}` : noted ? 'noted' : ''}`;
-  const known = parsedLists.get(outcome)?.get(key);
-  if (known !== undefined) return known;
-  const text = typeof value === 'string' ? value : jsonText(value);
-  const list = matrix ? parsedMatrix(text, what, !loose) : parsedList(text, what, noted);
-  const lists = parsedLists.get(outcome) ?? new Map<string, NotedList | ListProblem>();
-  parsedLists.set(outcome, lists.set(key, list));
-  return list;
-}
-
-/** Names an output of a module in error messages. */
-type OutputName = { readonly output: string; readonly module: string };
-
-function missingText(what: OutputName, outcome: Outcome | null): string {
-  const names = Object.keys(outcome?.values ?? {}).sort();
-  if (names.length === 0) return sentence('listMissing', what);
-  const some = names.slice(0, NAMES_SHOWN_MAX).join(', ');
-  const more = names.length > NAMES_SHOWN_MAX ? ' …' : '';
-  return sentence('listMissingAmong', { ...what, names: some + more });
-}
-
-function parsedList(text: string, what: OutputName, noted: boolean): NotedList | ListProblem {
-  let value: Json;
-  let written: Json | undefined;
-  try {
-    ({ value, written } = parseSpelled(text));
-    // Level-0 versions use plain `JSON.parse`, so counts and hashes must be based on the same
-    // values.
-    if (!noted) value = JSON.parse(text) as Json;
-  } catch {
-    return { problem: sentence('listNotJson', what) };
-  }
-  if (!Array.isArray(value)) return { problem: sentence('notList', what) };
-  const problem = jsonProblem(value as Json);
-  if (problem !== undefined) return { problem: sentence('listInvalid', { ...what, problem }) };
-  const values = value as readonly Json[];
-  return written === undefined ? { values } : { values, written: written as readonly Json[] };
-}
-
-function parsedMatrix(text: string, what: OutputName, isExact: boolean): NotedList | ListProblem {
-  try {
-    const given = parseSpelled(text);
-    const problem = jsonProblem(given.value);
-    return problem === undefined
-      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX, undefined, isExact))
-      : { problem: sentence('listInvalid', { ...what, problem }) };
-  } catch (error) {
-    if (error instanceof MatrixProblem)
-      return { problem: sentence('matrixInvalid', { ...what, problem: error.message }) };
-    return { problem: sentence('matrixNotJson', what) };
-  }
-}
-
 /** Returns the value or file of an item. Its list was validated when the items were created. */
 export function itemSource(item: ModuleRecord): ItemSource {
   const { run } = item;
@@ -398,9 +326,9 @@ function valueItem(
       run.flow === null
         ? contributorAt(run, source.module, at)
         : settersOf(run, reader, source)[at];
-    return { type: 'value', value: own(giver?.outcome?.values, source.output) ?? null };
+    return outputItem(run, reader, giver?.outcome?.values, source.output);
   }
-  const list = listOf(run, source);
+  const list = listFor(run, reader, source);
   return isProblem(list) ? { type: 'value', value: null } : valueAt(list, at);
 }
 
@@ -413,16 +341,6 @@ export function itemsAhead(run: RunRecord, module: ModuleSpec): readonly ItemSou
   const count = countItems(run, module);
   if (isFiles(source) || typeof count !== 'number') return [];
   return Array.from({ length: count }, (_, at) => valueItem(run, module, source, at));
-}
-
-function valueAt({ values, written }: NotedList, position: number): ItemSource {
-  const value = values[position] ?? null;
-  const text = written?.[position] ?? value;
-  // Include `written` only if the item has a number whose spelling differs from its value, such as
-  // `3.10`. Most items have none.
-  return written === undefined || jsonText(text) === jsonText(value)
-    ? { type: 'value', value }
-    : { type: 'value', value, written: text };
 }
 
 /** Returns the names of the files in a list, with '' for each file whose name was not reported. */
@@ -474,7 +392,7 @@ export function hashItem(hasher: Hasher, item: ModuleRecord): void {
   if (!isFiles(source)) {
     const itself = itemSource(item);
     if (itself.type !== 'value') return;
-    hasher.word(1).text(jsonText(itself.value));
+    hasher.word(1).text(jsonText(itself.value) + typedNumbersText(itself.value, itself.types));
     if (isNoted && itself.written !== undefined) hasher.text(jsonText(itself.written));
     return;
   }
@@ -500,6 +418,7 @@ export function itemKey(item: ModuleRecord): string {
 /** Returns the `itemKey` of each item in a dependency's list. The run may have finished. */
 export function itemKeysOf(
   run: RunRecord,
+  reader: ModuleSpec,
   source: Extract<ForeachSource, { module: number }>,
 ): readonly string[] {
   const producers = producersOf(run, source.module).filter(({ phase }) => phase === 'succeeded');
@@ -512,14 +431,16 @@ export function itemKeysOf(
     });
   if (run.expansions.has(source.module))
     return producers.map(({ outcome }) =>
-      valueKey({ type: 'value', value: own(outcome?.values, source.output) ?? null }),
+      valueKey(outputItem(run, reader, outcome?.values, source.output)),
     );
-  const list = listOf(run, source);
+  const list = listFor(run, reader, source);
   return isProblem(list) ? [] : list.values.map((_, at) => valueKey(valueAt(list, at)));
 }
 
 function valueKey(item: ItemSource): string {
-  return item.type === 'value' ? jsonText([item.value, item.written ?? null]) : '';
+  return item.type === 'value'
+    ? jsonText([item.value, item.written ?? null]) + typedNumbersText(item.value, item.types)
+    : '';
 }
 
 function fileKey(files: FilesRef, digests: Uint8Array | undefined, position: number): string {
@@ -538,7 +459,7 @@ export function isOnlyList(spec: ModuleSpec, need: number, output: string): bool
     foreach === undefined ||
     !('module' in foreach.source) ||
     foreach.source.module !== need ||
-    foreach.source.output !== output
+    (foreach.source.output !== output && typesName(foreach.source.output) !== output)
   )
     return false;
   return (

@@ -1,8 +1,7 @@
 /** Expands a matrix into its combinations, following the rules of GitHub Actions. */
 import { jsonText } from '../json-text.ts';
 import { DimensionFilter } from './filter.ts';
-import { spelledMap, type SpelledValue } from '../spelled-numbers.ts';
-import type { Json } from '../../../records/json.ts';
+import { spelledMap, type SpelledValue, memberOf } from '../spelled-numbers.ts';
 
 /** A literal list, or an expression (without `${{ }}`) that evaluates to a list. */
 export type MatrixList = readonly SpelledValue[] | string;
@@ -146,24 +145,19 @@ function listOf(
   return itemsOf(typeof given.value === 'string' ? evaluate(`fromJSON(${list})`) : given, name);
 }
 
-function itemsOf({ value, written = value }: SpelledValue, name: string): readonly SpelledValue[] {
-  if (!Array.isArray(value)) throw new MatrixProblem(`has no list for ${name}`);
-  return (value as readonly Json[]).map((each, at) =>
-    notedAs(each, (written as readonly Json[])[at]!),
-  );
+function itemsOf(list: SpelledValue, name: string): readonly SpelledValue[] {
+  if (!Array.isArray(list.value)) throw new MatrixProblem(`has no list for ${name}`);
+  return list.value.map((_, at) => notedAt(list, at));
 }
 
-function fieldsOf({ value, written = value }: SpelledValue, name: string): Fields {
+function fieldsOf(map: SpelledValue, name: string): Fields {
+  const { value } = map;
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw new MatrixProblem(`has something else than maps under ${name}`);
-  return new Map(
-    Object.entries(value).map(([key, each]) => [
-      key,
-      notedAs(each, (written as Readonly<Record<string, Json>>)[key]!),
-    ]),
-  );
+  return new Map(Object.keys(value).map((key) => [key, notedAt(map, key)]));
 }
 
-function notedAs(value: Json, written: Json): SpelledValue {
-  return jsonText(value) === jsonText(written) ? { value } : { value, written };
+function notedAt(whole: SpelledValue, key: string | number): SpelledValue {
+  const { written, ...member } = memberOf(whole, key);
+  return jsonText(member.value) === jsonText(written) ? member : { ...member, written: written! };
 }

@@ -40,6 +40,7 @@ import { traceparentOf } from '../../tracing/ids.ts';
 import { secretEnvironment, withNodeSecrets } from './variable-secrets.ts';
 import { thrownMessage } from '../shared/thrown.ts';
 import { driverTypeOf, type NodeAction } from '../../../records/actions.ts';
+import { untypedRemark } from './returned-types.ts';
 
 export interface ProcessExecutor extends Executor {
   /**
@@ -181,6 +182,7 @@ class NodeExecutor implements ProcessExecutor {
       const env = withGpus(written, execution.gpus);
       active.outputs = outputsOf(execution, this.#init.evaluate, nodeName);
       active.remark = [
+        untypedRemark(execution.untyped),
         ...lostFilesOf(execution),
         ...(execution.caches ?? []).flatMap(({ remarks = [] }) => remarks),
         overriddenRemark(written, env),

@@ -9,7 +9,7 @@ import { ERROR_MESSAGE_BYTES_MAX, STEP_NAME_BYTES_MAX, TAIL_BYTES_MAX } from '..
 import type { Line } from '../shared/lines.ts';
 import type { EndHead } from '../shared/messages.ts';
 import { clipText } from '../shared/tail.ts';
-import { checkValues } from '../shared/values.ts';
+import { checkTypedValues } from './returned-types.ts';
 import { ALL_CONTEXT_BITS } from '../../../core/cell/cache/context-bits.ts';
 import { REUSE_REQUESTED } from '../../../core/cell/images/pins.ts';
 import type { Execution } from '../../../ports/executor.ts';
@@ -40,7 +40,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
   const tail = typeof head.tail === 'string' ? clipText(head.tail, TAIL_BYTES_MAX) : '';
   const exitCode = Number.isSafeInteger(head.exitCode) ? (head.exitCode as number) : null;
   const own = { ...executionTimes(head.durationMs, times), ...memoryOf(head.memory) };
-  const checked = checkValues(record(body));
+  const checked = checkTypedValues(record(body));
   if (head.code !== '') {
     const code =
       typeof head.code === 'string' && Object.hasOwn(errorCodes, head.code)
@@ -54,7 +54,7 @@ export function outcomeOfLine(line: Line, times: Times): Outcome {
     return { ...outcome, error: moduleError(code, outcome.error!.message, step, keptDirectory) };
   }
   if (!checked.ok) return failed('MODULE_OUTPUT', checked.message, exitCode, tail, own);
-  return { ok: true, values: checked.values, error: null, exitCode, tail, ...own };
+  return { ...checked, error: null, exitCode, tail, ...own };
 }
 
 /** Adds what the runner of a function has reported for its cache key and for `--resume`. */
@@ -88,7 +88,8 @@ export function withKeyFacts(
 export function withRemark(outcome: Outcome, remark: string): Outcome {
   const { error } = outcome;
   if (remark === '') return outcome;
-  if (error === null) return { ...outcome, remark };
+  if (error === null)
+    return { ...outcome, remark: [outcome.remark ?? [], remark].flat().join('; ') };
   const message = clipText(`${error.message} (${remark})`, ERROR_MESSAGE_BYTES_MAX);
   return error.code.startsWith('MODULE_') ? { ...outcome, error: { ...error, message } } : outcome;
 }

@@ -1,6 +1,10 @@
 /** Parses JSON request bodies. */
 import type { FastifyInstance } from 'fastify';
 import { SkeinError } from '../../../errors.ts';
+import { withWrittenParams } from '../../../core/lib/spelled-numbers.ts';
+
+/** The routes in whose bodies `params` are the parameters of a pipeline. */
+const ROUTES_WITH_PARAMS = /^\/api\/v1\/(?:runs|triggers)\//;
 
 /**
  * Parses bodies of this content type as JSON. An empty body is accepted, because users often run
@@ -10,10 +14,22 @@ export function acceptJsonAs(app: FastifyInstance, contentType: string): void {
   const parse = app.getDefaultJsonParser('error', 'error');
   app.addContentTypeParser(contentType, { parseAs: 'string' }, (request, body, done) => {
     if (body === '') return done(null, undefined);
-    void parse(request, String(body), (error, value) =>
-      done(error === null ? null : invalidJson(String(body), error), value),
-    );
+    const text = String(body);
+    const hasParams = ROUTES_WITH_PARAMS.test(request.routeOptions.url ?? '');
+    void parse(request, text, (error, value: unknown) => {
+      if (error !== null) return done(invalidJson(text, error));
+      done(null, hasParams ? spelled(value, text) : value);
+    });
   });
+}
+
+/** A body that is nested too deeply to be read again is left for its schema to refuse. */
+function spelled(body: unknown, text: string): unknown {
+  try {
+    return withWrittenParams(body, text.replace(/^\uFEFF/, ''));
+  } catch {
+    return body;
+  }
 }
 
 /** Accepts the content types that `curl -d`, `fetch` and Perl's HTTP::Tiny send by default as JSON. */

@@ -1,7 +1,7 @@
 /** The response schema for the results of a run. */
 import * as z from 'zod';
 import { values } from './common.ts';
-import { modulePhase, valuesUnavailable } from './runs.ts';
+import { modulePhase, valuesUnavailable, valuesJson } from './runs.ts';
 
 export const runResultsSchema = z
   .strictObject({
@@ -22,6 +22,11 @@ export const runResultsSchema = z
               'The combination of a matrix. Any other item is under the key `item`. Empty if the module has no items',
           }),
           values,
+          itemJson: z.string().exactOptional().meta({
+            description:
+              '`item` as JSON text, if it has lost a float such as 1.0, a large integer, a null or the order of keys',
+          }),
+          valuesJson,
           valuesDropped: z.boolean().meta({
             description:
               'Whether the values are missing: an older version dropped them, or they are unavailable',

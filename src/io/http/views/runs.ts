@@ -149,6 +149,11 @@ const memoryShape = {
   memoryAsked: count.exactOptional().meta({ description: 'Reserved memory in bytes' }),
 };
 
+export const valuesJson = z.string().exactOptional().meta({
+  description:
+    "A Python function's `values` as JSON text, if they have lost number types or key order",
+});
+
 export const valuesUnavailable = z.literal(true).exactOptional().meta({
   description: 'Set if `values` is empty because no reachable node has them',
 });
@@ -181,6 +186,7 @@ const moduleView = z.strictObject({
   error: moduleError,
   tail: z.string(),
   valuesUnavailable,
+  valuesJson,
   tailOmitted: z.literal(true).exactOptional().meta({
     description:
       "Set if `tail` is empty because it is unreachable, or too much for one response. Read the module's log instead",
@@ -514,6 +520,7 @@ export function presentModule(module: ModuleView): ModuleJson {
     item: module.item && { ...module.item },
     needs: [...module.needs],
     values: module.values,
+    ...(module.valuesJson !== undefined && { valuesJson: module.valuesJson }),
     files: { ...module.files },
     holders: module.holders.map((holder) => ({ ...holder })),
     limits: [...module.limits],

@@ -9,6 +9,7 @@ import {
   type ParamSpecs,
   type ParamType,
   type ParamValue,
+  largeInteger,
 } from '../../params/spec.ts';
 import type { InputMap, InputNode, InputScalar, Scalar } from '../../text/input.ts';
 import { Fields, isReserved } from '../../text/map-reader.ts';
@@ -215,7 +216,11 @@ function checkEnum(fields: Fields, type: ParamType): ParamValue[] {
 function checkDefault(fields: Fields, spec: ParamSpec): ParamValue | null {
   const node = fields.get('default');
   if (node === undefined) return null;
-  const value = valueOf(node, fields, spec.type);
+  const large =
+    node.kind === 'scalar'
+      ? largeInteger(typeof node.value === 'string' ? node.value : node.source, spec)
+      : undefined;
+  const value = large ?? valueOf(node, fields, spec.type);
   if (isFileType(spec.type)) {
     if (typeof value === 'string' && readGivenFiles(value, spec.type)?.from === 'paths')
       return value;
@@ -227,7 +232,7 @@ function checkDefault(fields: Fields, spec: ParamSpec): ParamValue | null {
       ) ?? null
     );
   }
-  if (value === null || !fits(value, spec.type)) {
+  if (value === null || (large === undefined && !fits(value, spec.type))) {
     const hint =
       isTyped(node) && !fields.keys.includes('type')
         ? `add \`type: ${typeOf(value)}\`, or quote the value`

@@ -9,6 +9,8 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import type { ResultRow, RunResults } from '../../api.ts';
 import { copyOfRun, shownPhase } from './views.ts';
 import { withLists } from '../../../core/cell/state/conditions.ts';
+import { typedJson, typesOf, shownValues } from '../../../core/lib/value-types.ts';
+import type { ValueItem } from '../../../core/cell/state/lists/value-lists.ts';
 
 /** The cost of one row, in steps of a `Slice`. */
 const ROW_STEPS = 20;
@@ -38,9 +40,14 @@ export function* runResults(
     for (const key of fieldsOfItems(spec?.modules[module.index]?.foreach)) itemKeys.add(key);
     const values = itemValues(run, spec, expansion);
     for (const item of itemsOf(run, expansion)) {
-      const fields = fieldsOf(values[item.item] ?? itemName(item));
+      const source = values[item.item];
+      const fields = fieldsOf(source?.written ?? source?.value ?? itemName(item));
       for (const key of Object.keys(fields)) itemKeys.add(key);
-      rows.push(rowOf(item, fields));
+      const itemJson = source && itemJsonOf(source);
+      const isExact =
+        itemJson === undefined ||
+        (source?.types === undefined && itemJson === JSON.stringify(fields));
+      rows.push({ ...rowOf(item, fields), ...(!isExact && { itemJson }) });
       if (slice.spent(ROW_STEPS)) yield undefined;
     }
   }
@@ -48,13 +55,22 @@ export function* runResults(
 }
 
 /** Returns the value of each item, or none if the list holds files or is no longer known. */
-function itemValues(run: RunRecord, spec: RunSpec | undefined, { template }: Expansion): Json[] {
+function itemValues(
+  run: RunRecord,
+  spec: RunSpec | undefined,
+  { template }: Expansion,
+): ValueItem[] {
   const foreach = spec?.modules[template]?.foreach;
   if (spec === undefined || foreach === undefined || isFiles(foreach.source)) return [];
   const items = itemsAhead(withLists(run, spec), spec.modules[template]!);
   // The list is shorter if the output that it came from was dropped when the run finished.
   if (items.length !== run.expansions.get(template)!.count) return [];
-  return items.map((item) => (item.type === 'value' ? (item.written ?? item.value) : null));
+  return items.filter((item) => item.type === 'value');
+}
+
+function itemJsonOf(item: ValueItem): string {
+  const text = typedJson(item.value, item.types ?? typesOf(item));
+  return text.startsWith('{') ? text : `{"item":${text}}`;
 }
 
 function fieldsOf(value: Json): Fields {
@@ -70,7 +86,7 @@ function rowOf(module: ModuleRecord, item: Fields): ResultRow {
     phase: shownPhase(module.phase, module),
     durationMs: outcome?.durationMs ?? 0,
     item,
-    values: outcome?.values ?? {},
+    ...shownValues(outcome?.values),
     valuesDropped: outcome?.valuesCut === true,
     ...(outcome?.packedValues && { valuesUnavailable: true }),
   };

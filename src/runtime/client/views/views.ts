@@ -43,6 +43,7 @@ import {
 } from '../../../core/cell/spec/limits.ts';
 import { storedLength } from '../../../core/cell/state/execution-log.ts';
 import { isIndexUnread } from '../../../core/cell/cache/context-bits.ts';
+import { shownValues } from '../../../core/lib/value-types.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -278,7 +279,7 @@ export function moduleView(
     durationMs: outcome?.durationMs ?? 0,
     memoryUsed: outcome?.memoryUsed ?? 0,
     memoryAsked: isFinal(module.phase) ? (outcome?.memoryAsked ?? 0) : module.requirement.memory,
-    values: outcome?.values ?? {},
+    ...shownValues(outcome?.values),
     exitCode: outcome?.exitCode ?? null,
     error: shownError(outcome?.error),
     tail: outcome?.tail ?? '',

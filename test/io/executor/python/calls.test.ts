@@ -6,6 +6,7 @@ import test, { type TestContext } from 'node:test';
 import { bench, temporaryFolder, until, type Bench } from '../harness.ts';
 import { blobStore, inputOf } from '../reuse/fixtures.ts';
 import { lacksPython, outputsOf, python, usePath } from './support.ts';
+import { warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 
 const skip = lacksPython;
 const { TEST_PYTHON_ML: withNumpy, TEST_PYTHON_OLDEST: oldest } = process.env;
@@ -135,6 +136,30 @@ test('a return value arrives exactly, or is refused by name [full]', { skip }, a
     assert.match(error, message);
   }
 });
+
+test(
+  'a return value that loses information draws a warning [full]',
+  { skip: withNumpy === undefined && 'needs TEST_PYTHON_ML' },
+  async (t) => {
+    const { run } = benchWith(t, withNumpy);
+    const source = 'import numpy as np, pandas as pd\ndef f(ctx): return eval(ctx.item)';
+    for (const [value, warning] of [
+      ['[pd.Series([1]), np.eye(2), pd.Timestamp(0), np.datetime64("2020-01-02"), (1,)]', /^$/],
+      ['{"s": pd.Series([1], index=["a"])}', /"s" is a Series, which loses its index/],
+      ['[0, pd.NaT]', /"value\[1\]" is NaT/],
+      ['np.timedelta64(5, "ns")', /timedelta64\[ns\], which becomes an integer/],
+      ['np.array([5], "datetime64[ns]")', /datetime64\[ns\], which becomes an integer/],
+      ['{"by": {2: 0}}', /"by" has keys that become strings/],
+      ['next(pd.DataFrame({"a": [1]}).itertuples())', /loses its field names/],
+      ['{f"n{at}": 1.0 for at in range(256)}', /"n0" loses its number types/],
+    ] as const) {
+      const call = python(source, 'f', { item: { index: 0, value, file: null } });
+      const outcome = await run({ ...call, types: { params: 0, item: 0, needs: {} } });
+      assert.equal(outcome.error, null);
+      assert.match(warningIn(outcome.remark ?? '') ?? '', warning);
+    }
+  },
+);
 
 test(
   'NumPy numbers and arrays become JSON [full]',

@@ -29,6 +29,8 @@ export interface CallHead extends JobHead {
    */
   readonly place?: CallPlace;
   readonly cached?: CachedCall;
+  /** Whether the outputs may include their types. See `Execution.types`. */
+  readonly keepsTypes?: boolean;
 }
 
 /** What the process of a cached function needs to know. It reports what the function reads. */

@@ -18,6 +18,7 @@ import { itemBase } from '../../../../core/cell/spec/item-files.ts';
 import { itemFileOf } from '../../../../core/lib/paths/item-file.ts';
 import { givenIdentity } from '../../shared/environment.ts';
 import { cachedCallOf, variantOf } from './variants.ts';
+import { typedContext } from './typed-context.ts';
 
 type FunctionType = 'bundle' | 'python';
 
@@ -55,6 +56,7 @@ function createRunner(
         ...(executorIdOf(execution.spec) !== undefined && { keepsGpus: true }),
         tellsMemory: handlesMemoryErrors(execution.spec),
         ...(execution.spec.cache === true && { cached: cachedCallOf(task) }),
+        ...(execution.types && { keepsTypes: true }),
         ...extraHead?.(task),
       };
       const handle = task.startJob({
@@ -120,7 +122,7 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
 function contextOf({ execution, env, needs }: Task): string {
   const { params, attempt, fence, runId, runName, idempotencyKey, spec, item } = execution;
   const { name, index } = givenIdentity(execution);
-  return JSON.stringify({
+  const context = {
     params,
     needs: needs(),
     env,
@@ -132,7 +134,8 @@ function contextOf({ execution, env, needs }: Task): string {
     idempotencyKey,
     ...(item === undefined ? {} : { item: item.value, itemIndex: index }),
     ...(item?.file == null ? {} : { itemFile: itemFileOf(item.file.path, itemBase(spec)) }),
-  });
+  };
+  return execution.types ? typedContext(context, execution.types) : JSON.stringify(context);
 }
 
 /**

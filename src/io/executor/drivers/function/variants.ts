@@ -23,6 +23,8 @@ export function cachedCallOf({ execution, needs }: Task): CachedCall {
     watched,
     execution.secrets,
     needs(),
+    execution.types?.params,
+    execution.types?.needs,
     runName,
     env,
     spec.env,

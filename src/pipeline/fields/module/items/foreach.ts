@@ -10,6 +10,7 @@ import {
   spelledMap,
   spelledNumber,
   type SpelledValue,
+  listAsValue,
 } from '../../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../../records/json.ts';
 import type { Rename } from '../../../expressions/renaming.ts';
@@ -49,6 +50,8 @@ export interface PipelineForeach {
          * otherwise be lost, as with `3.10`.
          */
         readonly written?: readonly Json[];
+        /** Marks the strings that were written as integers. */
+        readonly largeIntegers?: Json;
       }
     /** An expression over parameters, without `${{ }}`. It is evaluated at submission. */
     | { readonly type: 'expression'; readonly text: string }
@@ -182,9 +185,7 @@ export function readSpelledValue(
       const list = spelledList(
         node.items.map((item) => readSpelledValue(item, fields, problems, key)),
       );
-      return list.written === undefined
-        ? { value: list.values }
-        : { value: list.values, written: list.written };
+      return listAsValue(list);
     }
     case 'map': {
       const reserved = node.entries.find(({ key }) => isReserved(key));

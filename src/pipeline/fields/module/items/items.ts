@@ -4,7 +4,12 @@ import { FOREACH_ITEMS_MAX } from '../../../../core/cell/spec/limits.ts';
 import type { ModuleSpec } from '../../../../core/cell/spec/types.ts';
 import { unreachable } from '../../../../core/lib/assert.ts';
 import type { Matrix, MatrixList } from '../../../../core/lib/matrix/combinations.ts';
-import { rawNumber } from '../../../../core/lib/spelled-numbers.ts';
+import {
+  rawNumber,
+  listAsValue,
+  memberOf,
+  type SpelledValue,
+} from '../../../../core/lib/spelled-numbers.ts';
 import type { Json } from '../../../../records/json.ts';
 import { literal } from '../../../expressions/renaming.ts';
 import type { InputNode } from '../../../text/input.ts';
@@ -12,7 +17,13 @@ import * as types from '../../value-types.ts';
 import { defineField, type CompileContext } from '../field.ts';
 import { checkForeach, itemKeys, type ForeachDraft, type PipelineForeach } from './foreach.ts';
 import { requiresOfItems, withRequires } from './item-requires.ts';
-import { combinations, hasPlaceholderList, sourceOfParams, withFields } from './lists.ts';
+import {
+  combinations,
+  hasPlaceholderList,
+  sourceOfParams,
+  withFields,
+  withItemTypes,
+} from './lists.ts';
 import { checkStrategy, strategyType } from './strategy.ts';
 
 export interface Items {
@@ -56,8 +67,8 @@ export const itemsField = defineField({
     hasItems: fields.get('foreach') !== undefined || fields.get('strategy') !== undefined,
   }),
   read: (_fields, _problems, { foreach }): Items => ({ foreach: foreach?.foreach ?? null }),
-  compile: ({ name, foreach }, context) =>
-    foreach === null ? {} : compileForeach(name, foreach, context),
+  compile: ({ name, foreach }, context, { action }) =>
+    foreach === null ? {} : compileForeach(name, foreach, context, action?.type === 'python'),
   toJson: ({ foreach }) => (foreach === null ? {} : foreachToJson(foreach)),
 });
 
@@ -65,9 +76,10 @@ function compileForeach(
   name: string,
   foreach: PipelineForeach,
   context: CompileContext,
+  isPython: boolean,
 ): Partial<Pick<ModuleSpec, 'foreach' | 'requires'>> {
   const { failFast, parallelMax, requires: written } = foreach;
-  const source = withFields(foreachSource(name, foreach, context));
+  const source = withItemTypes(withFields(foreachSource(name, foreach, context)), isPython);
   // In a preview with missing parameters, the list holds only a placeholder item, so per-item
   // `requires` cannot be evaluated.
   if (written === null || source.type !== 'list' || hasPlaceholderList(foreach, context.standIns))
@@ -144,7 +156,7 @@ function foreachToJson({
       : { foreach: `\${{ ${text} }}`, ...rest };
   switch (source.type) {
     case 'list':
-      return { foreach: withRawNumbers(source.values, source.written ?? source.values), ...rest };
+      return { foreach: withRawNumbers(listAsValue(source)), ...rest };
     case 'expression':
       return over(source.text);
     case 'matrix':
@@ -158,9 +170,7 @@ function foreachToJson({
 
 function matrixToJson({ dimensions, include, exclude }: Matrix): Json {
   const listToJson = (list: MatrixList): Json =>
-    typeof list === 'string'
-      ? `\${{ ${list} }}`
-      : list.map(({ value, written = value }) => withRawNumbers(value, written));
+    typeof list === 'string' ? `\${{ ${list} }}` : list.map(withRawNumbers);
   return {
     ...Object.fromEntries(dimensions.map(([name, list]) => [name, listToJson(list)])),
     ...(include.length === 0 ? {} : { include: listToJson(include) }),
@@ -184,13 +194,14 @@ function inputToJson(node: InputNode): Json {
 }
 
 /** Returns the value with its numbers spelled as the user wrote them. */
-function withRawNumbers(value: Json, written: Json): Json {
+function withRawNumbers(spelled: SpelledValue): Json {
+  const { value, written, largeIntegers } = spelled;
+  if (typeof value === 'string' && largeIntegers === true) return rawNumber(value) as Json;
   if (typeof value === 'number')
     return typeof written === 'string' ? (rawNumber(written) as Json) : value;
   if (typeof value !== 'object' || value === null) return value;
-  const texts = written as Readonly<Record<string, Json>>;
-  const items = Object.entries(value).map(
-    ([key, item]) => [key, withRawNumbers(item, texts[key]!)] as const,
+  const items = Object.keys(value).map(
+    (key) => [key, withRawNumbers(memberOf(spelled, key))] as const,
   );
   return Array.isArray(value) ? items.map(([, item]) => item) : Object.fromEntries(items);
 }

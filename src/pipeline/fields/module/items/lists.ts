@@ -8,7 +8,13 @@ import {
   MatrixProblem,
   type Matrix,
 } from '../../../../core/lib/matrix/combinations.ts';
-import { spelledList, type SpelledValue } from '../../../../core/lib/spelled-numbers.ts';
+import {
+  spelledList,
+  type SpelledValue,
+  valueAsList,
+  type SpelledList,
+  listAsValue,
+} from '../../../../core/lib/spelled-numbers.ts';
 import { SkeinError } from '../../../../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
@@ -19,6 +25,7 @@ import { didYouMean, quote } from '../../../text/problems.ts';
 import { suggest } from '../../../text/suggest.ts';
 import { chargeMatrix } from '../../../work-limit.ts';
 import { fileParam, type PipelineForeach } from './foreach.ts';
+import { typesOf } from '../../../../core/lib/value-types.ts';
 
 /**
  * @param matrix The matrix, or an expression that gives the whole matrix.
@@ -28,7 +35,7 @@ export function combinations(
   module: string,
   matrix: Matrix | string,
   { params, standIns, onDoubt }: GivenParams,
-): ReturnType<typeof spelledList> {
+): SpelledList {
   if (readsStandIns(matrix, standIns)) return { values: [{}] };
   try {
     const evaluate = (text: string): SpelledValue => evaluateOverParams(text, params);
@@ -140,11 +147,7 @@ export function sourceOfParams(
   return params[param] === null ? { type: 'list', values: [] } : { type: 'param', param };
 }
 
-function listOfParams(
-  module: string,
-  text: string,
-  params: Params,
-): Pick<Extract<ForeachSource, { type: 'list' }>, 'values' | 'written'> {
+function listOfParams(module: string, text: string, params: Params): SpelledList {
   const what = `module ${quote(module)}: \`foreach\`: ${quote(`\${{ ${text} }}`)}`;
   let list: SpelledValue;
   try {
@@ -157,7 +160,7 @@ function listOfParams(
       { cause: error },
     );
   }
-  const { value, written } = list;
+  const { value } = list;
   // A string is parsed as JSON, just like the output of a module.
   if (typeof value === 'string') return listOfParams(module, `fromJSON(${text})`, params);
   if (!Array.isArray(value)) throw new SkeinError('PARAM_INVALID', `${what} is not a list`);
@@ -166,6 +169,13 @@ function listOfParams(
       'PARAM_INVALID',
       `${what} has ${value.length} items; the limit is ${FOREACH_ITEMS_MAX}`,
     );
-  const values = value as readonly Json[];
-  return written === undefined ? { values } : { values, written: written as readonly Json[] };
+  return valueAsList(list);
+}
+
+/** Records the types of the items of a Python function. No other module can tell them apart. */
+export function withItemTypes(source: ForeachSource, isPython: boolean): ForeachSource {
+  if (source.type !== 'list') return source;
+  const { largeIntegers: _unstored, ...list }: typeof source & SpelledList = source;
+  const types = isPython ? typesOf(listAsValue(source)) : 0;
+  return Array.isArray(types) ? { ...list, types } : list;
 }

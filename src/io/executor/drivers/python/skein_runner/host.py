@@ -161,7 +161,7 @@ class Host:
         returned = function_of(self._module, head["export"], head["sourceName"])(context)
         if isinstance(returned, Awaitable):
             returned = self._event_loop.run(returned, cancellation)
-        return encode_outputs(returned)
+        return encode_outputs(returned, head.get("keepsTypes", False))
 
     def _load(self, head: dict[str, Any], place: dict[str, Any]) -> ModuleType:
         bundle, source_name = self._bundle, head["sourceName"]

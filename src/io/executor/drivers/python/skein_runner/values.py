@@ -11,20 +11,36 @@ from enum import Enum
 from typing import Any
 
 from .failures import Failure
+from .losses import loss_of
+from .value_types import LargeInteger, with_types
 
-# Larger integers would be rounded by the programs that read them, including Skein.
+# JavaScript would round larger integers.
 INTEGER_MAX = 2**53 - 1
+# Python refuses to print or parse longer integers.
+INTEGER_DIGITS_MAX = 4300
 # These only bound the work and the message. The node's own limits are lower.
 DEPTH_MAX = 64
 TEXT_LENGTH_MAX = 6 * 1024 * 1024
+# The entry that carries the warning to ../../../node/returned-types.ts.
+LOSSES_NAME = "#losses"
 
 
-def encode_outputs(returned: object) -> str:
+def encode_outputs(returned: object, keeps_types: bool) -> str:
     """A dict gives one output per key, None gives none, and anything else gives `value`."""
     if returned is None:
         return "{}"
     is_record = isinstance(returned, Mapping) or _is_dataclass(returned)
-    outputs = _plain(returned if is_record else {"value": returned}, "", 0)
+    conversion = _Conversion(keeps_types)
+    outputs = conversion.plain(returned if is_record else {"value": returned}, "", 0)
+    for name in outputs:
+        if name.startswith("#"):
+            raise _invalid(f'"{name:.40}" is not a valid value name: start with a letter or "_"')
+    if keeps_types:
+        outputs = with_types(outputs)
+    if conversion.losses:
+        losses = "; ".join(f'"{path}" {loss}' for loss, path in conversion.losses.items())
+        outputs[LOSSES_NAME] = losses
+        os.write(2, f"warning: in the return value, {losses}\n".encode(errors="replace"))
     text = json.dumps(outputs, separators=(",", ":"))
     if len(text) > TEXT_LENGTH_MAX:
         raise _invalid(
@@ -34,40 +50,54 @@ def encode_outputs(returned: object) -> str:
     return text
 
 
-def _plain(value: Any, path: str, depth: int) -> object:
-    """Returns the value in the types of JSON. `path` names it in errors."""
-    if value is None or isinstance(value, (str, bool)):
-        return value
-    if isinstance(value, int):
-        if abs(value) > INTEGER_MAX:
+class _Conversion:
+    def __init__(self, keeps_types: bool) -> None:
+        self._keeps_types = keeps_types
+        # The first path at which each kind of loss occurred.
+        self.losses: dict[str, str] = {}
+
+    def plain(self, value: Any, path: str, depth: int) -> Any:
+        """Returns the value in the types of JSON. `path` names it in errors."""
+        if value is None or isinstance(value, (str, bool)):
+            return value
+        if isinstance(value, int):
+            return value if abs(value) <= INTEGER_MAX else self._large_integer(value, path)
+        if isinstance(value, float):
+            if not math.isfinite(value):
+                raise _invalid(f'"{path}" is {value}, which JSON lacks: return None or a string')
+            return value
+        if depth > DEPTH_MAX:
+            raise _invalid(f'"{path[:40]}" is nested too deeply, or contains itself')
+        if isinstance(value, Mapping):
+            return self._mapping(value, path, depth)
+        if not isinstance(value, list) and (loss := loss_of(value)):
+            self.losses.setdefault(loss, path)
+        if isinstance(value, (list, tuple)):
+            return [self.plain(item, f"{path}[{at}]", depth + 1) for at, item in enumerate(value)]
+        return self.plain(_converted(value, path), path, depth + 1)
+
+    def _large_integer(self, value: int, path: str) -> LargeInteger:
+        if not self._keeps_types:
             raise _invalid(f'"{path}" is an integer beyond 2**53 - 1: return it as a string')
-        return value
-    if isinstance(value, float):
-        if not math.isfinite(value):
-            raise _invalid(f'"{path}" is {value}, which JSON lacks: return None or a string')
-        return value
-    if depth > DEPTH_MAX:
-        raise _invalid(f'"{path[:40]}" is nested too deeply, or contains itself')
-    if isinstance(value, Mapping):
-        return _plain_mapping(value, path, depth)
-    if isinstance(value, (list, tuple)):
-        return [_plain(item, f"{path}[{at}]", depth + 1) for at, item in enumerate(value)]
-    return _plain(_converted(value, path), path, depth + 1)
+        if math.log10(abs(value)) >= INTEGER_DIGITS_MAX:
+            raise _invalid(f'"{path}" has more than {INTEGER_DIGITS_MAX} digits: use hex()')
+        return LargeInteger(int(value))
 
+    def _mapping(self, mapping: Mapping[Any, Any], path: str, depth: int) -> dict[str, object]:
+        result: dict[str, object] = {}
+        for key, item in mapping.items():
+            name = key if isinstance(key, str) else self._key(key, path or "the dict", depth)
+            if name in result:
+                raise _invalid(f'two keys are both "{name:.40}" in JSON')
+            result[name] = self.plain(item, f"{path}.{name:.40}" if path else name[:40], depth + 1)
+        return result
 
-def _plain_mapping(mapping: Mapping[Any, Any], path: str, depth: int) -> dict[str, object]:
-    result: dict[str, object] = {}
-    for key, item in mapping.items():
-        plain = (
-            key if isinstance(key, str) else _plain(key, f"a key of {path or 'the dict'}", depth)
-        )
+    def _key(self, key: object, path: str, depth: int) -> str:
+        plain = self.plain(key, f"a key of {path}", depth)
         if isinstance(plain, (list, dict)):
             raise _invalid(f"the key {key!r:.40} is neither a string nor a number")
-        name = plain if isinstance(plain, str) else json.dumps(plain)
-        if name in result:
-            raise _invalid(f'two keys are both "{name:.40}" in JSON')
-        result[name] = _plain(item, f"{path}.{name:.40}" if path else name[:40], depth + 1)
-    return result
+        self.losses.setdefault("has keys that become strings: convert them with str()", path)
+        return plain if isinstance(plain, str) else json.dumps(plain)
 
 
 def _converted(value: Any, path: str) -> object:

@@ -1,0 +1,169 @@
+/** Reads the list of a `foreach` from an output value, and gives its items their types. */
+import { jsonProblem, jsonText } from '../../../lib/json-text.ts';
+import { combinationsOfValue, MatrixProblem } from '../../../lib/matrix/combinations.ts';
+import { own } from '../../../lib/own.ts';
+import {
+  spelledList,
+  parseSpelled,
+  type SpelledValue,
+  listAsValue,
+  valueAsList,
+  type SpelledList,
+} from '../../../lib/spelled-numbers.ts';
+import { FOREACH_ITEMS_MAX } from '../../spec/limits.ts';
+import type { RunRecord } from '../state.ts';
+import type { ForeachSource } from '../../spec/foreach-spec.ts';
+import type { Json, ModuleSpec, Outcome } from '../../spec/types.ts';
+import { sentence } from '../../spec/sentences.ts';
+import { getsTypes } from '../../spec/python/number-types.ts';
+import {
+  typedJson,
+  typesAt,
+  typesName,
+  typesOf,
+  withoutTypes,
+  type ValueTypes,
+} from '../../../lib/value-types.ts';
+
+export type ValueItem = { readonly type: 'value'; readonly types?: ValueTypes } & SpelledValue;
+
+const NAMES_SHOWN_MAX = 5;
+
+/** The error message for a list that cannot be used. */
+export interface ListProblem {
+  readonly problem: string;
+}
+
+export function isProblem(list: NotedList | ListProblem): list is ListProblem {
+  return 'problem' in list;
+}
+
+export type ValueSource = Extract<ForeachSource, { type: 'value' }>;
+
+interface NotedList extends SpelledList {
+  readonly types?: ValueTypes;
+}
+
+/** Memoises lists that were parsed from text. This is safe because an outcome never changes. */
+const parsedLists = new WeakMap<Outcome, Map<string, NotedList | ListProblem>>();
+
+export function listOf(
+  run: RunRecord,
+  { module: position, output, noted = false, matrix = false, loose = false }: ValueSource,
+): NotedList | ListProblem {
+  const { outcome } = run.modules[position]!;
+  const value = own(outcome?.values, output);
+  if (Array.isArray(value) && !matrix) return { values: value as readonly Json[] };
+  const what = { output, module: run.spec.modules[position]!.name };
+  if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
+  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
+  const key = `${output} ${matrix ? `matrix ${loose}` : noted ? 'noted' : ''}`;
+  const known = parsedLists.get(outcome)?.get(key);
+  if (known !== undefined) return known;
+  const text = typeof value === 'string' ? value : jsonText(value);
+  const list = matrix ? parsedMatrix(text, what, !loose) : parsedList(text, what, noted);
+  const lists = parsedLists.get(outcome) ?? new Map<string, NotedList | ListProblem>();
+  parsedLists.set(outcome, lists.set(key, list));
+  return list;
+}
+
+/** Returns a dependency's list, with the types of its items if `reader` gets them. */
+export function listFor(
+  run: RunRecord,
+  reader: ModuleSpec,
+  source: ValueSource,
+): NotedList | ListProblem {
+  const list = listOf(run, source);
+  if (isProblem(list) || !getsTypes(run.spec, reader)) return list;
+  const { values } = run.modules[source.module]!.outcome!;
+  const [value, types] = [values[source.output]!, own(values, typesName(source.output)) ?? 0];
+  if (value === list.values) return { ...list, types };
+  if (!listTypes.has(list)) {
+    // Sorting the dimensions gives the combinations in the same order as `listOf` does.
+    const spelled =
+      types === 0
+        ? list
+        : parsedMatrix(
+            typedJson(value, types, 1),
+            { output: '', module: '' },
+            source.loose !== true,
+          );
+    const isSame = !isProblem(spelled) && spelled.values.length === list.values.length;
+    listTypes.set(list, typesOf(listAsValue(isSame ? spelled : list)));
+  }
+  return { ...list, types: listTypes.get(list)! };
+}
+
+/** Memoises the types of the lists in `parsedLists`. */
+const listTypes = new WeakMap<NotedList, ValueTypes>();
+
+/** Names an output of a module in error messages. */
+type OutputName = { readonly output: string; readonly module: string };
+
+function missingText(what: OutputName, outcome: Outcome | null): string {
+  const names = Object.keys(withoutTypes(outcome?.values ?? {})).sort();
+  if (names.length === 0) return sentence('listMissing', what);
+  const some = names.slice(0, NAMES_SHOWN_MAX).join(', ');
+  const more = names.length > NAMES_SHOWN_MAX ? ' …' : '';
+  return sentence('listMissingAmong', { ...what, names: some + more });
+}
+
+function parsedList(text: string, what: OutputName, noted: boolean): NotedList | ListProblem {
+  let value: Json;
+  let spelled: SpelledValue;
+  try {
+    spelled = parseSpelled(text);
+    // Level-0 versions use plain `JSON.parse`, so counts and hashes must be based on the same
+    // values.
+    value = noted ? spelled.value : (JSON.parse(text) as Json);
+  } catch {
+    return { problem: sentence('listNotJson', what) };
+  }
+  if (!Array.isArray(value)) return { problem: sentence('notList', what) };
+  const problem = jsonProblem(value as Json);
+  if (problem !== undefined) return { problem: sentence('listInvalid', { ...what, problem }) };
+  return valueAsList({ ...spelled, value });
+}
+
+function parsedMatrix(text: string, what: OutputName, isExact: boolean): NotedList | ListProblem {
+  try {
+    const given = parseSpelled(text);
+    const problem = jsonProblem(given.value);
+    return problem === undefined
+      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX, undefined, isExact))
+      : { problem: sentence('listInvalid', { ...what, problem }) };
+  } catch (error) {
+    if (error instanceof MatrixProblem)
+      return { problem: sentence('matrixInvalid', { ...what, problem: error.message }) };
+    return { problem: sentence('matrixNotJson', what) };
+  }
+}
+
+/** Returns the item that one item of a `foreach` dependency has reported. */
+export function outputItem(
+  run: RunRecord,
+  reader: ModuleSpec,
+  values: Outcome['values'] | undefined,
+  output: string,
+): ValueItem {
+  const types = getsTypes(run.spec, reader) ? own(values, typesName(output)) : 0;
+  return typedItem(own(values, output) ?? null, types ?? 0);
+}
+
+/** Omits types that change nothing, so that an item does not depend on the rest of its list. */
+function typedItem(value: Json, types: ValueTypes): ValueItem {
+  return types === 0 || typedJson(value, types) === jsonText(value)
+    ? { type: 'value', value }
+    : { type: 'value', value, types };
+}
+
+export function valueAt({ values, written, types }: NotedList, position: number): ValueItem {
+  const value = values[position] ?? null;
+  const text = written?.[position] ?? value;
+  const item = typedItem(value, typesAt(types, position));
+  // Include `written` only if the item has a number whose spelling differs from its value, such as
+  // `3.10`. Most items have none.
+  return written === undefined || jsonText(text) === jsonText(value)
+    ? item
+    : { ...item, written: text };
+}

@@ -1,0 +1,194 @@
+/** Goal: Python gets the types of YAML's core schema, and no result is reused for another type. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { NUMBER_TYPES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
+import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
+import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { reducedTo, unknownAt } from '../../../src/core/cell/spec/versioned-fields.ts';
+import { itemKeysOf } from '../../../src/core/cell/state/foreach.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { RunId } from '../../../src/core/lib/ids.ts';
+import { shownValues, typedJson } from '../../../src/core/lib/value-types.ts';
+import { compileRun } from '../../../src/pipeline/compile/compile.ts';
+import { planResume } from '../../../src/pipeline/compile/resume-plan.ts';
+import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
+import { withoutValueTypes } from '../../../src/protocol/downgrade.ts';
+import { assignItemOf } from '../../../src/runtime/leader/assigner.ts';
+import { executionOf } from '../../../src/runtime/worker/execution.ts';
+import { Bed } from '../../core/cell/cache-bed.ts';
+import { cellName } from '../../core/cell/cells.ts';
+import { copyOf, goOn, handOver } from '../../core/cell/halves.ts';
+import { folderWith, load } from '../helpers.ts';
+import { withOrigin } from '../../../src/pipeline/compile/origin.ts';
+import { usePath } from '../../io/executor/python/support.ts';
+
+const USES = 'uses: "./f.py#f", cache: true';
+const over = (list: string): string => `modules: { m: { ${USES}, foreach: ${list} } }`;
+const withParam = (spec: string): string => `params: { x: ${spec} }\nmodules: { m: { ${USES} } }`;
+
+async function compiler(t: TestContext) {
+  // Without Python, the compiler skips its slow syntax check.
+  usePath(t, '');
+  const file = path.join(await folderWith(t, { 'f.py': 'def f(ctx): pass' }), 'pipeline.yaml');
+  return async (text: string, params: Record<string, Json> = {}): Promise<RunSpec> => {
+    const pipeline = await load(text, file);
+    return withOrigin(await compileRun(pipeline, params), pipeline, params, undefined);
+  };
+}
+
+/** Runs a spec on the bed's node, whatever tools it has. Returns the executed modules. */
+function run(bed: Bed, spec: RunSpec, execute?: Parameters<Bed['run']>[2]): string[] {
+  const modules = spec.modules.map((each) => ({
+    ...each,
+    requires: { ...each.requires, tools: {} },
+  }));
+  return bed.run(modules, { ...spec, modules }, execute);
+}
+
+/** Returns the parameters and the item of each execution as JSON, or what it warns about. */
+function received(spec: RunSpec): string[] {
+  const bed = new Bed();
+  const texts: string[] = [];
+  run(bed, spec, (module) => {
+    const claim = assignItemOf(bed.cell.state, module, module.fence);
+    const { params, item, types, untyped } = executionOf(claim, '' as RunId, spec);
+    texts.push(
+      untyped ?? (item ? typedJson(item.value, types!.item) : typedJson(params, types!.params)),
+    );
+    return {};
+  });
+  return texts;
+}
+
+test('items and parameters have the types of the core schema', async (t) => {
+  const compile = await compiler(t);
+  for (const [written, json] of [
+    ['1', '1'],
+    ['1.', '1.0'],
+    ['+1e3', '1000.0'],
+    ['-0.0', '-0.0'],
+    ['3.10', '3.1'],
+    ['010', '10'],
+    ['0x1E', '30'],
+    ['0xFFFFFFFFFFFFFFFF', '18446744073709551615'],
+    ['-09007199254740993', '-9007199254740993'],
+  ] as const) {
+    const matrix = `modules: { m: { ${USES}, strategy: { matrix: { z: [[${written}]], a: ["${written}"] } } } }`;
+    assert.deepEqual(received(await compile(matrix)), [`{"z":[${json}],"a":"${written}"}`]);
+    for (const spec of [
+      await compile(withParam(`{ type: number, default: ${written} }`)),
+      await compile(withParam('{ type: number }'), { x: written }),
+    ])
+      assert.deepEqual(received(spec), [`{"x":${json}}`]);
+  }
+  for (const [param, json] of [
+    ['{ type: integer, default: 1.0 }', '1'],
+    ['{ type: integer, min: 0, default: 9007199254740993 }', '9007199254740993'],
+  ] as const)
+    assert.deepEqual(received(await compile(withParam(param))), [`{"x":${json}}`]);
+  const list = ['1.0', '9007199254740993', '"9007199254740993"'];
+  const fromParam = `params: { x: {} }\n${over('"${{ fromJSON(params.x) }}"')}`;
+  assert.deepEqual(received(await compile(fromParam, { x: `[${list.join()}]` })), list);
+});
+
+test('an older node is avoided, and an older cell runs the module with a warning', async (t) => {
+  const compile = await compiler(t);
+  const needsTool = ({ modules }: RunSpec): boolean =>
+    NUMBER_TYPES_TOOL in modules[0]!.requires.tools;
+  assert.ok(!needsTool(await compile(over('[{ z: 0.5, a: 1 }]'))));
+  for (const [text, warning] of [
+    [over('[1.0]'), 'a float in the item'],
+    [withParam('{ type: number, default: 1.0 }'), 'parameter x'],
+  ] as const) {
+    const spec = await compile(text);
+    assert.deepEqual([needsTool(spec), needsTool(reducedTo(5, spec))], [true, false]);
+    assert.equal(unknownAt(5, spec), undefined);
+    assert.deepEqual(received(reducedTo(5, spec)), [warning]);
+  }
+  const large = await compile(withParam('{ type: integer }'), { x: '9007199254740993' });
+  assert.match(unknownAt(5, large)!, /`integer` parameter/);
+});
+
+test('a result is neither cached nor resumed for another type', async (t) => {
+  const compile = await compiler(t);
+  const param = (text: string): Promise<RunSpec> =>
+    compile(withParam('{ type: number }'), { x: text });
+  const [float, items, half] = [
+    await param('1.0'),
+    await compile(over('[1.0]')),
+    await param('0.5'),
+  ];
+  for (const [level, earlier, later, isReused] of [
+    [6, float, await param('1.00'), true],
+    [6, await param('1'), float, false],
+    [
+      6,
+      await compile(over('["9007199254740993"]')),
+      await compile(over('[9007199254740993]')),
+      false,
+    ],
+    [5, half, half, true],
+    [5, float, float, false],
+    [5, items, items, false],
+  ] as const) {
+    const bed = new Bed(level);
+    const spec = reducedTo(level, earlier);
+    run(bed, spec);
+    bed.cell.apply({ type: 'level', level: 6 });
+    assert.equal(run(bed, later).length === 0, isReused);
+    const [verdict] = planResume(
+      { spec: later, files: new Map() },
+      { spec, files: new Map(), successes: new Map([['m', new Set([0])]]), finished: new Set() },
+      { rerun: new Set(), reuse: new Set() },
+    );
+    assert.equal(verdict!.change === '' && verdict!.items?.reused !== 0, isReused);
+  }
+});
+
+test('types survive a snapshot and a merge, and do not reach older nodes', async (t) => {
+  const compile = await compiler(t);
+  const spec = await compile(`
+params: { x: { type: number, default: 1.0 } }
+modules:
+  a: { ${USES} }
+  b: { ${USES}, needs: a, foreach: "\${{ needs.a.outputs.list }}" }
+  c: { ${USES}, needs: [a, b], foreach: [2.0] }`);
+  const bed = new Bed();
+  const target = copyOf(bed.cell);
+  goOn(target, ['a'], { agreed: target.index });
+  let saved = bed.cell;
+  const executed = run(bed, spec, (module) => {
+    const items = [assignItemOf(bed.cell.state, module, module.fence)];
+    const older = withoutValueTypes({
+      type: 'assign',
+      cell: cellName,
+      session: bed.session,
+      items,
+    });
+    assert.doesNotMatch(JSON.stringify(older), /types/);
+    saved = copyOf(bed.cell);
+    return { values: { list: [1, 1], '#types:list': [0, 1] } };
+  });
+  assert.deepEqual(executed, ['a', 'b[0]', 'b[1]', 'c[0]']);
+  assert.match(warningIn(bed.cell.module(bed.last, 0).note)!, /upgrade Skein on/);
+  handOver(saved.state, target);
+  for (const { state } of [saved, target]) {
+    const [record] = [...state.runs.values()] as [RunRecord];
+    assert.deepEqual(record.spec.typedParams, { x: '1.0' });
+    assert.deepEqual(record.spec.modules[2]!.foreach, spec.modules[2]!.foreach);
+    assert.equal(shownValues(record.modules[0]!.outcome!.values).valuesJson, '{"list":[1,1.0]}');
+    const keys = itemKeysOf(record, spec.modules[1]!, { type: 'value', module: 0, output: 'list' });
+    assert.equal(new Set(keys).size, 2);
+  }
+});
+
+test('an expression compares a large integer with a number exactly', () => {
+  for (const text of [
+    'params.x == 9007199254740993',
+    'params.x != 9007199254740992',
+    '(9007199254740992) < params.x',
+    '(params.x > 1) == (params.x < 1e16)',
+  ])
+    assert.equal(evaluateOverParams(text, { x: '9007199254740993' }).value, true, text);
+});
