@@ -16,11 +16,11 @@ import { until } from './support/until.ts';
 const python = process.env['TEST_PYTHON_ML'] ?? '';
 const skip =
   python === ''
-    ? 'TEST_PYTHON_ML does not name a Python with cloudpickle and scikit-learn'
+    ? 'TEST_PYTHON_ML does not name a Python with scikit-learn, pandas, pyarrow, Dask and IPython'
     : undefined;
 const repository = join(import.meta.dirname, '../..');
 const cases = join(import.meta.dirname, 'python-executor/cases.py');
-const sweep = join(repository, 'examples/sklearn-sweep/sweep.py');
+const integrations = join(import.meta.dirname, 'python-executor/integrations.py');
 
 function launch(cluster: Cluster, name: string): Promise<TestNode> {
   return cluster.launch(name, {
@@ -81,37 +81,31 @@ scenario('SkeinExecutor', { skip }, async (cluster, step) => {
     await runScript(cluster, [join(import.meta.dirname, 'python-executor/options.py')]);
   });
 
-  await step(
-    'a scikit-learn sweep equals the local one although the leader is killed',
-    async () => {
-      const expected = await runScript(cluster, [sweep, '--local']);
-      assert.equal(expected.length, 48);
-      const leader = await cluster.leader();
-      const [survivor] = cluster.others(leader);
-      // The client talks to the leader first, so it loses its connection as well.
-      const urls = await Promise.all(
-        [leader, survivor!].map(async (node) => (await node.status()).httpUrl),
-      );
-      const printed = runScript(cluster, [sweep], { env: { SKEIN_API: urls.join(',') } });
-      const sweeps = async (): Promise<RunListJson['runs']> =>
-        (await survivor!.get<RunListJson>('/api/v1/runs?name=sweep')).runs;
-      await Promise.race([
-        printed,
-        until('the first results', async () => ((await sweeps())[0]?.modules.succeeded ?? 0) > 0),
-      ]);
-      await cluster.kill(leader);
-      assert.deepEqual(await printed, expected);
-      const [run, ...others] = await sweeps();
-      assert.deepEqual(others, []);
-      const { moduleList } = await cluster.final(run!.runId);
-      assert.ok(
-        moduleList.some(({ losses }) => losses > 0),
-        'the leader was running calls when it was killed',
-      );
-      await launch(cluster, leader.name);
-      await cluster.ready();
-    },
-  );
+  await step('it works with joblib, Dask and IPython', async () => {
+    await runScript(cluster, [integrations, 'Joblib', 'Dask', 'Notebook']);
+  });
+
+  await step('GridSearchCV scores as with loky although the leader is killed', async () => {
+    const leader = await cluster.leader();
+    const [survivor] = cluster.others(leader);
+    // The client talks to the leader first, so it loses its connection as well.
+    const urls = await Promise.all(
+      [leader, survivor!].map(async (node) => (await node.status()).httpUrl),
+    );
+    // The script requests the kill while a call is blocked in every slot.
+    await runScript(cluster, [integrations, 'GridSearch'], {
+      env: { SKEIN_API: urls.join(',') },
+      onRequest: () => cluster.kill(leader),
+    });
+    const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
+    const finals = await Promise.all(runs.map(({ runId }) => cluster.final(runId)));
+    assert.ok(
+      finals.some(({ moduleList }) => moduleList.some(({ losses }) => losses > 0)),
+      'the leader was running calls when it was killed',
+    );
+    await launch(cluster, leader.name);
+    await cluster.ready();
+  });
 
   await step('it survives the loss of the only copy of an argument or a result', async () => {
     const onRequest = async ([verb, name = '']: string[]): Promise<void> => {

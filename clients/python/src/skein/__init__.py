@@ -22,6 +22,7 @@ from ._events import WaitTimeoutError
 from ._executor import SkeinExecutor, SkeinFuture
 from ._executor_payloads import Reference
 from ._executor_pickling import CallError
+from ._joblib import register_joblib
 from ._logs import LogLine
 from ._run import Run
 
@@ -47,4 +48,5 @@ __all__ = [
     "UnreachableError",
     "UntrustedError",
     "WaitTimeoutError",
+    "register_joblib",
 ]

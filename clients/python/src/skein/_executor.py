@@ -15,6 +15,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Se
 from typing import Any, cast
 
 from ._client import Client
+from ._dask import is_dask_shuffle, submit_dask_shuffle
 from ._executor_batch import (
     BATCH_TASKS_MAX,
     CallResult,
@@ -29,6 +30,7 @@ from ._executor_payloads import Reference
 from ._executor_pickling import CallError, CallPickler
 from ._executor_runs import BatchRuns
 from ._executor_variables import Reducer
+from ._notebook import ProgressView, WebLinks, display_progress, executor_view
 from ._transport import Request, Response, api_path
 
 #: By default, `map` makes this many chunks for each slot, so that no slot is idle for long.
@@ -137,6 +139,7 @@ class SkeinExecutor(concurrent.futures.Executor):
         self._reported_workers = self._workers_max
         self._limits_tasks = max_tasks_per_child is not None
         self.client = client if isinstance(client, Client) else Client(client)
+        self._name = name
         self._owns_client = self.client is not client
         self._pickler = CallPickler(initializer=initializer, initargs=initargs)
         template = run_template(
@@ -172,6 +175,8 @@ class SkeinExecutor(concurrent.futures.Executor):
         self, fn: Callable[..., CallResult], /, *args: Any, **kwargs: Any
     ) -> SkeinFuture[CallResult]:
         """Schedules `fn(*args, **kwargs)`. The function and its arguments are pickled at once."""
+        if is_dask_shuffle(fn, args):
+            return cast(SkeinFuture[CallResult], submit_dask_shuffle(self, fn, args[0]))
         future: SkeinFuture[CallResult] = SkeinFuture(self.client, self._dispatcher)
         try:
             bundle, function, chunks, problem = self._pickler.dump_calls(fn, [(args, kwargs)], 1)
@@ -280,6 +285,23 @@ class SkeinExecutor(concurrent.futures.Executor):
         if isinstance(error, KeyboardInterrupt):
             _interrupt_calls(self._dispatcher)
         self.shutdown()
+
+    def _repr_html_(self) -> str:
+        return self._view_reader()().as_html()
+
+    def _ipython_display_(self) -> None:
+        display_progress(self._view_reader())
+
+    def _view_reader(self) -> Callable[[], ProgressView]:
+        # A display must not keep the executor alive.
+        executor, dispatcher = weakref.ref(self), self._dispatcher
+        name, links = self._name, WebLinks(self.client.transport)
+
+        def read() -> ProgressView:
+            is_shut_down = getattr(executor(), "_is_shut_down", True)
+            return executor_view(name, links, dispatcher.progress(), is_shut_down)
+
+        return read
 
     def _add(self, tasks: list[Task]) -> None:
         with self._shutdown_lock:

@@ -273,6 +273,8 @@ def _needs_loky(function: Any) -> bool:
     """Returns whether ProcessPoolExecutor could not run a function, while loky would copy it."""
     while isinstance(function, functools.partial):
         function = function.func
+    if getattr(function, "__module__", None) == "joblib.parallel":
+        return True
     is_local = isinstance(function, types.FunctionType) and definition_key(function) is None
     return is_local or "__file__" not in module_variables("__main__")
 

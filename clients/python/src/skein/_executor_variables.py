@@ -45,6 +45,7 @@ from ._executor_objects import (
 from ._executor_payloads import Payload, Reference
 from ._executor_process import VariableGroup, _skein_define, _skein_reference
 from ._executor_sources import ProjectSources, is_unseeded_in_script
+from ._joblib_arrays import reduce_memmap
 
 #: Code that uses one of these can read a variable without naming it.
 _REFLECTION = frozenset(
@@ -116,7 +117,8 @@ class SendingPickler(CodePickler):
         self._uses = uses
         #: The project's functions and classes that were pickled by name.
         self.named: list[Any] = []
-        self.reduce_first: Reducer | None = None
+        is_main = any(module == "__main__" for module, _ in keys)
+        self.reduce_first: Reducer | None = reduce_memmap if is_main else None
 
     def reduce_name(self, value: Any, key: VariableKey) -> Any:
         if key[0] == "__main__":

@@ -12,6 +12,7 @@ from ._errors import ApiError, ResultError, RunFailedError
 from ._events import stream_events
 from ._logs import LogLine, log_lines
 from ._nested import follow_run
+from ._notebook import WebLinks, display_progress, run_view
 from ._transport import Transport, api_path
 
 _FAILURES_SHOWN_MAX = 3
@@ -28,6 +29,13 @@ class Run:
 
     def __repr__(self) -> str:
         return f"<Run {self.id}>"
+
+    def _repr_html_(self) -> str:
+        return run_view(self._transport, WebLinks(self._transport), self.id).as_html()
+
+    def _ipython_display_(self) -> None:
+        links = WebLinks(self._transport)
+        display_progress(lambda: run_view(self._transport, links, self.id))
 
     def _get(self, *segments: str) -> Any:
         # After a failover, the new node's own copy of the state may be behind.
