@@ -70,6 +70,18 @@ scenario('SkeinExecutor', { skip }, async (cluster, step) => {
     await runScript(cluster, [cases, 'Calls']);
   });
 
+  await step('programs give the same results as on a local pool', async () => {
+    const compare = join(import.meta.dirname, 'python-executor/programs/compare.py');
+    const resultsOn = async (pool: string): Promise<Record<string, string>> =>
+      JSON.parse((await runScript(cluster, [compare, pool])).join('')) as Record<string, string>;
+    const expected = await resultsOn('local');
+    assert.ok(Object.keys(expected).length >= 50);
+    assert.deepEqual(await resultsOn('skein'), expected);
+    const withoutCloudpickle = await resultsOn('plain');
+    assert.ok(Object.keys(withoutCloudpickle).length >= 30);
+    assert.deepEqual({ ...expected, ...withoutCloudpickle }, expected);
+  });
+
   await step('it sends modules, variables, chunks and large values', async () => {
     // The single-file client has its own way to extract the code for the nodes.
     writeFileSync(join(cluster.root, 'skein.py'), await readPythonClient());

@@ -1,0 +1,1 @@
+"""A project whose modules the programs in compare.py and importable.py call."""

@@ -1,0 +1,5 @@
+RATE = 1
+
+
+def apply(amount):
+    return amount * RATE
