@@ -35,7 +35,7 @@ import { triggerValues } from './trigger-values.ts';
 import type { TriggerFacts } from '../../ports/conditions.ts';
 import { executionContexts } from '../../records/expression-names.ts';
 import { itemFileOf, type ItemFile } from '../../core/lib/paths/item-file.ts';
-import { compareExactly } from './large-integers.ts';
+import { compareExactly, recordDigits } from './large-integers.ts';
 
 /**
  * The evaluation steps charged for each operator, name or call. The size of its value is charged
@@ -124,7 +124,7 @@ class MeteredEvaluator extends Evaluator {
   override visitBinary(binary: Binary): Value {
     const rounded = super.visitBinary(binary);
     const [left, right] = this.#operands.splice(-2);
-    const exact = compareExactly(binary, left!, right!);
+    const exact = compareExactly(binary.operator.lexeme, left!, right!);
     return exact === undefined ? rounded : new data.BooleanData(exact);
   }
 
@@ -133,6 +133,7 @@ class MeteredEvaluator extends Evaluator {
     this.#parent = expression;
     const value = super.eval(expression);
     this.#parent = parent;
+    recordDigits(expression, value);
     if (parent instanceof Binary) {
       chargeCaseFolding(this.#meter, value);
       this.#operands.push(value);

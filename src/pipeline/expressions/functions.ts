@@ -6,6 +6,7 @@ import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
 import { parseSpelled, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
+import { compareExactly, exactText } from './large-integers.ts';
 import type { Meter } from './meter.ts';
 import { compilePattern, type Pattern } from './patterns.ts';
 import { chargeCaseFolding, dataOf, jsonTextOf, lengthOf, textOf, type Value } from './values.ts';
@@ -124,12 +125,12 @@ function contains(meter: Meter, whole: Value, part: Value): boolean {
       meter.charge(STEPS_PER_COMPARISON);
       meter.chargeText(lengthOf(item) + lengthOf(part));
       for (const operand of [part, item]) chargeCaseFolding(meter, operand);
-      return equals(part, item);
+      return equals(part, item) && compareExactly('==', part, item) !== false;
     });
   if (!whole.primitive || !part.primitive) return false;
   for (const operand of [whole, part]) chargeCaseFolding(meter, operand);
-  const text = whole.coerceString().toLowerCase();
-  const wanted = part.coerceString().toLowerCase();
+  const text = exactText(whole).toLowerCase();
+  const wanted = exactText(part).toLowerCase();
   const prefix = wanted.slice(0, SEARCH_PREFIX_LENGTH);
   for (let at = text.indexOf(prefix); at !== -1; at = text.indexOf(prefix, at + 1)) {
     meter.chargeText(wanted.length);

@@ -1,30 +1,49 @@
-/** Compares a large integer, which is a string of digits, with a number without rounding either. */
+/** Compares large integers, which are strings of digits, by their exact values. */
 import { data, type Expr } from '@actions/expressions';
-import { Grouping, Literal, type Binary } from '@actions/expressions/ast';
+import { ContextAccess, IndexAccess, Literal } from '@actions/expressions/ast';
 import { isLargeInteger } from '../../core/lib/spelled-numbers.ts';
-import type { Value } from './values.ts';
+import { LargeInteger, type Value } from './values.ts';
 
-/** Returns undefined if rounding cannot affect the comparison. */
-export function compareExactly(binary: Binary, left: Value, right: Value): boolean | undefined {
-  if (left.kind === right.kind) return undefined;
-  const [a, b] = [integerOf(binary.left, left), integerOf(binary.right, right)];
-  if (a === undefined || b === undefined) return undefined;
-  const results = {
-    '==': a === b,
-    '!=': a !== b,
-    '<': a < b,
-    '<=': a <= b,
-    '>': a > b,
-    '>=': a >= b,
-  };
-  return results[binary.operator.lexeme as keyof typeof results];
+/** Matches integers as Python prints them. Its limit on digits also bounds the time to parse one. */
+const INTEGER = /^(?:0|-?[1-9]\d{0,4299})$/;
+
+/** The digits of the numbers that may have been rounded, or null if they are unknown. */
+const writtenDigits = new WeakMap<Value, string | null>();
+
+/** Records how a large number that `expression` has produced was written. */
+export function recordDigits(expression: Expr, value: Value): void {
+  if (!(value instanceof data.NumberData) || !isLarge(value)) return;
+  if (expression instanceof Literal && isLargeInteger(expression.token.lexeme))
+    writtenDigits.set(value, expression.token.lexeme);
+  // A parameter of type `number` was rounded when the run was submitted.
+  const owner = expression instanceof IndexAccess ? expression.expr : undefined;
+  if (owner instanceof ContextAccess && owner.name.lexeme === 'params')
+    writtenDigits.set(value, null);
 }
 
-function integerOf(operand: Expr, value: Value): bigint | undefined {
-  if (operand instanceof Grouping) return integerOf(operand.group, value);
-  const number = value.number();
-  if (!Number.isInteger(number) || Number.isSafeInteger(number)) return undefined;
-  const written = operand instanceof Literal ? operand.token.lexeme : '';
-  const text = value instanceof data.StringData ? value.value : written;
-  return BigInt(isLargeInteger(text) ? text : number);
+/** Converts a value to text without rounding a literal. */
+export function exactText(value: Value): string {
+  return writtenDigits.get(value) ?? value.coerceString();
+}
+
+/** Returns undefined if the ordinary comparison applies. */
+export function compareExactly(operator: string, left: Value, right: Value): boolean | undefined {
+  const isMarked = left instanceof LargeInteger || right instanceof LargeInteger;
+  if (!isMarked && !(isLarge(left) && isLarge(right))) return undefined;
+  const [a, b] = [integerOf(left), integerOf(right)];
+  if (a === undefined || b === undefined) return undefined;
+  return { '==': a === b, '!=': a !== b, '<': a < b, '<=': a <= b, '>': a > b, '>=': a >= b }[
+    operator
+  ];
+}
+
+function isLarge(value: Value): boolean {
+  return Math.abs(value.number()) > Number.MAX_SAFE_INTEGER;
+}
+
+function integerOf(value: Value): bigint | undefined {
+  const written = writtenDigits.get(value);
+  if (written === null) return undefined;
+  const text = written ?? (value instanceof data.StringData ? value.value : String(value.number()));
+  return INTEGER.test(text) ? BigInt(text) : undefined;
 }

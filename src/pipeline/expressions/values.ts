@@ -121,7 +121,7 @@ class WrittenNumber extends data.NumberData {
 }
 
 /** An integer that is too large for a number. It behaves as the string of its digits. */
-class LargeInteger extends data.StringData {}
+export class LargeInteger extends data.StringData {}
 
 export function dataOf(
   meter: Meter,

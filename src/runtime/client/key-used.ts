@@ -49,6 +49,9 @@ export function* matchesRequest(
 function isEqual(a: Comparable, b: Comparable): boolean {
   return (
     a.newerFields === b.newerFields &&
+    (a.numberTypes === undefined ||
+      b.numberTypes === undefined ||
+      a.numberTypes === b.numberTypes) &&
     a.bytes.length === b.bytes.length &&
     a.bytes.every((byte, at) => byte === b.bytes[at])
   );

@@ -6,6 +6,7 @@ import {
   reducedTo,
   unknownAt,
 } from '../../core/cell/spec/versioned-fields.ts';
+import { numberTypesText } from '../../core/cell/spec/python/number-types.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
@@ -47,6 +48,8 @@ export interface Comparable {
   readonly bytes: Uint8Array;
   /** A fingerprint of the fields above protocol level 0 that older nodes never drop. */
   readonly newerFields: string;
+  /** Tells `1.0` from `1`. It is undefined if an older version has compiled or stored the run. */
+  readonly numberTypes: string | undefined;
 }
 
 /** Normalizes a specification for comparison. Returns undefined if it cannot be decoded. */
@@ -57,7 +60,11 @@ export function* comparableSpec(
   try {
     const spec = yield* decodeSpecInSlices(bytes, slice);
     const known = yield* encodeSpecInSlices(reducedTo(0, spec), slice);
-    return { bytes: known, newerFields: versionedFingerprint(spec) };
+    return {
+      bytes: known,
+      newerFields: versionedFingerprint(spec),
+      numberTypes: numberTypesText(spec),
+    };
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     return undefined;

@@ -68,9 +68,9 @@ test('a hashed field makes another key, and the explanation names it', () => {
 });
 
 test('the sources of a `foreach` have no field that the key overlooks', () => {
-  // An item's value or file, `base` and `indexes` are hashed. The others select or name the items.
+  // An item's value or file, `base`, `indexes` and `types` are hashed. The others select or name it.
   const known =
-    'base fields indexes loose matrix module names noted output param requires values written';
+    'base fields indexes loose matrix module names noted output param requires types values written';
   const { variants } = (moduleTemplate.fields.foreach.shape as StructShape).fields[
     'source'
   ] as UnionShape;

@@ -9,7 +9,8 @@ import { reducedTo, unknownAt } from '../../../src/core/cell/spec/versioned-fiel
 import { itemKeysOf } from '../../../src/core/cell/state/foreach.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
-import { shownValues, typedJson } from '../../../src/core/lib/value-types.ts';
+import { parseSpelled } from '../../../src/core/lib/spelled-numbers.ts';
+import { shownValues, typedJson, typesOf } from '../../../src/core/lib/value-types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { planResume } from '../../../src/pipeline/compile/resume-plan.ts';
 import { evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
@@ -47,7 +48,7 @@ function run(bed: Bed, spec: RunSpec, execute?: Parameters<Bed['run']>[2]): stri
 }
 
 /** Returns the parameters and the item of each execution as JSON, or what it warns about. */
-function received(spec: RunSpec): string[] {
+function received(spec: RunSpec, values: Record<string, Json> = {}): string[] {
   const bed = new Bed();
   const texts: string[] = [];
   run(bed, spec, (module) => {
@@ -56,7 +57,7 @@ function received(spec: RunSpec): string[] {
     texts.push(
       untyped ?? (item ? typedJson(item.value, types!.item) : typedJson(params, types!.params)),
     );
-    return {};
+    return { values };
   });
   return texts;
 }
@@ -183,12 +184,75 @@ modules:
   }
 });
 
-test('an expression compares a large integer with a number exactly', () => {
+test('the matrix of a function tells 1.0 from 1, wherever it comes from', async (t) => {
+  const compile = await compiler(t);
+  const module = (matrix: string, keys = USES): string =>
+    `m: { ${keys}, strategy: { matrix: ${matrix} } }`;
+  for (const [matrix, expected] of [
+    ['{"x":[1,1.0]}', '{"x":1} {"x":1.0}'],
+    ['{"x":[1,1.0],"exclude":[{"x":1}]}', '{"x":1.0}'],
+    ['{"x":[2,1.0],"exclude":[{"x":1}]}', '{"x":2}'],
+    ['{"x":[1,1.0],"include":[{"x":1.0,"y":2}]}', '{"x":1} {"x":1.0,"y":2}'],
+    ['{"x":[1.0],"include":[{"x":1,"y":2}]}', '{"x":1.0,"y":2}'],
+    ['{"x":[1],"include":[{"x":1.0}]}', '{"x":1} {"x":1.0}'],
+  ] as const) {
+    const given = `params: { x: {} }\nmodules: { ${module('"${{ fromJSON(params.x) }}"')} }`;
+    for (const spec of [
+      await compile(`modules: { ${module(matrix)} }`),
+      await compile(given, { x: matrix }),
+    ])
+      assert.equal(received(spec).join(' '), expected);
+    const reader = module('"${{ needs.a.outputs.x }}"', `${USES}, needs: a`);
+    const computed = await compile(`modules: { a: { ${USES} }, ${reader} }`);
+    const spelled = parseSpelled(matrix);
+    assert.equal(received(computed, { x: matrix }).slice(1).join(' '), expected);
+    const returned = { x: spelled.value, '#types:x': typesOf(spelled) };
+    assert.equal(received(computed, returned).slice(1).join(' '), expected);
+  }
+  const command = module('{ x: [1, 1.0], exclude: [{ x: 1 }] }', 'run: echo');
+  await assert.rejects(compile(`modules: { ${command} }`), /has no combinations/);
+});
+
+test('every reuse of an integer that an older version stored draws a warning', async (t) => {
+  const compile = await compiler(t);
+  const spec = await compile(`modules: { m: { ${USES} } }`);
+  for (const [level, x, warns] of [
+    [5, 1, true],
+    [5, 0.5, false],
+    [6, 1, false],
+  ] as const) {
+    const bed = new Bed(level);
+    run(bed, reducedTo(level, spec), () => ({ values: { x: [x] } }));
+    bed.cell.apply({ type: 'level', level: 6 });
+    for (let round = 0; round < 2; round++) {
+      assert.deepEqual(run(bed, spec), []);
+      assert.equal(warningIn(bed.cell.module(bed.last, 0).note) !== undefined, warns);
+    }
+  }
+});
+
+test('an expression compares large integers exactly, and other strings as text', () => {
+  const params = {
+    x: '9007199254740993',
+    y: '12345678901234567000',
+    list: '[9007199254740993]',
+    rounded: 2 ** 53,
+  };
   for (const text of [
     'params.x == 9007199254740993',
     'params.x != 9007199254740992',
     '(9007199254740992) < params.x',
     '(params.x > 1) == (params.x < 1e16)',
+    'params.x < params.y',
+    'params.y == fromJSON(params.y)',
+    "fromJSON(params.x) > '95'",
+    "fromJSON('9007199254740992') != 9007199254740993",
+    'contains(fromJSON(params.list), 9007199254740993)',
+    '!contains(fromJSON(params.list), 9007199254740992)',
+    'contains(params.list, 9007199254740993)',
+    'params.rounded == params.x',
+    "'20240101120000123' < '20250101'",
+    "params.x != '09007199254740993'",
   ])
-    assert.equal(evaluateOverParams(text, { x: '9007199254740993' }).value, true, text);
+    assert.equal(evaluateOverParams(text, params).value, true, text);
 });

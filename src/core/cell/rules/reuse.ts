@@ -22,7 +22,8 @@ import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
 import { earlierResult, isResumed, type EarlierResult } from './resume.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
+import type { CellEvent, Command, Json } from '../spec/types.ts';
+import { getsTypes } from '../spec/python/number-types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { queuedBehind } from '../state/trigger-runs.ts';
 import type { Lookup } from '../spec/commands.ts';
@@ -193,7 +194,7 @@ function takeResult(
   if (cacheKey !== '') giveKey(state, module, cacheKey);
   if (needsFiles(module, source) && !mutant(state.hooks, 'cached-files-unconfirmed'))
     run.unconfirmed.add(module.index);
-  endModule(state, module, 'succeeded', cachedNote(state, source), events);
+  endModule(state, module, 'succeeded', reuseNote(state, module, source), events);
   maybeEndRun(state, run, events);
   return true;
 }
@@ -219,6 +220,23 @@ export function reused(
 export function cachedNote(state: CellState, { run, reusedFrom }: ModuleRecord): string {
   const origin = reusedFrom === 0 ? run : (state.runs.get(reusedFrom) ?? run);
   return sentence('cached', { run: origin.shortId });
+}
+
+/** Warns if a Python function's result has integers that it may have returned as floats. */
+function reuseNote(state: CellState, module: ModuleRecord, source: ModuleRecord): string {
+  const note = cachedNote(state, source);
+  if (!getsTypes(module.run.spec, specOf(module))) return note;
+  const warning = sentence('untypedResult');
+  const isUntyped = source.run.spec.keepsTypes !== true || source.note.includes(warning);
+  return isUntyped && hasInteger(source.outcome!.values)
+    ? sentence('withWarning', { note, warning })
+    : note;
+}
+
+function hasInteger(value: Json): boolean {
+  return typeof value === 'object' && value !== null
+    ? Object.values(value).some(hasInteger)
+    : Number.isInteger(value);
 }
 
 export function reuse(

@@ -57,6 +57,8 @@
  *    - The table `epochs` keeps cached results replaced.
  *    - Values and short logs move to blobs, with the commands `pack`, `unpack` and `packLost`. Large
  *      commands are split with `commandPart`, and large results of HTTP workers travel in base64.
+ *    - Runs have `keepsTypes` and `typedParams`, lists and assigned items have `types`, and Python
+ *      functions report the types of an output NAME as the output `#types:NAME`.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  */
 export const LEVEL = 6;

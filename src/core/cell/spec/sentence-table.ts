@@ -75,6 +75,10 @@ export const notes = {
   imageDoubtful: { stored: 'image {image} may be outdated: {why}' },
   valueLoses: { stored: 'in the return value, {losses}' },
   untypedNode: { stored: 'its node turns a number such as 1.0 into 1; upgrade Skein on {node}' },
+  untypedResult: {
+    stored:
+      'an older version made this result, and stored any float such as 1.0 as 1; if that matters, run once with --no-cache',
+  },
   untypedRun: {
     stored:
       'until all nodes and clients are upgraded and the pipeline is submitted or registered again, Python gets an integer for {value}',

@@ -170,6 +170,7 @@ const warnings: readonly SentenceCode[] = [
   'imageDoubtful',
   'valueLoses',
   'untypedNode',
+  'untypedResult',
   'untypedRun',
 ];
 

@@ -26,7 +26,6 @@ import { typedNumbersText, typesName, withoutTypes } from '../../lib/value-types
 import {
   isProblem,
   listFor,
-  listOf,
   outputItem,
   valueAt,
   type ListProblem,
@@ -300,7 +299,7 @@ function countValues(
     return run.flow === null ? expansion.count : settersOf(run, reader, source).length;
   const hasFailed = !mayContribute(run.modules[source.module]!);
   if (hasFailed && reader.failedValues === 'omit') return 0;
-  const list = listOf(run, source);
+  const list = listFor(run, reader, source);
   return isProblem(list) ? list : list.values.length;
 }
 

@@ -16,7 +16,11 @@ export interface Matrix {
    * are expanded in this way.
    */
   readonly isExact?: boolean;
+  /** Whether `1.0` and `1` are different values, as they are for a Python function. */
+  readonly isTyped?: boolean;
 }
+
+export type Matching = Pick<Matrix, 'isExact' | 'isTyped'>;
 
 export class MatrixProblem extends Error {}
 
@@ -36,7 +40,7 @@ type OnWork = (fields: number, comparisons: number) => void;
  * store that message in its state, so it must not be reworded.
  */
 export function combinationsOf(
-  { dimensions, include, exclude, isExact = false }: Matrix,
+  { dimensions, include, exclude, isExact = false, isTyped = false }: Matrix,
   evaluate: (text: string) => SpelledValue,
   combinationsMax: number,
   onWork?: OnWork,
@@ -51,16 +55,22 @@ export function combinationsOf(
   const left = listOf(exclude, 'exclude', evaluate).map((each) => [...fieldsOf(each, 'exclude')]);
   const filters = new Map(lists.map(([name, values]) => [name, new DimensionFilter(values)]));
   const testOf = (entry: readonly Field[]): ((fields: Fields) => boolean) => {
-    const selections = entry.map(([name, { value }]) => {
+    const selections = entry.map(([name, wanted]) => {
+      const { value } = wanted;
       const filter = filters.get(name);
       // Equal values take precedence, so that an entry can tell `O` from `o`, or `0` from `false`.
       const selected =
+        (isTyped ? filter?.identicalTo(wanted) : undefined) ??
         filter?.equalTo(value) ??
         (isExact ? undefined : filter?.similarTo(value, (count) => onWork?.(0, count)));
       return { name, selected };
     });
     return (fields) => selections.every(({ name, selected }) => selected?.has(fields.get(name)!));
   };
+  const isEqual = ([name, { value }]: Field): boolean =>
+    filters.get(name)!.equalTo(value) !== undefined;
+  const differsOnlyInType = (field: Field): boolean =>
+    isTyped && isEqual(field) && filters.get(field[0])!.identicalTo(field[1]) === undefined;
   // `count` is NaN if the product of the list lengths overflowed to Infinity and was then
   // multiplied by an empty list's length.
   const size = count || 0;
@@ -72,12 +82,15 @@ export function combinationsOf(
   for (const each of listOf(include, 'include', evaluate)) {
     const added = [...fieldsOf(each, 'include')];
     onWork?.(0, made.length * (1 + added.length));
+    const ofDimensions = added.filter(([name]) => filters.has(name));
+    // An entry without further fields can only be meant to add `1.0` beside `1`.
+    const isNew = ofDimensions.length === added.length && added.some(differsOnlyInType);
     // An `include` entry extends every combination whose original values it does not change. If
     // there is no such combination, the entry becomes a new one.
-    const joined = made.filter(testOf(added.filter(([name]) => filters.has(name))));
+    const joined = isNew ? [] : made.filter(testOf(ofDimensions));
     // An equal value replaces the original one, because it may spell a number differently.
     const kept = added.filter(
-      ([name, { value }]) => !filters.has(name) || filters.get(name)!.equalTo(value) !== undefined,
+      (field) => !filters.has(field[0]) || (isEqual(field) && !differsOnlyInType(field)),
     );
     onWork?.(joined.length * added.length, 0);
     for (const fields of joined) {
@@ -103,7 +116,7 @@ export function combinationsOfValue(
   given: SpelledValue,
   combinationsMax: number,
   onWork?: OnWork,
-  isExact = false,
+  matching: Matching = {},
 ): SpelledValue[] {
   const { value } = given;
   if (typeof value !== 'object' || value === null)
@@ -114,7 +127,7 @@ export function combinationsOfValue(
     dimensions: [...written].filter(([name]) => name !== 'include' && name !== 'exclude'),
     include: written.get('include') ?? [],
     exclude: written.get('exclude') ?? [],
-    isExact,
+    ...matching,
   };
   return combinationsOf(matrix, () => ({ value: null }), combinationsMax, onWork);
 }

@@ -4,6 +4,7 @@
  */
 import { jsonText } from '../json-text.ts';
 import type { SpelledValue } from '../spelled-numbers.ts';
+import { typedJson, typesOf } from '../value-types.ts';
 import type { Json } from '../../../records/json.ts';
 
 type Primitive = string | number | boolean | null;
@@ -13,6 +14,8 @@ export class DimensionFilter {
   readonly #values: readonly SpelledValue[];
   /** The values by their JSON text. */
   readonly #equal = new Map<string, Set<SpelledValue>>();
+  /** The values by their JSON text with the types of numbers. */
+  #identical: Map<string, Set<SpelledValue>> | undefined;
   #folded: readonly Folded[] | undefined;
 
   constructor(values: readonly SpelledValue[]) {
@@ -28,6 +31,14 @@ export class DimensionFilter {
     return this.#equal.get(jsonText(wanted));
   }
 
+  /** Does the same as `equalTo`, but tells `1.0` from `1`. */
+  identicalTo(wanted: SpelledValue): ReadonlySet<SpelledValue> | undefined {
+    this.#identical ??= new Map(
+      Array.from(Map.groupBy(this.#values, typedText), ([text, values]) => [text, new Set(values)]),
+    );
+    return this.#identical.get(typedText(wanted));
+  }
+
   /**
    * Returns the values that match as in GitHub Actions: every string, number, boolean and null in
    * `wanted` must equal the one at the same path, as `==` compares them.
@@ -39,6 +50,10 @@ export class DimensionFilter {
     this.#folded ??= this.#values.map(({ value }) => folded(value));
     return new Set(this.#values.filter((_, at) => isMatch(pattern, this.#folded![at]!)));
   }
+}
+
+function typedText(spelled: SpelledValue): string {
+  return typedJson(spelled.value, typesOf(spelled), Infinity);
 }
 
 /** A value prepared for comparison. Keys and strings are in lower case. */

@@ -27,7 +27,7 @@ export function withNumberTypes(
   if (!spec.modules.some(({ action }) => action.type === 'python')) return spec;
   const hasParams = Object.keys(typedParams).length > 0;
   const modules = spec.modules.map((module) =>
-    module.action.type === 'python' && (hasParams || hasTypedItems(module))
+    module.action.type === 'python' && (hasParams || typedItemsText(module) !== '')
       ? withTools(module, (tools) => ({ ...tools, [NUMBER_TYPES_TOOL]: '*' }))
       : module,
   );
@@ -44,9 +44,18 @@ export function withoutNumberTypesTool(spec: RunSpec): RunSpec {
   return modules === spec.modules ? spec : { ...spec, modules };
 }
 
-function hasTypedItems({ foreach }: ModuleSpec): boolean {
+/** Identifies the types of a run's parameters and listed items, if the run keeps types. */
+export function numberTypesText(spec: RunSpec): string | undefined {
+  if (spec.keepsTypes !== true) return undefined;
+  const params = Object.keys(spec.typedParams ?? {})
+    .sort()
+    .map((name) => [name, typeOfParam(spec, name)]);
+  return JSON.stringify([params, spec.modules.map(typedItemsText)]);
+}
+
+function typedItemsText({ foreach }: ModuleSpec): string {
   const source = foreach?.source;
-  return source?.type === 'list' && typedNumbersText(source.values, source.types) !== '';
+  return source?.type === 'list' ? typedNumbersText(source.values, source.types) : '';
 }
 
 function withTools(module: ModuleSpec, change: (tools: Tools) => Tools): ModuleSpec {

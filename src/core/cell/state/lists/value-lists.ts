@@ -1,6 +1,10 @@
 /** Reads the list of a `foreach` from an output value, and gives its items their types. */
 import { jsonProblem, jsonText } from '../../../lib/json-text.ts';
-import { combinationsOfValue, MatrixProblem } from '../../../lib/matrix/combinations.ts';
+import {
+  combinationsOfValue,
+  MatrixProblem,
+  type Matching,
+} from '../../../lib/matrix/combinations.ts';
 import { own } from '../../../lib/own.ts';
 import {
   spelledList,
@@ -47,55 +51,35 @@ interface NotedList extends SpelledList {
 /** Memoises lists that were parsed from text. This is safe because an outcome never changes. */
 const parsedLists = new WeakMap<Outcome, Map<string, NotedList | ListProblem>>();
 
-export function listOf(
-  run: RunRecord,
-  { module: position, output, noted = false, matrix = false, loose = false }: ValueSource,
-): NotedList | ListProblem {
-  const { outcome } = run.modules[position]!;
-  const value = own(outcome?.values, output);
-  if (Array.isArray(value) && !matrix) return { values: value as readonly Json[] };
-  const what = { output, module: run.spec.modules[position]!.name };
-  if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
-  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
-  const key = `${output} ${matrix ? `matrix ${loose}` : noted ? 'noted' : ''}`;
-  const known = parsedLists.get(outcome)?.get(key);
-  if (known !== undefined) return known;
-  const text = typeof value === 'string' ? value : jsonText(value);
-  const list = matrix ? parsedMatrix(text, what, !loose) : parsedList(text, what, noted);
-  const lists = parsedLists.get(outcome) ?? new Map<string, NotedList | ListProblem>();
-  parsedLists.set(outcome, lists.set(key, list));
-  return list;
-}
-
 /** Returns a dependency's list, with the types of its items if `reader` gets them. */
 export function listFor(
   run: RunRecord,
   reader: ModuleSpec,
-  source: ValueSource,
+  { module: position, output, noted = false, matrix = false, loose = false }: ValueSource,
 ): NotedList | ListProblem {
-  const list = listOf(run, source);
-  if (isProblem(list) || !getsTypes(run.spec, reader)) return list;
-  const { values } = run.modules[source.module]!.outcome!;
-  const [value, types] = [values[source.output]!, own(values, typesName(source.output)) ?? 0];
-  if (value === list.values) return { ...list, types };
-  if (!listTypes.has(list)) {
-    // Sorting the dimensions gives the combinations in the same order as `listOf` does.
-    const spelled =
-      types === 0
-        ? list
-        : parsedMatrix(
-            typedJson(value, types, 1),
-            { output: '', module: '' },
-            source.loose !== true,
-          );
-    const isSame = !isProblem(spelled) && spelled.values.length === list.values.length;
-    listTypes.set(list, typesOf(listAsValue(isSame ? spelled : list)));
-  }
-  return { ...list, types: listTypes.get(list)! };
+  const { outcome } = run.modules[position]!;
+  const value = own(outcome?.values, output);
+  const isTyped = getsTypes(run.spec, reader);
+  const types = isTyped ? (own(outcome?.values, typesName(output)) ?? 0) : 0;
+  if (Array.isArray(value) && !matrix) return { values: value as readonly Json[], types };
+  const what = { output, module: run.spec.modules[position]!.name };
+  if (value === undefined || outcome === null) return { problem: missingText(what, outcome) };
+  if (typeof value !== 'string' && !matrix) return { problem: sentence('notList', what) };
+  const key = `${output} ${isTyped} ${matrix ? `matrix ${loose}` : noted ? 'noted' : ''}`;
+  const known = parsedLists.get(outcome)?.get(key);
+  if (known !== undefined) return known;
+  // The dimensions are sorted either way, so that all readers get the same order of combinations.
+  const text =
+    typeof value === 'string' ? value : types === 0 ? jsonText(value) : typedJson(value, types, 1);
+  const parsed = matrix
+    ? parsedMatrix(text, what, { isExact: !loose, isTyped })
+    : parsedList(text, what, noted);
+  const list =
+    isTyped && !isProblem(parsed) ? { ...parsed, types: typesOf(listAsValue(parsed)) } : parsed;
+  const lists = parsedLists.get(outcome) ?? new Map<string, NotedList | ListProblem>();
+  parsedLists.set(outcome, lists.set(key, list));
+  return list;
 }
-
-/** Memoises the types of the lists in `parsedLists`. */
-const listTypes = new WeakMap<NotedList, ValueTypes>();
 
 /** Names an output of a module in error messages. */
 type OutputName = { readonly output: string; readonly module: string };
@@ -125,12 +109,12 @@ function parsedList(text: string, what: OutputName, noted: boolean): NotedList |
   return valueAsList({ ...spelled, value });
 }
 
-function parsedMatrix(text: string, what: OutputName, isExact: boolean): NotedList | ListProblem {
+function parsedMatrix(text: string, what: OutputName, matching: Matching): NotedList | ListProblem {
   try {
     const given = parseSpelled(text);
     const problem = jsonProblem(given.value);
     return problem === undefined
-      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX, undefined, isExact))
+      ? spelledList(combinationsOfValue(given, FOREACH_ITEMS_MAX, undefined, matching))
       : { problem: sentence('listInvalid', { ...what, problem }) };
   } catch (error) {
     if (error instanceof MatrixProblem)

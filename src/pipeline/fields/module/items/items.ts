@@ -79,7 +79,10 @@ function compileForeach(
   isPython: boolean,
 ): Partial<Pick<ModuleSpec, 'foreach' | 'requires'>> {
   const { failFast, parallelMax, requires: written } = foreach;
-  const source = withItemTypes(withFields(foreachSource(name, foreach, context)), isPython);
+  const source = withItemTypes(
+    withFields(foreachSource(name, foreach, context, isPython)),
+    isPython,
+  );
   // In a preview with missing parameters, the list holds only a placeholder item, so per-item
   // `requires` cannot be evaluated.
   if (written === null || source.type !== 'list' || hasPlaceholderList(foreach, context.standIns))
@@ -101,19 +104,20 @@ function foreachSource(
   name: string,
   { source, isMatrix = false }: PipelineForeach,
   context: CompileContext,
+  isPython: boolean,
 ): ForeachSource {
   switch (source.type) {
     case 'list':
       return source;
     case 'expression':
       return isMatrix
-        ? { type: 'list', ...combinations(name, source.text, context) }
+        ? { type: 'list', ...combinations(name, source.text, context, isPython) }
         : withNames(
             sourceOfParams(name, source.text, context.paramSpecs, context),
             context.fileNames,
           );
     case 'matrix':
-      return { type: 'list', ...combinations(name, source.matrix, context) };
+      return { type: 'list', ...combinations(name, source.matrix, context, isPython) };
     case 'need': {
       const { output } = source;
       const module = context.positions.get(source.module)!;

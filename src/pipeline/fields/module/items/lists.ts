@@ -29,12 +29,14 @@ import { typesOf } from '../../../../core/lib/value-types.ts';
 
 /**
  * @param matrix The matrix, or an expression that gives the whole matrix.
+ * @param isTyped See `Matrix.isTyped`.
  * @throws SkeinError PARAM_INVALID
  */
 export function combinations(
   module: string,
   matrix: Matrix | string,
   { params, standIns, onDoubt }: GivenParams,
+  isTyped = false,
 ): SpelledList {
   if (readsStandIns(matrix, standIns)) return { values: [{}] };
   try {
@@ -45,8 +47,8 @@ export function combinations(
     };
     const made =
       typeof matrix === 'string'
-        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX, chargeMatrix)
-        : combinationsOf(matrix, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
+        ? combinationsOfValue(parsed(matrix), FOREACH_ITEMS_MAX, chargeMatrix, { isTyped })
+        : combinationsOf({ ...matrix, isTyped }, evaluate, FOREACH_ITEMS_MAX, chargeMatrix);
     for (const doubt of strayExcludes(matrix, parsed))
       onDoubt?.(`module ${quote(module)}: in the matrix built from the parameters, ${doubt}`);
     return spelledList(made);

@@ -60,7 +60,9 @@ export function checkStrategy(fields: Fields, problems: Problems): ForeachDraft 
     });
     return undefined;
   }
-  const source = sourceOf(node, strategy, problems);
+  const uses = fields.get('uses');
+  const isPython = uses?.kind === 'scalar' && /\.py#[^#]*$/.test(String(uses.value));
+  const source = sourceOf(node, strategy, problems, isPython);
   // `fail-fast` and `max-parallel` may be written inside `strategy` or directly on the module.
   const owner = (key: string): Fields => (strategy.get(key) === undefined ? fields : strategy);
   const failFast = owner('fail-fast').flag('fail-fast') ?? true;
@@ -98,6 +100,7 @@ function sourceOf(
   node: InputNode,
   strategy: Fields,
   problems: Problems,
+  isTyped: boolean,
 ): PipelineForeach['source'] | undefined {
   const whole = node.kind === 'scalar' ? onlyExpression(node.value) : undefined;
   if (whole !== undefined) return sourceOfText(node, whole, strategy, problems);
@@ -120,7 +123,7 @@ function sourceOf(
   doubtExcludes(node.entries, matrix, strategy, problems);
   const texts = lists.flatMap(([, list]) => (typeof list === 'string' ? [list] : []));
   if (texts.length > 0) return sourceOfTexts(node, matrix, texts, strategy, problems);
-  const combinations = literalCombinations(matrix);
+  const combinations = literalCombinations({ ...matrix, isTyped });
   if (typeof combinations === 'string') {
     problems.add(node.span, `${strategy.label('matrix')} ${combinations}`);
     return undefined;
