@@ -204,6 +204,24 @@ test('an input that lacks its own modification time is named in a warning', asyn
   }
 });
 
+test("a Python executor's large pickle is shared without a warning", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-pickle-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const source = join(folder, 'blob');
+  writeFileSync(source, new Uint8Array(5_000_000));
+  utimesSync(source, SEAL, SEAL);
+  const files = [{ path: 'pickle', source, executable: false }];
+  const place = async (variable: string, placer: Placer): Promise<[boolean, string]> => {
+    const inputs = [{ variable, single: true, files }];
+    const placed = await placeInputs(folder, inputs, new AbortController().signal, { placer });
+    return [statSync(placed.variables[variable]!).nlink > 1, placed.warning];
+  };
+  // A file system that can clone files needs no links.
+  const [links] = await place('LINKED', new Placer(true, 0));
+  assert.deepEqual(await place(`SKEIN_CALL_${'A'.repeat(32)}`, new Placer(false)), [links, '']);
+  assert.deepEqual(await place('OTHER', new Placer(false)), [false, '']);
+});
+
 test('names that Windows does not know are refused there, and only there', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-names-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));

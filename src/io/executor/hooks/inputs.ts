@@ -6,6 +6,13 @@ import { checkInputNames } from '../workdir/check-names.ts';
 import { checkForWindows, placeOf, Placer } from '../workdir/place-files.ts';
 import type { HookFactory } from './hook.ts';
 
+/**
+ * The inputs that hold the pickles of a Python executor. Only Skein's own code reads them, and many
+ * short modules use the same one, so they are hard-linked from a smaller size, even for root.
+ */
+const PICKLE_VARIABLE = /^SKEIN_CALL_[0-9A-F]{32}$/;
+const LINKED_PICKLE_BYTES_MIN = 4 * 1024 * 1024;
+
 export const inputsHook: HookFactory = (head) => {
   const inputs = head.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
   if (inputs.length === 0) return undefined;
@@ -52,15 +59,16 @@ export async function placeInputs(
   const variables: Record<string, string> = {};
   if (platform === 'win32') inputs.forEach(checkForWindows);
   await checkInputNames(folder, inputs);
+  const pickles = new Placer(true, LINKED_PICKLE_BYTES_MIN);
   for (const { variable, single, files } of inputs) {
     over.throwIfAborted();
     const root = path.join(folder, variable);
     const [first] = files;
     variables[variable] = !single ? root : first === undefined ? '' : placeOf(root, first.path);
-    await placer.place(root, files, over);
+    await (PICKLE_VARIABLE.test(variable) ? pickles : placer).place(root, files, over);
   }
   const warning = sharingWarning(placer.shared.map((file) => path.relative(folder, file)));
-  return { variables, changed: () => placer.changed(), warning };
+  return { variables, changed: () => placer.changed() || pickles.changed(), warning };
 }
 
 /** A hard link has the modification time of its blob, which marks the blob as intact. */
