@@ -2,6 +2,7 @@
 
 import functools
 import importlib
+import itertools
 import operator
 import os
 import random
@@ -29,6 +30,7 @@ notes = []
 lock = threading.Lock()
 unseeded = random.Random()
 seeded = random.Random(1)
+secure = random.SystemRandom()
 
 
 class Plugin:
@@ -167,6 +169,45 @@ class Modules(Case):
         with self.assertWarnsRegex(RuntimeWarning, "staged.STAGE has your value"):
             self.assertIsNone(call(lambda: module.STAGE))
 
+    def test_a_process_id_from_the_import_is_that_of_the_process(self):
+        module = load("owned", "import os\nPID = os.getpid()\nparent = None")
+        module.parent = os.getpid()
+        found = call(lambda: (module.PID == os.getpid(), module.parent))
+        self.assertEqual(found, (True, os.getpid()))
+
+    def test_a_seed_from_the_import_draws_a_warning_unless_the_caller_set_it(self):
+        module = load(
+            "clocked",
+            """
+            import random, time
+            def fresh(): return time.time_ns()
+            SEED, CHOSEN = fresh(), fresh()
+            FIXED = random.Random(1).random()
+            dice = random.Random(SEED)
+            """,
+        )
+        module.CHOSEN = 3
+        with self.assertWarnsRegex(RuntimeWarning, "clocked.SEED comes from time_ns") as seen:
+            self.assertNotEqual(call(lambda: module.dice.random()), module.dice.random())
+        self.assertEqual(len(seen.warnings), 1)
+
+    def test_every_path_of_a_package_leads_to_the_callers_directory(self):
+        text = """
+            import importlib.resources, inspect, os
+            def places():
+                files = __file__, __spec__.origin, inspect.getfile(places)
+                data = importlib.resources.files(__name__)
+                return {*map(os.path.dirname, files), __path__[0], str(data)}
+            """
+        directory = write("located/__init__.py", text).parent
+        self.assertEqual(call(importlib.import_module("located").places), {str(directory)})
+
+    def test_classes_arrive_without_the_private_function_of_cloudpickle(self):
+        module = load("boxes", "class Box:\n    size = 1")
+        module.Box.size = 2
+        with mock.patch("cloudpickle.CloudPickler.__module__", "os"), SkeinExecutor() as pool:
+            self.assertEqual(pool.submit(lambda: module.Box.size + Heavy.weight).result(), 3)
+
     def test_an_edit_counts_once_the_module_is_reloaded(self):
         text = "class A:\n    def __len__(self): return {0}\ndef f(): return len(A()), {0}"
         module = load("edited", text.format(1))
@@ -238,6 +279,7 @@ class Script(Case):
 
     def test_a_generator_is_new_or_draws_a_warning(self):
         self.assertEqual(len({call(lambda: unseeded.random()) for _ in range(2)}), 2)
+        self.assertEqual(len({call(lambda: secure.random()) for _ in range(2)}), 2)
         with self.assertWarnsRegex(RuntimeWarning, "seeded holds a random generator"):
             self.assertEqual(call(lambda: seeded.random()), random.Random(1).random())
 
@@ -271,6 +313,18 @@ class Chunks(Case):
             # Each module has a timeout and a working directory of its own.
             directories = pool.map(lambda pause: time.sleep(pause) or os.getcwd(), [1.05, 0])
             self.assertEqual(len(set(directories)), 2)
+
+    def test_calls_share_no_defaults(self):
+        found = executor.map(lambda n, seen=[]: seen.append(n) or seen, range(3))
+        self.assertEqual(list(found), [[0], [1], [2]])
+
+    def test_slow_copies_draw_a_warning(self):
+        def speed_up_the_clock():
+            time.thread_time = itertools.count(step=10).__next__
+
+        with SkeinExecutor(initializer=speed_up_the_clock) as pool:
+            with self.assertWarnsRegex(RuntimeWarning, "send it with `executor.put`"):
+                self.assertEqual(list(pool.map(abs, [1, -2])), [1, 2])
 
     def test_calls_see_no_files_of_their_neighbours(self):
         found = executor.map(lambda name: (os.listdir(), os.mkdir(name))[0], "aab")

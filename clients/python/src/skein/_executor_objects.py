@@ -257,6 +257,8 @@ class CodePickler(ObjectPickler):
                 return _skein_import, (module, name)
         if kind in (staticmethod, classmethod):
             return kind, (value.__func__,)
+        if kind is module_variables("random").get("SystemRandom"):
+            return kind, ()
         if kind is property:
             return kind, (value.fget, value.fset, value.fdel, value.__doc__)
         if kind is functools.cached_property:
@@ -278,6 +280,8 @@ def track_class(value: type, reduced: Any) -> Any:
     if reduced is NotImplemented or len(reduced) < 6:
         return reduced
     make, arguments, state, _, _, setter = reduced
+    if len(arguments) < 2 or type(arguments[-2]) is not str or len(arguments[-2]) != 32:
+        raise pickle.PicklingError("This version of cloudpickle is not supported. Install 3.1")
     _classes_by_id[arguments[-2]] = value
     parts = make, arguments, value.__qualname__
     return _skein_class, parts, (setter, state), None, None, _skein_class_state

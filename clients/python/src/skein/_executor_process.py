@@ -49,6 +49,8 @@ class VariableGroup(NamedTuple):
     has_generator: bool
     may_be_reseeded: bool
     is_constant: bool
+    #: The function from which each process of a local pool would get its own value, or "".
+    varies_with: str
 
 
 class NodeUnpickler(pickle.Unpickler):
@@ -85,10 +87,10 @@ class _ProjectLoader(importlib.machinery.SourceFileLoader):
         return str(this_process.sources[fullname][0])
 
     def exec_module(self, module: types.ModuleType) -> None:
-        # With the caller's path, data files beside the code are found on a shared file system.
-        text, module.__file__, _ = this_process.sources[self.name]
+        # Tools that read or cache a function's source need a file that exists.
+        file = self.path if os.path.isfile(self.path) else this_process.copy_path(self.name)
         try:
-            exec(compile(text, self.path, "exec", dont_inherit=True), vars(module))
+            exec(compile(self.get_source(self.name), file, "exec", dont_inherit=True), vars(module))
         except (Exception, SystemExit) as error:
             if not this_process.take_by_value(module, error):
                 raise
@@ -107,6 +109,8 @@ class WorkerProcess:
         self.payloads: dict[bytes, bytes | str] = {}
         #: The values from `put`, by number.
         self.values: dict[int, Any] = {}
+        #: The CPU time spent on loading large data again for each call of a chunk.
+        self.copying_seconds = 0.0
         self.is_initialized = False
         self.initializer_error: BaseException | None = None
         #: Each warning, and whether the caller has been sent it.
@@ -145,22 +149,25 @@ class WorkerProcess:
         """Also writes the files, for tracebacks and for the processes that a call starts."""
         for name in sources.keys() - self.sources.keys():
             self.sources[name] = sources[name]
-            os.makedirs(os.path.dirname(self._path(name)), exist_ok=True)
-            with open(self._path(name), "w", encoding="utf-8") as file:
+            os.makedirs(os.path.dirname(self.copy_path(name)), exist_ok=True)
+            with open(self.copy_path(name), "w", encoding="utf-8") as file:
                 file.write(sources[name][0])
             importlib.invalidate_caches()
 
-    def _path(self, name: str) -> str:
+    def copy_path(self, name: str) -> str:
         ending = os.sep + "__init__.py" if self.sources[name][2] else ".py"
         return os.path.join(self.directory, *name.split(".")) + ending
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> Any:
         if name not in self.sources:
             return None
-        loader = _ProjectLoader(name, self._path(name))
-        spec: Any = importlib.util.spec_from_file_location(name, loader.path, loader=loader)
-        if self.sources[name][2]:
-            spec.submodule_search_locations.append(os.path.dirname(self.sources[name][1]))
+        # With the caller's path, files beside the code are those of a shared file system, and
+        # calls leave none in this process's copy.
+        _, file, is_package = self.sources[name]
+        loader = _ProjectLoader(name, file)
+        spec: Any = importlib.util.spec_from_file_location(name, file, loader=loader)
+        directories = [os.path.dirname(file), os.path.dirname(self.copy_path(name))]
+        spec.submodule_search_locations = directories if is_package else None
         return spec
 
     def take_by_value(self, module: types.ModuleType, error: BaseException) -> bool:
@@ -323,6 +330,11 @@ class WorkerProcess:
     def _warn_of_conflicts(self, group: VariableGroup, assigned: dict[VariableKey, Any]) -> None:
         """Reports the cases in which either the import's value or the caller's may be wanted."""
         module, name = next(iter(group.versions))
+        if group.varies_with and assigned and not group.has_generator:
+            self.warn(
+                f"{module}.{name} comes from {group.varies_with}(), but has your value in every"
+                " process. If they need different values, such as seeds, set it in an initializer"
+            )
         if module not in self.sources:
             return
         if group.may_be_reseeded and not assigned:

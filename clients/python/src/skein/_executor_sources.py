@@ -18,6 +18,13 @@ from typing import Any, NamedTuple
 
 from ._executor_objects import module_variables
 
+#: The names of functions whose results differ between processes.
+_VARYING_FUNCTION = re.compile(
+    r"getpid|gethostname|current_process|(time|monotonic|perf_counter)(_ns)?|(utc)?now|uuid[147]"
+    r"|urandom|token_(bytes|hex|urlsafe)|(get)?randbits|rand(n|om|int|range|below|bytes)?|integers"
+    r"|SeedSequence|mk[ds]temp|TemporaryDirectory"
+)
+
 
 class ModuleSource(NamedTuple):
     text: str
@@ -64,6 +71,7 @@ class ProjectSources:
         self.loaded: dict[str, object] = {}
         self._outlines: dict[str, ModuleOutline] = {}
         self._directories: dict[str, list[str]] = {}
+        self._varying: dict[str, dict[str, str]] = {}
         self._module_count = 0
         self._excluded = {"__main__", "__mp_main__", "cloudpickle", __name__.split(".")[0]}
         self._standard = tuple(
@@ -113,6 +121,16 @@ class ProjectSources:
         texts = [_script_source(), *module_variables("__main__").get("_ih", ())]
         texts += [source.text for source in self.sources.values()]
         return any(re.search(pattern, text) for text in texts)
+
+    def varying_origin(self, module: str, variable: str) -> str:
+        """Returns the function that may give a variable another value in each import, or ""."""
+        if module not in self._varying:
+            text = _script_source() if module == "__main__" else self.sources[module].text
+            body = _parse_source(text).body
+            # A local pool cannot import a script that lacks the guard.
+            is_imported = module != "__main__" or any(map(_is_main_guard, body))
+            self._varying[module] = _varying_variables(body) if is_imported else {}
+        return self._varying[module].get(variable, "")
 
     def locate(self, dotted: str) -> Iterator[str]:
         """Yields the project's modules that `import dotted` would load, without importing any."""
@@ -177,6 +195,42 @@ def _parse_source(text: str) -> ast.Module:
         warnings.simplefilter("ignore")
         return ast.parse(text)
     return ast.parse("")
+
+
+def _is_main_guard(node: ast.AST) -> bool:
+    return isinstance(node, ast.If) and "'__main__'" in ast.unparse(node.test)
+
+
+def _varying_variables(body: list[ast.stmt]) -> dict[str, str]:
+    """Returns the variables that an import derives from a varying function, with its name."""
+    variables: dict[str, str] = {}
+    definitions: dict[str, str] = {}
+
+    def origins(tree: ast.AST) -> Iterator[str]:
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Name):
+                yield variables.get(node.id, "")
+            elif isinstance(node, ast.Call):
+                name = getattr(node.func, "attr", getattr(node.func, "id", ""))
+                yield name if _VARYING_FUNCTION.fullmatch(name) else definitions.get(name, "")
+
+    def visit(node: ast.AST, prefix: str) -> None:
+        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            name = prefix[:-1] if node.name == "__init__" else prefix + node.name
+            definitions[name] = next(filter(None, origins(node)), "")
+        elif isinstance(node, (ast.Assign, ast.AnnAssign)) and node.value is not None:
+            origin = next(filter(None, origins(node.value)), "")
+            for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
+                for each in ast.walk(target):
+                    if origin and isinstance(each, ast.Name):
+                        variables[prefix + each.id] = origin
+        elif not isinstance(node, ast.expr) and not _is_main_guard(node):
+            for child in ast.iter_child_nodes(node):
+                visit(child, f"{prefix}{node.name}." if isinstance(node, ast.ClassDef) else prefix)
+
+    for statement in body:
+        visit(statement, "")
+    return variables
 
 
 def _script_source() -> str:

@@ -14,8 +14,8 @@ import functools
 import io
 import itertools
 import logging
+import os
 import pickle
-import sys
 import threading
 import types
 import weakref
@@ -137,12 +137,21 @@ class SendingPickler(CodePickler):
         elif self.cloudpickle is None:
             raise pickle.PicklingError("sending a class needs `pip install cloudpickle`")
         else:
-            # The public way, registering the module, would also copy the classes that it uses.
-            reducers = sys.modules[self.cloudpickle.CloudPickler.__module__]
-            reduced = self._note_class(value, reducers._dynamic_class_reduce(value))
+            reduced = self._note_class(value, self._reduce_class(value))
         if reduced is NotImplemented or "." in key[1]:
             return reduced
         return _skein_define, (key, *reduced[:2]), *reduced[2:]
+
+    def _reduce_class(self, value: type) -> Any:
+        reduced = super().reduce_value(value)
+        if reduced is not NotImplemented:
+            return reduced
+        # Only an importable class needs this private function. The public way, registering the
+        # module, would affect the program's other threads.
+        reducers = module_variables(self.cloudpickle.CloudPickler.__module__)
+        if "_dynamic_class_reduce" not in reducers:
+            raise pickle.PicklingError("this version of cloudpickle cannot send a module's class")
+        return reducers["_dynamic_class_reduce"](value)
 
     def shares_globals(self, function: Any) -> bool:
         module = function.__globals__.get("__name__")
@@ -150,7 +159,7 @@ class SendingPickler(CodePickler):
             return False
         if module == "__main__" or module in self._loaded:
             return True
-        by_value = self.cloudpickle.list_registry_pickle_by_value() if self.cloudpickle else ()
+        by_value: Any = getattr(self.cloudpickle, "list_registry_pickle_by_value", tuple)()
         return bool(self.keys) and not any(f"{module}.".startswith(f"{m}.") for m in by_value)
 
     def reduce_value(self, value: Any) -> Any:
@@ -423,6 +432,7 @@ class _PickledGroup:
                 each.has_generator and project.files.may_reseed(each.key[1]) for each in members
             ),
             is_constant=type(first.value) in ATOM_TYPES or first.sent is not first.value,
+            varies_with=project.varies_with(first),
         )
 
 
@@ -477,6 +487,16 @@ class Project:
             known = self._groups[members[0].key] = _PickledGroup(self, members)
         return known
 
+    def varies_with(self, variable: _Variable) -> str:
+        """Returns the function to name in a warning that all processes get the same value."""
+        module, name = variable.key
+        # No process imports the script, so none can confirm that its seeded data is the same.
+        is_data = module == "__main__" and type(variable.value) not in ATOM_TYPES
+        if is_data or variable.sent is not variable.value:
+            return ""
+        origin = self.files.varying_origin(module, name)
+        return origin if origin and not self.files.may_reseed(name) else ""
+
     def recipe(self, key: VariableKey, value: Any) -> _Recipe | None:
         """Returns how a process makes a value that must not be copied."""
         module, name = key
@@ -484,6 +504,9 @@ class Project:
             return _Recipe(_skein_new, "threading", "Lock")
         if type(value) is type(threading.RLock()):
             return _Recipe(_skein_new, "threading", "RLock")
+        if type(value) is int and value == os.getpid():
+            if self.files.varying_origin(module, name) == "getpid":
+                return _Recipe(_skein_new, "os", "getpid")
         if module != "__main__":
             origin = self.files.outline(module).origins.get(name)
             if origin and origin[0] not in (*self.files.loaded, "__main__"):

@@ -26,6 +26,7 @@ from ._executor_objects import (
     ObjectPickler,
     definition_key,
     is_class,
+    module_variables,
     track_class,
 )
 from ._executor_process import NodeUnpickler, this_process
@@ -38,6 +39,10 @@ PROJECT_FILE = "project.json"
 _COMPRESSED_OUTCOME_BYTES_MAX = 64 * 1024
 #: A chunk starts no further call once it has used this share of its timeout.
 _CHUNK_TIMEOUT_SHARE = 0.05
+#: A process warns once it has spent this long on the copies for the calls of default chunks.
+_COPYING_SECONDS_MAX = 5.0
+#: The function and arguments of a call count towards that if they take this long to load.
+_SLOW_COPY_SECONDS_MIN = 0.005
 #: The runner's own cancellation is none of these.
 _CALL_ERRORS = (Exception, SystemExit, KeyboardInterrupt)
 
@@ -129,6 +134,8 @@ class _TaskRun:
         self.failure: tuple[bytes, str, str, bool] | None = None
         self._ctx = ctx
         self._places: dict[bytes, tuple[bytes, int]] = {}
+        self._function: Any = None
+        self._function_pickle = b""
         this_process.payloads = {}
         self._setup = CallSetup(*self._open_envelope("function"))
         self._units = self._open_envelope("arguments")
@@ -162,7 +169,11 @@ class _TaskRun:
             self.error, self.failure = error, _describe_failure(error)
 
     def _run_unit(self, unit: Any) -> None:
+        # The first unit also pays for imports and for the values from `put`.
+        start, is_repeated = time.thread_time(), bool(self._function_pickle)
         function, calls = self._load_unit(unit)
+        if is_repeated:
+            _note_copying(time.thread_time() - start)
         results = []
         try:
             for position in range(len(calls)):
@@ -195,11 +206,17 @@ class _TaskRun:
     def _load_unit(self, unit: Any) -> tuple[Any, Any]:
         if self._setup.resets_main:
             this_process.reset_main()
-        function = self._load(self._setup.function)
-        return function, [(unit, {})] if isinstance(unit, tuple) else self._load(unit)
+        function = self._function
+        if not _is_stateless(function):
+            data = self._function_pickle or self._join(self._setup.function)
+            self._function_pickle = data if len(self._units) > 1 else b""
+            function = _load_last(data)
+            # `reset_main` may replace a function that has a name.
+            if _is_stateless(function) and definition_key(function) is None:
+                self._function = function
+        return function, [(unit, {})] if isinstance(unit, tuple) else _load_last(self._join(unit))
 
-    def _load(self, pieces: list[Any]) -> Any:
-        """Returns the last of the values that one pickler has written."""
+    def _join(self, pieces: list[Any]) -> bytes:
         stream = io.BytesIO()
         for piece in pieces:
             if isinstance(piece, bytes):
@@ -209,11 +226,7 @@ class _TaskRun:
             with this_process.open(payload) as file:
                 file.seek(offset)
                 stream.write(file.read(piece[1]))
-        end, unpickler = stream.tell(), NodeUnpickler(stream)
-        stream.seek(0)
-        while stream.tell() < end:
-            value = unpickler.load()
-        return value
+        return stream.getvalue()
 
     def _open_envelope(self, name: str) -> Any:
         ctx = self._ctx
@@ -228,6 +241,35 @@ class _TaskRun:
         for digest, embedded in payloads.items():
             this_process.payloads[digest] = embedded or ctx.inputs[payload_variable(digest)]
         return content
+
+
+def _load_last(data: bytes) -> Any:
+    """Returns the last of the values that one pickler has written."""
+    stream = io.BytesIO(data)
+    unpickler = NodeUnpickler(stream)
+    while stream.tell() < len(data):
+        value = unpickler.load()
+    return value
+
+
+def _is_stateless(function: Any) -> bool:
+    """Returns whether a function holds nothing that one call could change for the next."""
+    return (
+        type(function) is types.FunctionType
+        and not (function.__closure__ or function.__defaults__ or function.__kwdefaults__)
+        and not vars(function)
+        and function.__globals__ is module_variables(function.__module__)
+    )
+
+
+def _note_copying(seconds: float) -> None:
+    if seconds >= _SLOW_COPY_SECONDS_MIN:
+        this_process.copying_seconds += seconds
+        if this_process.copying_seconds > _COPYING_SECONDS_MAX:
+            this_process.warn(
+                "Each call of `map` loads its own copy of large data, which is slow. If the calls"
+                " only read the data, send it with `executor.put` or pass a `chunksize`"
+            )
 
 
 def _initialize_process(initializer: bytes) -> None:
