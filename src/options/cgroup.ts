@@ -13,8 +13,10 @@ const USUAL_MOUNT = '/sys/fs/cgroup';
 
 export interface MemoryLimit {
   readonly bytes: number;
-  /** Returns the memory in use in the limiting group, without the page cache that it can drop. */
+  /** Returns the memory in use in the limiting group, without its inactive page cache. */
   readonly used: () => number;
+  /** Returns the same without any page cache. A file that was read twice counts as active. */
+  readonly usedWithoutCache: () => number;
 }
 
 function textOf(file: string): string {
@@ -54,17 +56,24 @@ export function cgroupMemory(read: ReadText = textOf): MemoryLimit | undefined {
     for (const file of ['memory.max', 'memory.high', 'memory.limit_in_bytes']) {
       const bytes = Number(read(`${directory}/${file}`));
       if (bytes > 0 && bytes < (lowest?.bytes ?? Infinity))
-        lowest = { bytes, used: () => memoryUsedIn(directory, read) };
+        lowest = {
+          bytes,
+          used: () => memoryUsedIn(directory, read, ['inactive_file']),
+          usedWithoutCache: () => memoryUsedIn(directory, read, ['inactive_file', 'active_file']),
+        };
     }
   return lowest;
 }
 
-function memoryUsedIn(directory: string, read: ReadText): number {
+/** @param excluded The fields of `memory.stat` to deduct. */
+function memoryUsedIn(directory: string, read: ReadText, excluded: readonly string[]): number {
   const used = read(`${directory}/memory.current`) || read(`${directory}/memory.usage_in_bytes`);
   const statistics = read(`${directory}/memory.stat`);
-  const cached =
-    /^total_inactive_file (\d+)$/m.exec(statistics) ?? /^inactive_file (\d+)$/m.exec(statistics);
-  return Math.max(0, Number(used) - Number(cached?.[1] ?? 0));
+  const field = (name: string): string | undefined =>
+    new RegExp(`^${name} (\\d+)$`, 'm').exec(statistics)?.[1];
+  let bytes = Number(used);
+  for (const name of excluded) bytes -= Number(field(`total_${name}`) ?? field(name) ?? 0);
+  return Math.max(0, bytes);
 }
 
 /** Returns the directories of this process's groups and their ancestors. Some may not exist. */

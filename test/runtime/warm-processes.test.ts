@@ -1,6 +1,7 @@
 /** Which runs have the same submitter, and which GPU an executor's next call gets. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { encodeMergeFields } from '../../src/core/cell/snapshot/merge-fields.ts';
 import { fromSections, toSections } from '../../src/core/cell/snapshot/snapshot.ts';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
@@ -13,22 +14,26 @@ import { assignItemOf } from '../../src/runtime/leader/assigner.ts';
 import { executionOf } from '../../src/runtime/worker/execution.ts';
 import { GpuPool } from '../../src/runtime/worker/gpu-pool.ts';
 import { capabilities, cellName, hooks, module, spec, TestCell } from '../core/cell/cells.ts';
+import { copyOf, goOn, handOver, isWhole } from '../core/cell/halves.ts';
 
 const action = { type: 'bundle', bundle: 'b', export: 'f', sourceName: 'f.ts' } as const;
 
-function cluster() {
-  const cell = new TestCell();
-  cell.apply({ type: 'level', level: 6 });
+function cluster(level = 6, cell = new TestCell()) {
+  cell.apply({ type: 'level', level });
   const value = encodeValue('tokens', { role: 'runner', sha256: 'a'.repeat(64), by: '' });
   const setTokens = (name: string, ...writes: string[]): void =>
     void cell.state.tables.tokens.rows.set(
       name,
       writes.map((write) => newRow(write, value, 0)),
     );
-  const submit = (name: string, more?: Partial<RunSpec>): RunRecord => {
+  const submit = (
+    name: string,
+    more?: Partial<RunSpec>,
+    requestKey = `key-${cell.index}`,
+  ): RunRecord => {
     const reply = cell.apply({
       type: 'submit',
-      requestKey: `key-${cell.index}`,
+      requestKey,
       spec: { ...spec([module('f', [], { action })]), bundles: { b: '' }, ...more },
       ...(name !== '' && { by: { name, address: 'local', node: 'a' } }),
     });
@@ -71,6 +76,40 @@ test('tokens with the same name are different submitters, also after a snapshot'
     [...restored.runs.values()].map((run) => submitterOf(restored, run)),
     runs.map((run) => submitterOf(cell.state, run)),
   );
+});
+
+test('a repeated submit keeps the token of the first', () => {
+  const { cell, setTokens, submit } = cluster();
+  const before = submitterOf(cell.state, submit('ci', {}, 'repeated'));
+  setTokens('ci', 'replaced');
+  assert.equal(submitterOf(cell.state, submit('ci', {}, 'repeated')), before);
+  assert.notEqual(submitterOf(cell.state, submit('ci')), before);
+});
+
+test('a merge keeps the runs of one token together, and tokens of one name apart', () => {
+  const source = cluster();
+  source.cell.open('a');
+  const target = cluster(6, copyOf(source.cell));
+  goOn(target.cell, ['a'], { agreed: source.cell.index });
+  for (const [name, side] of Object.entries({ source, target })) {
+    side.setTokens('ann', name);
+    for (const token of ['ci', 'ann']) side.submit(token, {}, `${token}-${name}`);
+  }
+  handOver(source.cell.state, target.cell);
+  isWhole(target.cell);
+  const { state } = copyOf(target.cell);
+  const groups = Map.groupBy(state.runs.values(), (run) => submitterOf(state, run));
+  assert.deepEqual(
+    Array.from(groups.values(), (runs) => runs.map((run) => run.requestKey).join(' ')).sort(),
+    ['ann-source', 'ann-target', 'ci-target ci-source'],
+  );
+});
+
+test('level 5 stores no token ID, so each run of a token is its own submitter', () => {
+  const { cell, submit } = cluster(5);
+  const [first, second] = [submit('ci'), submit('ci')];
+  assert.deepEqual(encodeMergeFields(first), ['', 0, null, [], 'ci']);
+  assert.notEqual(submitterOf(cell.state, first), submitterOf(cell.state, second));
 });
 
 test('a node receives the submitter, and keeps runs apart under an older leader', () => {

@@ -5,6 +5,9 @@ import { SkeinError } from '../../errors.ts';
 import { cgroupMemory } from '../../options/cgroup.ts';
 import type { Reserve } from '../../options/reserve.ts';
 
+/** Memory is scarce while more than this share of it is in use. */
+const MEMORY_SHARE_MAX = 0.85;
+
 /** Returns the total memory in bytes, or the cgroup's limit if that is lower. */
 export function usableMemory(): number {
   return Math.min(totalmem(), cgroupMemory()?.bytes ?? Infinity);
@@ -14,6 +17,14 @@ export function usableMemory(): number {
 export function usedMemory(): number {
   const limit = cgroupMemory();
   return limit !== undefined && limit.bytes < totalmem() ? limit.used() : totalmem() - freemem();
+}
+
+/** Whether the host or the cgroup would be short of memory even after dropping its page cache. */
+export function isMemoryScarce(limit = cgroupMemory()): boolean {
+  // macOS counts its file cache as used, so memory would always seem scarce.
+  if (process.platform === 'darwin') return false;
+  if (totalmem() - freemem() > MEMORY_SHARE_MAX * totalmem()) return true;
+  return limit !== undefined && limit.usedWithoutCache() > MEMORY_SHARE_MAX * limit.bytes;
 }
 
 /**

@@ -44,6 +44,7 @@
  *    - Modules have `failedValues`, runs have `alignsValues`, and notes warn about failed values.
  *    - Modules keep their names of level 4 in `legacyName` and `legacyItemNames`, and a resume
  *      records that it matches modules by them.
+ *    - Runs record the `tokenId` that submitted them, and assignments have a `submitter`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.

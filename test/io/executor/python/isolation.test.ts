@@ -26,7 +26,7 @@ def f(ctx):
     exec(ctx.item)
     return {"pid": os.getpid(), "found": found}
 `;
-const FILES = { 'steps.py': PYTHON, 'lazy.py': 'open(__file__ + ".generated", "w").close()' };
+const FILES = { 'steps.py': PYTHON, 'lazy.py': '', 'writer.py': 'open("scratch", "w").close()' };
 const JAVASCRIPT = `
 import { existsSync, readFileSync, rmSync as remove, writeFileSync as write } from 'node:fs';
 const here = import.meta.dirname;
@@ -89,7 +89,7 @@ test('warm processes are isolated [full]', async (t) => {
         'write(here + "/new", "")',
         'write(here + "/table", "2")',
         'remove(here + "/table")',
-        'write("scratch", "")',
+        language === 'Python' ? 'import writer' : 'write("scratch", "")',
         '',
       ]) {
         const { pid, found } = outputsOf(await run(call(code)));
@@ -115,6 +115,7 @@ test('warm processes are isolated [full]', async (t) => {
           assert.equal(await output('model', 'write(here + "/model", "new")'), 'new');
           assert.equal(await output('model', ''), 'old');
           assert.equal(await output('table', ''), '1');
+          assert.equal(await output('table', 'remove("table")'), 'MODULE_OUTPUT');
           assert.equal(
             await output('model', 'write(here + "/model", "a"); write("model", "b")'),
             'b',

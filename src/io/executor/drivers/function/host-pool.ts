@@ -13,7 +13,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { usableMemory, usedMemory } from '../../../capabilities/resources.ts';
+import { isMemoryScarce } from '../../../capabilities/resources.ts';
 import { gpuKeysOf } from '../../shared/gpus.ts';
 import { BundleDirectory } from './bundle-directory.ts';
 import type { CallJob, JobQueue } from './call-job.ts';
@@ -35,8 +35,6 @@ const TURN_MS = 500;
 const GROW_MS = 50;
 /** A process that has been idle for this long is not merely between two calls of a batch. */
 const UNUSED_MS = 2_000;
-/** Unused processes end while more than this share of the memory is in use. */
-const MEMORY_SHARE_MAX = 0.85;
 
 /** The number of processes that all pools have started. It makes their names unique. */
 let hostsStarted = 0;
@@ -51,6 +49,8 @@ export class HostPool implements JobQueue {
    * EXECUTIONS_MAX.
    */
   readonly #waiting = new Set<CallJob>();
+  /** The jobs whose files are still being placed. */
+  readonly #expected = new Set<CallJob>();
   /** The jobs whose bundle is missing from the disk and has been requested from the node again. */
   #absent: CallJob[] = [];
   #stopped = false;
@@ -69,12 +69,18 @@ export class HostPool implements JobQueue {
     return this.#hosts.size === 0;
   }
 
+  /** Keeps the processes that could run this job from `freeMemory`, until `call` or `forget`. */
+  expect(job: CallJob): void {
+    this.#expected.add(job);
+  }
+
   /**
    * Runs a job as soon as a process is free.
    * @param isSentAgain Whether the node has already resent the job's bundle. A bundle that is still
    * missing then could not be written to disk, so the job fails.
    */
   call(job: CallJob, isSentAgain = false): void {
+    this.#expected.delete(job);
     const host = this.#idleHost(job.poolKey);
     if (host !== undefined) return host.run(job);
     const gpus = gpuKeysOf(job.head.gpus);
@@ -97,7 +103,7 @@ export class HostPool implements JobQueue {
 
   /** If memory is scarce, ends the unused processes of the least recently used program. */
   freeMemory(): void {
-    const oldest = this.#firstToEvict();
+    const oldest = this.#firstToEvict(new Set(Array.from(this.#expected, (job) => job.poolKey)));
     if (oldest === undefined || !isUnused(oldest) || !isMemoryScarce()) return;
     for (const host of this.#hosts)
       if (host.poolKey === oldest.poolKey && isUnused(host)) host.kill();
@@ -138,6 +144,7 @@ export class HostPool implements JobQueue {
 
   /** Removes a job from the queue, for example because it was cancelled. */
   forget(job: CallJob): void {
+    this.#expected.delete(job);
     this.#waiting.delete(job);
   }
 
@@ -185,10 +192,10 @@ export class HostPool implements JobQueue {
   }
 
   /** Returns the least recently used idle process. One with a GPU costs most to replace, so it is last. */
-  #firstToEvict(): PooledHost | undefined {
+  #firstToEvict(sparedKeys?: ReadonlySet<string>): PooledHost | undefined {
     const cost = ({ gpus }: PooledHost): number => Math.sign(gpus.length);
     return [...this.#hosts]
-      .filter((host) => host.usable && !host.busy)
+      .filter((host) => host.usable && !host.busy && sparedKeys?.has(host.poolKey) !== true)
       .sort((a, b) => cost(a) - cost(b) || a.idleSince - b.idleSince)[0];
   }
 
@@ -278,9 +285,4 @@ export class HostPool implements JobQueue {
 
 function isUnused(host: PooledHost): boolean {
   return !host.busy && performance.now() - host.idleSince >= UNUSED_MS;
-}
-
-function isMemoryScarce(): boolean {
-  // macOS counts its file cache as used, so memory would always seem scarce.
-  return process.platform !== 'darwin' && usedMemory() > MEMORY_SHARE_MAX * usableMemory();
 }

@@ -97,7 +97,9 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
       const head = given as CallHead;
       results.begin(id);
       const variant = (language.variantOf?.(head) ?? '') + variantOf(head);
-      return new CallJob(id, head, headText, callTools, pool, variant);
+      const job = new CallJob(id, head, headText, callTools, pool, variant);
+      pool.expect(job);
+      return job;
     },
     receive(message, body) {
       const { hash, file, drop } = message as BundleHead;

@@ -56,7 +56,7 @@ function directoryAmongSources(sourceName: string, work: string): string {
 /** Whether a path still holds the source file that was placed there, or still holds nothing. */
 async function isUntouched(path: string, original: PlacedFile | undefined): Promise<boolean> {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) return true;
+  if (stats === undefined) return original === undefined;
   if (original?.link !== undefined) return stats.isSymbolicLink();
   if (original === undefined || original.source === '' || !stats.isFile()) return false;
   return (await digestOf(path)) === (await digestOf(original.source));

@@ -46,6 +46,7 @@ class Host:
         # This is the `max_tasks_per_child` of a SkeinExecutor.
         self._calls_left = float(os.environ.get("SKEIN_EXECUTOR_TASKS_MAX", "inf"))
         self._own_files: OwnFiles | None = None
+        self._written_by_imports: list[str] = []
         # The digest of the installed packages, once a call has asked for it.
         self._packages = ""
         # The directories of the user's code.
@@ -121,15 +122,15 @@ class Host:
         files = self._own_files
         if files is None or isinstance(self._bundle, Failure):
             return False
-        files.check()
-        if files.by_call or (files.by_imports and place["hasSource"]):
+        by_call = files.changes()
+        if by_call or (self._written_by_imports and place["hasSource"]):
             written = {
                 "entryDirectory": posixpath.dirname(f"code/{self._bundle.entry}"),
-                "byImports": sorted(files.by_imports),
-                "byCall": sorted(files.by_call),
+                "byImports": self._written_by_imports,
+                "byCall": by_call,
             }
             self._channel.send("written", call_id, json.dumps(written))
-        return bool(files.by_call)
+        return bool(by_call)
 
     def _has_cached_result(self, head: dict[str, Any]) -> bool:
         """Returns whether the cluster has a result that was made with this process's packages."""
@@ -174,9 +175,9 @@ class Host:
             root = root or bundle.unpack(os.path.join(self._home, "code"))
             self._roots = [source, root] if source else [root]
             self._own_files = OwnFiles(self._home, ignored=CURRENT_LINK)
-            self._own_files.watch_imports()
-            with self._own_files.importing():
-                return import_entry(root, bundle.entry, source)
+            module = import_entry(root, bundle.entry, source)
+            self._written_by_imports = self._own_files.changes()
+            return module
         except (Exception, SystemExit) as error:
             problem = report(error, self._roots)
             raise Failure("MODULE_SPAWN", f"{source_name} could not be loaded: {problem}") from None
