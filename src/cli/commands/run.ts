@@ -18,6 +18,7 @@ import { remoteBlobStore } from './blob.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { checkLogs, followRun } from '../client/follow.ts';
+import { withoutNumberTypesTool } from '../../core/cell/spec/python/number-types.ts';
 import { line, type CliIo } from '../io.ts';
 import { oneLine } from '../output/format.ts';
 import { outputOption, printData, type Format } from '../output/output.ts';
@@ -291,9 +292,16 @@ export function postRun(
   spec: RunSpec,
   headers: Readonly<Record<string, string>>,
 ): Promise<AcceptedJson> {
-  return sendSpec(spec, (known) =>
-    client.post<AcceptedJson>('/api/v1/runs', { body: { spec: known }, headers }),
-  );
+  return sendSpec(spec, async (known) => {
+    const accepted = await client.post<AcceptedJson>('/api/v1/runs', {
+      body: { spec: known },
+      headers,
+    });
+    if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;
+    const warning =
+      'this node gives Python functions 1 for 1.0, and no exact large integers; upgrade Skein on all nodes';
+    return { ...accepted, warnings: [...(accepted.warnings ?? []), warning] };
+  });
 }
 
 /**

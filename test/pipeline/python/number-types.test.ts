@@ -2,6 +2,9 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
+import type { Client } from '../../../src/cli/client/client.ts';
+import { postRun } from '../../../src/cli/commands/run.ts';
+import { SkeinError } from '../../../src/errors.ts';
 import { NUMBER_TYPES_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import type { Json, RunSpec } from '../../../src/core/cell/spec/types.ts';
@@ -109,6 +112,18 @@ test('an older node is avoided, and an older cell runs the module with a warning
   }
   const large = await compile(withParam('{ type: integer }'), { x: '9007199254740993' });
   assert.match(unknownAt(5, large)!, /`integer` parameter/);
+});
+
+test('the command line warns if an older node drops types that matter', async (t) => {
+  const compile = await compiler(t);
+  const post = (_path: string, { body }: { body: { spec: RunSpec } }): Promise<object> =>
+    body.spec.keepsTypes === true
+      ? Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "keepsTypes"'))
+      : Promise.resolve({});
+  const client = { post } as unknown as Client;
+  const { warnings } = await postRun(client, await compile(over('[1.0]')), {});
+  assert.match(String(warnings), /1 for 1\.0/);
+  assert.deepEqual(await postRun(client, await compile(over('[0.5]')), {}), {});
 });
 
 test('a result is neither cached nor resumed for another type', async (t) => {
