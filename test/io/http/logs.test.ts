@@ -81,6 +81,7 @@ async function listen(
   t: TestContext,
   log: (options: LogOptions) => AsyncIterable<LogEvent>,
 ): Promise<{
+  api: FakeNode;
   url: string;
   saw: (url: string, headers?: Record<string, string>) => Promise<IncomingMessage>;
 }> {
@@ -105,7 +106,7 @@ async function listen(
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     return response;
   };
-  return { url: listener.url, saw };
+  return { api, url: listener.url, saw };
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {
@@ -227,6 +228,14 @@ test('a reader that leaves ends the reading, in both forms', async (t) => {
     response.destroy();
     await over;
   }
+});
+
+test('the log stream of a queued run opens before its first event', async (t) => {
+  const { api, saw } = await listen(t, () => assert.fail('no module has started'));
+  const { runId } = await api.submit(fakeSpec({ split: [] }));
+  const response = await saw(`/api/v1/runs/${runId}/log?follow=true`, asEvents);
+  api.finish(runId, 'cancelled');
+  assert.match(await textOf(response), /^event: final$/m);
 });
 
 test('a log that cannot be read to its end is not given as if it ended there', async (t) => {

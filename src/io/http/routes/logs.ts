@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { LogEvent, LogOptions, LogPosition, NodeApi } from '../../../runtime/api.ts';
+import { isFinalPhase } from '../../../runtime/node-api.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { openEventStream, type EventStream } from '../streams/event-stream.ts';
 import { SSE_STREAMS_MAX } from '../limits.ts';
@@ -73,7 +74,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         ...(tail === undefined ? {} : { tail }),
       });
       return wantsEvents(request)
-        ? stream(reply, streams, logStreamEvents(log))
+        ? stream(reply, streams, await begun(logStreamEvents(log)))
         : sendText(reply, bytesOf(log, reply));
     },
   );
@@ -140,7 +141,7 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
     },
     async ({ params: { run }, query, request }, reply) => {
       const { follow, tail } = query;
-      const { runId } = await api.summary(run);
+      const { runId, phase } = await api.summary(run);
       const log = runLog(api, runId, {
         withServices: !wantsEvents(request),
         ...detailsOf(query),
@@ -149,17 +150,16 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         ...(tail === undefined ? {} : { tail }),
       });
       if (!wantsEvents(request)) return sendText(reply, prefixedLines(stampedRun(log)));
-      return stream(
-        reply,
-        streams,
-        withProblem(
-          (async function* (): AsyncGenerator<ServerSentEvent, void, void> {
-            for await (const { module, event } of log)
-              yield { name: event.type, data: { module, ...presentLogEvent(event) } };
-            yield { name: 'final', data: presentSummary(await api.summary(runId)) };
-          })(),
-        ),
+      const events = withProblem(
+        (async function* (): AsyncGenerator<ServerSentEvent, void, void> {
+          for await (const { module, event } of log)
+            yield { name: event.type, data: { module, ...presentLogEvent(event) } };
+          yield { name: 'final', data: presentSummary(await api.summary(runId)) };
+        })(),
       );
+      // A queued run may have no event for hours, and clients give up without heartbeats.
+      const mayWait = follow === 'true' && !isFinalPhase(phase);
+      return stream(reply, streams, mayWait ? events : await begun(events));
     },
   );
 }
@@ -317,12 +317,11 @@ async function sendText(
 }
 
 /** Streams events with backpressure, so that a slow client uses no extra memory. */
-async function stream(
+function stream(
   reply: FastifyReply,
   streams: Set<EventStream>,
-  told: AsyncGenerator<ServerSentEvent, void, void>,
-): Promise<void> {
-  const rest = await begun(told);
+  rest: Begun<ServerSentEvent>,
+): void {
   if (streams.size >= SSE_STREAMS_MAX) {
     void rest.return();
     throw new SkeinError(
