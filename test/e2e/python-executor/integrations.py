@@ -188,18 +188,32 @@ class Dask(Case):
             found = merged.compute(scheduler=self.executor, chunksize=chunksize)
             self.assertEqual(sorted(found.values.tolist()), [[key, 1, 1] for key in range(40)])
 
-    def test_a_bag_is_refused_until_it_shuffles_with_tasks(self):
+    def test_a_bag_is_grouped_on_the_nodes_without_a_shared_directory(self):
         import dask.bag
 
-        def sums():
-            return dask.bag.range(10, 2).groupby(lambda n: n % 2).map(lambda pair: sum(pair[1]))
-
+        self.enterContext(contextlib.chdir(self.directory))
+        self.enterContext(dask.config.set(temporary_directory="."))
+        client = os.getpid()
         pool = {"scheduler": "processes", "pool": self.executor}
-        for options in ({"scheduler": self.executor}, pool):
-            with self.assertRaisesRegex(skein.ConfigurationError, "dataframe.shuffle.method"):
-                sums().compute(**options)
-        with dask.config.set({"dataframe.shuffle.method": "tasks"}):
-            self.assertEqual(sorted(sums().compute(scheduler=self.executor)), [20, 25])
+        for partitions, options in ((1, pool), (2, {})):
+            groups = dask.bag.range(10, partitions).groupby(
+                lambda n: os.getpid() != client and n % 2
+            )
+            sums = groups.map(lambda pair: sum(pair[1]))
+            found = sums.compute(**{"scheduler": self.executor, **options})
+            self.assertEqual(sorted(found), [20, 25])
+
+    def test_writes_that_would_be_lost_are_refused(self):
+        import dask.array
+        import partd
+
+        for size, chunks in ((4, 2), (4, 4), (LARGE, LARGE // 2), (LARGE, LARGE)):
+            source = dask.array.ones(size, chunks=chunks) + 1
+            with self.assertRaisesRegex(skein.ConfigurationError, "dask.array.store"):
+                source.store(numpy.zeros(size), lock=False, scheduler=self.executor)
+        write = dask.delayed(partd.Dict)().append({"key": b"row"})
+        with self.assertRaisesRegex(skein.ConfigurationError, "dataframe.shuffle.method"):
+            write.compute(scheduler=self.executor)
 
 
 class Notebook(Case):

@@ -15,7 +15,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Se
 from typing import Any, cast
 
 from ._client import Client
-from ._dask import is_dask_shuffle, submit_dask_shuffle
+from ._dask import is_dask_batch, submit_dask_batch
 from ._executor_batch import (
     BATCH_TASKS_MAX,
     CallResult,
@@ -175,8 +175,13 @@ class SkeinExecutor(concurrent.futures.Executor):
         self, fn: Callable[..., CallResult], /, *args: Any, **kwargs: Any
     ) -> SkeinFuture[CallResult]:
         """Schedules `fn(*args, **kwargs)`. The function and its arguments are pickled at once."""
-        if is_dask_shuffle(fn, args):
-            return cast(SkeinFuture[CallResult], submit_dask_shuffle(self, fn, args[0]))
+        if is_dask_batch(fn):
+            return cast(SkeinFuture[CallResult], submit_dask_batch(self._submit_call, fn, args[0]))
+        return self._submit_call(fn, *args, **kwargs)
+
+    def _submit_call(
+        self, fn: Callable[..., CallResult], /, *args: Any, **kwargs: Any
+    ) -> SkeinFuture[CallResult]:
         future: SkeinFuture[CallResult] = SkeinFuture(self.client, self._dispatcher)
         try:
             bundle, function, chunks, problem = self._pickler.dump_calls(fn, [(args, kwargs)], 1)
