@@ -52,6 +52,8 @@ class Options(unittest.TestCase):
             self.assertRaises(ValueError, list, executor.map(remember, [None] * 5))
             self.assertEqual(executor.submit(remember, 4).result(), [0, 1, 2, 3, 4])
             request("POST", f"/api/v1/nodes/{node}:drain", {})
+            # The node that answers may learn of the undrain later than the leader.
+            self.addCleanup(until, lambda: executor._nodes.capacity() == 4)
             self.addCleanup(request, "POST", f"/api/v1/nodes/{node}:undrain", {})
             with (
                 self.assertLogs("skein") as logs,

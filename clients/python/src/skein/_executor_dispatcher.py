@@ -510,7 +510,8 @@ class Dispatcher:
                 return self._requeue(task)
             if task.batch is not batch or not self._remove(task):
                 return
-            results = task.results + results
+            # `map` empties this very list, so that this thread keeps no yielded result alive.
+            results[:0], task.results = task.results, []
             self._completing += 1
             self._ended.succeeded += len(results)
             if error is not None:
