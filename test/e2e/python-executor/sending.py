@@ -100,6 +100,35 @@ class Modules(Case):
         importlib.import_module("space.late")
         self.assertEqual(call(add, 2), [1, 2])
 
+    def test_a_changed_variable_empties_the_caches(self):
+        module = load(
+            "cached",
+            """
+            import functools, os
+            RATE = 1
+            @functools.lru_cache
+            def rate():
+                return RATE, os.getenv("LAB_STAGE"), os.urandom(8)
+            """,
+        )
+        module.RATE = 2
+        self.assertEqual(call(module.rate), call(module.rate))
+        module.RATE = 3
+        self.assertEqual(call(module.rate)[0], 3)
+
+    def test_warns_if_the_files_beside_a_module_are_missing(self):
+        path = write("finder.py", "import glob\nFOUND = glob.glob(__file__)")
+
+        def find():
+            # This stands for a node without a shared file system.
+            path.unlink()
+            import finder
+
+            return finder.FOUND
+
+        with self.assertWarnsRegex(RuntimeWarning, "finder uses __file__"):
+            self.assertEqual(call(find), [])
+
     def test_variables_follow_the_caller_and_keep_what_calls_did(self):
         module = load(
             "tuning",

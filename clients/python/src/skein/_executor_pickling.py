@@ -37,7 +37,7 @@ _WORKER_HEADER = (
     "from __future__ import annotations\n"
     "import base64, contextlib, functools, hashlib, importlib.machinery, importlib.util, io\n"
     "import itertools, json, marshal, operator, os, pickle, shutil, sys, time, traceback\n"
-    "import types, weakref, zlib\n"
+    "import re, types, weakref, zlib\n"
     "from typing import NamedTuple, TypeVar\n"
 )
 #: A module can have 64 input files, and a task has two envelopes, which may be files themselves.

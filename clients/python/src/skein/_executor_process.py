@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib
 import importlib.machinery
 import importlib.util
 import io
 import os
 import pickle
+import re
 import sys
 import types
 import zlib
@@ -94,6 +96,12 @@ class _ProjectLoader(importlib.machinery.SourceFileLoader):
         except (Exception, SystemExit) as error:
             if not this_process.take_by_value(module, error):
                 raise
+        else:
+            if file != self.path and "__file__" in self.get_source(self.name):
+                this_process.warn(
+                    f"The module {self.name} uses __file__, but a node does not have the files in"
+                    f" {os.path.dirname(self.path)}. Pass data as arguments or with `put`"
+                )
         this_process.note_import(self.name)
 
 
@@ -299,6 +307,9 @@ class WorkerProcess:
         if is_changed and not self._pinned.isdisjoint(own):
             self.warn(f"Your change of {'.'.join(first)} is ignored, as the initializer has set it")
             is_changed = False
+        # The version -1 only asks for a new copy of the same value.
+        if is_changed and all(self._versions[key] != -1 for key in known):
+            _clear_caches(["__main__"] if first[0] == "__main__" else ["__main__", *self.sources])
         if not group.description:
             if is_changed:
                 _write_variable(first, UNBOUND)
@@ -343,11 +354,14 @@ class WorkerProcess:
                 " an effect only in a call or in an initializer"
             )
         text = self.sources[module][0] if assigned else ""
+        assignments = re.findall(rf"\b{re.escape(name)} *(?::[^=\n]+)?= *(.*)", text)
+        if len(assignments) == 1 and re.fullmatch(r"[-\d._]+|True|False|None", assignments[0]):
+            return
         for variable in self.env_names:
             if f'"{variable}"' in text or f"'{variable}'" in text:
                 self.warn(
                     f"{module}.{name} has your value on the nodes, even if the import derives it"
-                    f" from {variable} in `env`. Read {variable} in a call or in an initializer"
+                    f" from {variable}. Read {variable} in a call or in an initializer"
                 )
 
     def _first_values(
@@ -380,6 +394,16 @@ class WorkerProcess:
         except Exception:
             return object()
         return file.hash.digest()
+
+
+def _clear_caches(modules: list[str]) -> None:
+    """Empties each `lru_cache`, whose results may come from the old value of a variable."""
+    cached = type(functools.lru_cache(len))
+    for module in modules:
+        for value in list(module_variables(module).values()):
+            for each in vars(value).values() if is_class(value) else [value]:
+                if type(each) is cached and getattr(each, "__module__", "") == module:
+                    each.cache_clear()
 
 
 def _members_of(value: Any) -> dict[Any, Any]:
