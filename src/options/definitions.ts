@@ -490,5 +490,7 @@ export const otherVariables: readonly string[] = [
   'SKEIN_ENV',
   'SKEIN_SUMMARY',
   'SKEIN_PROGRESS',
+  'SKEIN_WAIT_FILE',
+  'SKEIN_EXECUTOR_ID',
   'SKEIN_REEXECUTED',
 ];

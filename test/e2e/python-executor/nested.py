@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 import skein
-from option_calls import nest, sleep_until, until
+from option_calls import nest, nest_in_child, sleep_until, until
 from skein import SkeinExecutor
 from skein._deadlock import find_deadlock
 
@@ -28,6 +28,15 @@ class Nested(unittest.TestCase):
         [error] = [each.exception() for each in futures if each.exception()]
         self.assertIsInstance(error, skein.DeadlockError)
         self.assertIn("max_workers", str(error))
+
+    def test_child_processes_of_calls_report_a_deadlock_too(self) -> None:
+        with SkeinExecutor(env=ENV, timeout=120) as executor:
+            futures = [
+                executor.submit(nest_in_child, method, DATA_DIR, self.directory, 2, n)
+                for n, method in enumerate(["fork", "spawn"])
+            ]
+        [error] = [each.exception() for each in futures if each.exception()]
+        self.assertIsInstance(error, skein.DeadlockError)
 
     def test_a_nested_call_waits_for_a_slot_that_other_work_holds(self) -> None:
         gate = self.directory / "open"

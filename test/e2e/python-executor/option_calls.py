@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import multiprocessing
 import os
 import time
 from collections.abc import Callable
@@ -50,3 +51,8 @@ def nest(data_dir: str, directory: Path, count: int, number: int) -> int:
     until(lambda: len(os.listdir(directory)) >= count)
     with SkeinExecutor(Client(data_dir=data_dir)) as executor:
         return executor.submit(abs, -number).result()
+
+
+def nest_in_child(method: str, *args: object) -> int:
+    with multiprocessing.get_context(method).Pool(1) as pool:
+        return pool.apply(nest, args)

@@ -66,7 +66,11 @@ def _module_progress() -> _FunctionProgress | _CommandProgress | None:
     while frame is not None and frame.f_code.co_name != "_serve_call":
         frame = frame.f_back
     context = None if frame is None else frame.f_locals.get("context")
-    return None if context is None else _FunctionProgress(context)
+    if context is not None and context._channel.is_open:
+        return _FunctionProgress(context)
+    # This is a child process of a function.
+    path = os.environ.get("SKEIN_WAIT_FILE")
+    return None if path is None else _CommandProgress(path)
 
 
 class NestedWait:

@@ -25,6 +25,7 @@ import { killGpuUsers } from '../../process/kill-gpu-users.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { progressOf } from '../../workdir/progress-file.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
+import { ChildWaits, WAIT_FILE_VARIABLE } from './child-waits.ts';
 
 /** The minimum interval between two progress reports to the node. */
 const PROGRESS_GAP_MS = 100;
@@ -50,6 +51,7 @@ export class PooledHost implements JobHost {
   readonly #language: Language;
   readonly #events: HostEvents;
   readonly #folder: string;
+  readonly #childWaits: ChildWaits;
   #writer: LineWriter | undefined;
   #channel: Socket | undefined;
   #pipe: OutputPipe | undefined;
@@ -100,6 +102,8 @@ export class PooledHost implements JobHost {
     this.#tools = tools;
     this.#events = events;
     this.#folder = join(tools.folder, name);
+    // A file inside the directory would count as one that the function has left behind.
+    this.#childWaits = new ChildWaits(`${this.#folder}.wait`);
     this.#made = tools.root.made;
     this.#tree = treeOf(undefined, this.#mark);
   }
@@ -143,7 +147,11 @@ export class PooledHost implements JobHost {
     try {
       child = this.#tools.killer.spawnRoot(program.file, program.args, {
         cwd: this.#folder,
-        env: { ...withGpus(program.env, head.gpus), [MARKER_VARIABLE]: this.#mark },
+        env: {
+          ...withGpus(program.env, head.gpus),
+          [MARKER_VARIABLE]: this.#mark,
+          [WAIT_FILE_VARIABLE]: this.#childWaits.path,
+        },
         stdio: ['ignore', this.#pipe.target, this.#pipe.target, program.channel],
       });
     } finally {
@@ -182,6 +190,9 @@ export class PooledHost implements JobHost {
       this.#pid === undefined
         ? undefined
         : this.#tools.memory.begin(this.#pid, this.executions === 1);
+    this.#childWaits.watch((message) =>
+      this.#onLine({ kind: 'progress', id: job.id, head: JSON.stringify({ message }), body: '' }),
+    );
     job.startOn(this, this.#memory);
     this.#writer?.send('call', job.id, job.headText, job.context);
   }
@@ -302,6 +313,7 @@ export class PooledHost implements JobHost {
   #onReturned(job: CallJob, line: Line): void {
     if (this.#job !== job) return;
     this.#job = undefined;
+    this.#childWaits.stop();
     this.#endMemory(false);
     if (this.#spent || !job.isPooled) {
       // The job ends only when its processes are gone, because they may hold a GPU.
@@ -347,6 +359,7 @@ export class PooledHost implements JobHost {
   #onGone(code: ErrorCode, message: string, exitCode: number | null): void {
     if (this.#exited) return;
     this.#exited = true;
+    this.#childWaits.stop();
     const job = this.#job;
     // The process's last output may still be in the pipe. Waiting for `setImmediate` lets the event
     // loop read it first.

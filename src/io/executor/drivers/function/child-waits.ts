@@ -1,0 +1,40 @@
+/**
+ * Lets the child processes of a function say that they wait for a nested run. They cannot use the
+ * function's channel, so the Python client writes its progress message to a file.
+ */
+import { rm } from 'node:fs/promises';
+import { ProgressFile } from '../../workdir/progress-file.ts';
+
+export const WAIT_FILE_VARIABLE = 'SKEIN_WAIT_FILE';
+
+const POLL_MS = 2000;
+
+export class ChildWaits {
+  readonly path: string;
+  readonly #file: ProgressFile;
+  #timer: NodeJS.Timeout | undefined;
+  #exists = false;
+
+  constructor(path: string) {
+    this.path = path;
+    this.#file = new ProgressFile(path);
+  }
+
+  /** Reports each new message until `stop` is called. */
+  watch(report: (message: string) => void): void {
+    const poll = async (): Promise<void> => {
+      const progress = await this.#file.read();
+      if (progress === undefined) return;
+      this.#exists = true;
+      report(progress.message);
+    };
+    this.#timer = setInterval(() => void poll(), POLL_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    // A child that was killed has not withdrawn its message.
+    if (this.#exists) rm(this.path, { force: true }).catch(() => {});
+    this.#exists = false;
+  }
+}
