@@ -559,13 +559,12 @@ export interface ModuleDefinition extends PassthroughFields {
   /**
    * Selects which of the pipeline's source files the module receives. With `false`, its working
    * directory starts empty. With `folder`, that subdirectory becomes the working directory. `paths`
-   * selects files within it, and a list is short for `paths`.
+   * selects files within it, as in `{ folder: '.', paths: ['train.py'] }`.
    * @default all source files
    */
   readonly source?:
     | boolean
-    | readonly string[]
-    | { readonly folder?: string; readonly paths?: string | readonly string[] };
+    | { readonly folder: string; readonly paths?: string | readonly string[] };
   /**
    * The files to fetch before the module starts. Each key names an environment variable that
    * receives their path; a function finds it in `context.inputs`. Each value is
