@@ -101,7 +101,8 @@ scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
       await run('sweep/p.json', sweep('[1,2,3]')),
       'lint p.json, train 1 train.sh {}SKEIN_MODULE=train, {"rates":"[1,2,3]"}',
     );
-    assert.doesNotMatch(notes, /cache: strict/);
+    assert.doesNotMatch(notes, /can repeat all of|its item's position/);
+    assert.match(notes, /`train` may read all parameters, .* withholds rates/);
     write('sweep/train.sh', `echo train $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
     write('sweep/data/new.txt', '');
     await run('sweep/p.json', sweep('[1,2,3]'));
