@@ -108,9 +108,9 @@ function mapped(
   payload: Uint8Array,
 ): Record<string, Json> {
   let written: Json | undefined;
-  // Only its text shows whether a whole number is a float, such as `1.0`.
+  // Only the payload's text tells `1.0` from `1`, and `3.10` from `3.1`.
   const typed = (value: Json, path: string): Json =>
-    Number.isInteger(value)
+    typeof value === 'number'
       ? (fieldOf((written ??= parse(payload, parseAsWritten)), path) ?? value)
       : value;
   const entries = Object.entries(params).flatMap(([param, path]) => {

@@ -131,3 +131,11 @@ test('a whole float in the payload keeps its type', () => {
   );
   assert.deepEqual(typeof wanted === 'object' && wanted.params, { a: '1.0', b: 1 });
 });
+
+test('a decimal in the payload keeps its digits', () => {
+  const wanted = readDelivery(
+    { ...plain, params: { a: 'a', b: 'b' } },
+    { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 3.10, "b": 3.1}') },
+  );
+  assert.deepEqual(typeof wanted === 'object' && wanted.params, { a: '3.10', b: 3.1 });
+});
