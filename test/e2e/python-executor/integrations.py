@@ -215,6 +215,16 @@ class Dask(Case):
         with self.assertRaisesRegex(skein.ConfigurationError, "dataframe.shuffle.method"):
             write.compute(scheduler=self.executor)
 
+    def test_a_store_that_returns_its_values_warns_of_the_unchanged_target(self):
+        import dask.array
+
+        source = dask.array.arange(4, chunks=2)
+        options = {"lock": False, "return_stored": True, "scheduler": self.executor}
+        for compute in (True, False):
+            with self.assertWarnsRegex(RuntimeWarning, "Only the returned array"):
+                stored = source.store(numpy.zeros(4), compute=compute, **options)
+                self.assertEqual(stored.compute(scheduler=self.executor).tolist(), [0, 1, 2, 3])
+
 
 class Notebook(Case):
     def setUp(self):

@@ -13,6 +13,7 @@ import copy
 import functools
 import re
 import sys
+import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -76,7 +77,7 @@ class _DaskTask:
             is_relevant = b"partd" in content or b"load_store_chunk" in content
             content = self._loads(content) if is_relevant else (None, {})
         self._task, self._inputs = content
-        self._refuse_lost_write()
+        self._report_lost_write()
         store = getattr(sys.modules.get("partd.core"), "Interface", ())
         self._store_keys = [name for name, each in self._inputs.items() if isinstance(each, store)]
         creates = isinstance(key, tuple) and len(key) == 1 and _STORE_KEY.fullmatch(str(key[0]))
@@ -84,15 +85,20 @@ class _DaskTask:
         self.is_local = self.uses_store and _dask_function(self._task) in _STORE_FUNCTIONS
         self._written_store: Any = None
 
-    def _refuse_lost_write(self) -> None:
+    def _report_lost_write(self) -> None:
         for step, values in _dask_steps(self._task, self._inputs):
-            if _dask_function(step) != _ARRAY_WRITER or step.kwargs.get("return_stored"):
+            if _dask_function(step) != _ARRAY_WRITER:
                 continue
             if isinstance(_dask_value(step.args[1], values), sys.modules["numpy"].ndarray):
-                raise ConfigurationError(
+                problem = (
                     "dask.array.store cannot fill a NumPy array or memmap, because the nodes would"
-                    " write to copies. Use target[:] = array.compute(scheduler=executor)"
+                    " write to copies."
                 )
+                hint = "Use target[:] = array.compute(scheduler=executor)"
+                if not step.kwargs.get("return_stored"):
+                    raise ConfigurationError(f"{problem} {hint}")
+                text = f"{problem} Only the returned array has the values. {hint}"
+                warnings.warn(text, RuntimeWarning, stacklevel=1)
 
     def entry_for_node(self) -> Any:
         """Replaces a bag's store with one in memory, which has only the rows that the task reads."""
