@@ -116,6 +116,30 @@ class Modules(Case):
         module.RATE = 3
         self.assertEqual(call(module.rate)[0], 3)
 
+    def test_a_changed_variable_empties_the_caches_of_decorated_functions(self):
+        module = load(
+            "decorated",
+            """
+            from functools import cache, wraps
+            RATE = 1
+            class Rates:
+                static = staticmethod(cache(lambda: RATE))
+                bound = classmethod(cache(lambda cls: RATE))
+                field = property(cache(lambda self: RATE))
+            def logged(function):
+                return wraps(function)(lambda: function())
+            @logged
+            @cache
+            def wrapped():
+                return RATE
+            rates = Rates()
+            def read():
+                return [rates.static(), rates.bound(), rates.field, wrapped()]
+            """,
+        )
+        for module.RATE in (1, 2):
+            self.assertEqual(call(module.read), [module.RATE] * 4)
+
     def test_warns_if_the_files_beside_a_module_are_missing(self):
         path = write("finder.py", "import glob\nFOUND = glob.glob(__file__)")
 

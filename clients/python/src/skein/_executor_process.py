@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import functools
 import importlib
 import importlib.machinery
 import importlib.util
@@ -18,6 +17,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ._executor_objects import (
+    _CACHED_FUNCTION,
     ATOM_TYPES,
     UNBOUND,
     CodePickler,
@@ -309,7 +309,7 @@ class WorkerProcess:
             is_changed = False
         # The version -1 only asks for a new copy of the same value.
         if is_changed and all(self._versions[key] != -1 for key in known):
-            _clear_caches(["__main__"] if first[0] == "__main__" else ["__main__", *self.sources])
+            self._clear_caches(first)
         if not group.description:
             if is_changed:
                 _write_variable(first, UNBOUND)
@@ -337,6 +337,12 @@ class WorkerProcess:
                 f"{'.'.join(first)} holds a random generator that is copied to the nodes, so calls"
                 " may draw the same numbers. Create it in the call or in an initializer"
             )
+
+    def _clear_caches(self, changed: VariableKey) -> None:
+        """Empties each `lru_cache`, whose results may come from the old value of a variable."""
+        modules = ["__main__"] if changed[0] == "__main__" else ["__main__", *self.sources]
+        for function in _cached_functions(modules):
+            function.cache_clear()
 
     def _warn_of_conflicts(self, group: VariableGroup, assigned: dict[VariableKey, Any]) -> None:
         """Reports the cases in which either the import's value or the caller's may be wanted."""
@@ -396,14 +402,25 @@ class WorkerProcess:
         return file.hash.digest()
 
 
-def _clear_caches(modules: list[str]) -> None:
-    """Empties each `lru_cache`, whose results may come from the old value of a variable."""
-    cached = type(functools.lru_cache(len))
+def _cached_functions(modules: list[str]) -> Iterator[Any]:
+    """Yields each `lru_cache` that the modules define, also below other decorators."""
     for module in modules:
-        for value in list(module_variables(module).values()):
-            for each in vars(value).values() if is_class(value) else [value]:
-                if type(each) is cached and getattr(each, "__module__", "") == module:
-                    each.cache_clear()
+        pending, seen = list(module_variables(module).values()), set()
+        while pending:
+            value = pending.pop()
+            if id(value) in seen:
+                continue
+            seen.add(id(value))
+            if is_class(value):
+                pending += vars(value).values()
+            elif type(value) in (staticmethod, classmethod):
+                pending.append(value.__func__)
+            elif type(value) is property:
+                pending.append(value.fget)
+            elif type(value) is types.FunctionType:
+                pending.append(getattr(value, "__wrapped__", None))
+            elif type(value) is _CACHED_FUNCTION and getattr(value, "__module__", "") == module:
+                yield value
 
 
 def _members_of(value: Any) -> dict[Any, Any]:
