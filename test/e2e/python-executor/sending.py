@@ -140,6 +140,27 @@ class Modules(Case):
         for module.RATE in (1, 2):
             self.assertEqual(call(module.read), [module.RATE] * 4)
 
+    def test_a_cache_that_the_initializer_has_filled_is_kept(self):
+        module = load(
+            "singleton",
+            """
+            import functools
+            RATE = 1
+            @functools.cache
+            def settings():
+                return {"scale": 1}
+            def prepare():
+                settings()["scale"] = 10
+            def read():
+                return RATE * settings()["scale"]
+            """,
+        )
+        with SkeinExecutor(1, initializer=module.prepare) as prepared:
+            self.assertEqual(prepared.submit(module.read).result(), 10)
+            module.RATE = 2
+            with self.assertWarnsRegex(RuntimeWarning, "cache of singleton.settings is kept"):
+                self.assertEqual(prepared.submit(module.read).result(), 20)
+
     def test_warns_if_the_files_beside_a_module_are_missing(self):
         path = write("finder.py", "import glob\nFOUND = glob.glob(__file__)")
 

@@ -130,6 +130,8 @@ class WorkerProcess:
         self._versions: dict[VariableKey, int] = {}
         #: The variables that the initializer has changed.
         self._pinned: set[VariableKey] = set()
+        #: The cached functions that the initializer has called, whose results it may have changed.
+        self._pinned_caches: set[Any] = set()
         #: The fingerprints after the import, for modules that the caller had not imported yet.
         self._imported: dict[VariableKey, object] = {}
         #: The immutable values that were assigned last, which need not be loaded again.
@@ -248,10 +250,15 @@ class WorkerProcess:
 
     @contextlib.contextmanager
     def pinning(self) -> Iterator[None]:
-        """Protects the variables that the block changes from being overwritten later."""
+        """Protects the variables and caches that the block changes from being overwritten later."""
         before = {key: read_variable(key) for key in self._versions}
         snapshots = {key: ValueSnapshot([attributes_of(value)]) for key, value in before.items()}
+        modules = ["__main__", *self.sources]
+        usage = {function: function.cache_info() for function in _cached_functions(modules)}
         yield
+        for function in _cached_functions(modules):
+            if function.cache_info().currsize and function.cache_info() != usage.get(function):
+                self._pinned_caches.add(function)
         for key, value in before.items():
             if read_variable(key) is not value or not snapshots[key].is_current():
                 self._pinned.add(key)
@@ -342,7 +349,14 @@ class WorkerProcess:
         """Empties each `lru_cache`, whose results may come from the old value of a variable."""
         modules = ["__main__"] if changed[0] == "__main__" else ["__main__", *self.sources]
         for function in _cached_functions(modules):
-            function.cache_clear()
+            if function not in self._pinned_caches:
+                function.cache_clear()
+                continue
+            name = f"{function.__module__}.{getattr(function, '__qualname__', 'a function')}"
+            self.warn(
+                f"The cache of {name} is kept, as the initializer has used it. If its results"
+                f" depend on {'.'.join(changed)}, which you have changed, use a new executor"
+            )
 
     def _warn_of_conflicts(self, group: VariableGroup, assigned: dict[VariableKey, Any]) -> None:
         """Reports the cases in which either the import's value or the caller's may be wanted."""
