@@ -446,3 +446,19 @@ test('replacing a result without outputs outdates its dependents in all runs', (
   assert.deepEqual(run(modules), ['index', 'count']);
   assert.deepEqual(run(modules), ['index']);
 });
+
+test('a slow replacement outdates a dependent that was replaced in the meantime', () => {
+  const modules = [cached('sync'), cached('index', [0]), cached('count', [1])];
+  const outcomes = { sync: succeeded(), index: succeeded() };
+  for (const named of [1, 2]) {
+    const cell = newCell();
+    const run = (more: Partial<RunSpec> = {}): string[] =>
+      finish(cell, submit(cell, modules, more), outcomes);
+    run();
+    const slow = submit(cell, modules.slice(0, 1), { noCache: true });
+    run({ repeats: [{ module: named }] });
+    assert.deepEqual(finish(cell, slow, outcomes), ['sync']);
+    assert.deepEqual(run(), ['index', 'count']);
+    assert.deepEqual(run(), []);
+  }
+});

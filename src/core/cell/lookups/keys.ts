@@ -115,6 +115,9 @@ function keysOf(
   // A function that ran without types may have got or returned `1` for `1.0`.
   const hasTypes = module.run.spec.keepsTypes === true && NUMBER_TYPES_TOOL in capabilities.tools;
   if (spec.action.type === 'python' && !hasTypes) node.text('untyped');
+  // Replacements can finish out of order, so the latest epoch alone does not show all of them.
+  const replacements = inheritedEpochs(state, module).digest;
+  if (replacements !== '') node.text(replacements);
   const nodeDigest = node.hex();
   const { optional, work, hashOf } = workOf(state, module);
   const epoch = epochOf(state, module, work);
@@ -156,30 +159,42 @@ export function workOf(state: CellState, module: ModuleRecord): Work {
  * dependency without outputs also outdates whatever was made from it, in any run.
  */
 export function epochOf(state: CellState, module: ModuleRecord, work: string): number {
-  return Math.max(currentEpoch(state, work), inheritedEpoch(state, module));
+  return Math.max(currentEpoch(state, work), inheritedEpochs(state, module).latest);
 }
 
-const inheritedEpochs = new WeakMap<ModuleRecord, number>();
+/** The epochs of the dependencies without outputs that a module has, directly or through others. */
+interface InheritedEpochs {
+  readonly latest: number;
+  /** Identifies all of them. It is '' if none of those results was ever replaced. */
+  readonly digest: string;
+}
 
-function inheritedEpoch(state: CellState, wanted: ModuleRecord): number {
+const inherited = new WeakMap<ModuleRecord, InheritedEpochs>();
+
+function inheritedEpochs(state: CellState, wanted: ModuleRecord): InheritedEpochs {
   // A chain of dependencies can be too long for recursion, so its far end is computed first.
   const stack = [wanted];
   for (let record; (record = stack.pop());) {
-    if (inheritedEpochs.has(record)) continue;
+    if (inherited.has(record)) continue;
     const needs = silentNeeds(record).filter((need) => openNeeds(need) === 0);
     const first = record.item === -1 ? needs : [...needs, record.run.modules[record.template]!];
-    const missing = first.filter((other) => !inheritedEpochs.has(other));
+    const missing = first.filter((other) => !inherited.has(other));
     if (missing.length > 0) {
       for (const other of [record, ...missing]) stack.push(other);
       continue;
     }
-    let epoch = first.reduce((latest, other) => Math.max(latest, inheritedEpochs.get(other)!), 0);
-    for (const need of needs)
-      if (isCached(specOf(need)))
-        epoch = Math.max(epoch, currentEpoch(state, workOf(state, need).work));
-    inheritedEpochs.set(record, epoch);
+    const direct = needs
+      .filter((need) => isCached(specOf(need)))
+      .map((need) => ({ latest: currentEpoch(state, workOf(state, need).work), digest: '' }));
+    const hasher = new Hasher();
+    let latest = 0;
+    for (const one of [...direct, ...first.map((other) => inherited.get(other)!)]) {
+      latest = Math.max(latest, one.latest);
+      hasher.number(one.latest).text(one.digest);
+    }
+    inherited.set(record, { latest, digest: latest === 0 ? '' : hasher.hex() });
   }
-  return inheritedEpochs.get(wanted)!;
+  return inherited.get(wanted)!;
 }
 
 /** Returns the key of an execution on a session's node, or '' if it cannot have one yet. */
