@@ -462,3 +462,13 @@ test('a slow replacement outdates a dependent that was replaced in the meantime'
     assert.deepEqual(run(), []);
   }
 });
+
+test('a dry run gives the replacement of a dependency as the reason for a miss', () => {
+  const cell = newCell();
+  const modules = [cached('sync'), cached('count', [0])];
+  finish(cell, submit(cell, modules), { sync: succeeded() });
+  finish(cell, submit(cell, modules.slice(0, 1), { noCache: true }), { sync: succeeded() });
+  const found = runToCompletion((slice) => dryRun(cell.state, spec(modules), undefined, slice));
+  assert.ok('modules' in found);
+  assert.match(found.modules[1]!.reason, /^not cached: .* a dependency without outputs was run/);
+});

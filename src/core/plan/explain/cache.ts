@@ -6,7 +6,7 @@ import { isCached, platformText, LOOKUPS_LEVEL } from '../../cell/rules/cache.ts
 import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
 import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts';
 import { cacheScope, usesPackages } from '../../cell/cache/scope.ts';
-import { gapInReleasedKey, packagesOfKey, unreadOfKey } from '../../cell/lookups/keys.ts';
+import { epochOf, gapInReleasedKey, packagesOfKey, unreadOfKey } from '../../cell/lookups/keys.ts';
 import { imagesUsedBy, pinOf, usesImages } from '../../cell/images/pins.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
@@ -228,6 +228,13 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
   }
   if (earlier.cacheKey !== '' && splitKey(earlier.cacheKey).key === '') {
     const text = `not cached: the old result was replaced, and that of run ${run.shortId} could not be stored`;
+    return verdict('evicted', text, run);
+  }
+  const { work, epoch } = splitKey(earlier.cacheKey);
+  const current =
+    module.phase === 'ready' ? epochOf(state, module, work) : splitKey(module.cacheKey).epoch;
+  if (isExact && epoch < current) {
+    const text = `not cached: since run ${run.shortId}, it or a dependency without outputs was run again to replace its cached result`;
     return verdict('evicted', text, run);
   }
   const isReleased = state.level >= LOOKUPS_LEVEL && earlier.cacheKey !== '' && !isExact;
