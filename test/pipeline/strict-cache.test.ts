@@ -23,3 +23,14 @@ test('does not warn about reads of single parameters, which throw', () => {
   for (const code of ['ctx.params["rate"]', 'ctx.params.get("rate")', 'ctx.params?.rate'])
     assert.equal(warningsOf(code), '');
 });
+
+test('warns when a function lists or copies the `params` that it took from its context', () => {
+  for (const code of [
+    'Object.entries(params)',
+    'Object.assign({}, defaults, params)',
+    'JSON.stringify(params, null, 2)',
+  ])
+    assert.match(warningsOf(code), /may read all parameters/);
+  for (const code of ['Object.keys(params.grid)', 'JSON.stringify(hyperparams)'])
+    assert.equal(warningsOf(code), '');
+});

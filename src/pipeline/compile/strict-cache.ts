@@ -23,7 +23,7 @@ export function strictCacheAdvice(spec: RunSpec): string | undefined {
 
 /** Code that takes the parameters as a whole, so that no read of a withheld one can throw. */
 const ALL_PARAMS =
-  /\.params\b(?!\s*(?:\??\.|\[))|\.params\.(?:items|keys|values|copy)\(|\.\.\.params\b/;
+  /\.params\b(?!\s*(?:\??\.|\[))|\.params\.(?:items|keys|values|copy)\(|\.\.\.params\b|\b(?:Object\.\w+|JSON\.stringify)\([^()\n]*\bparams[,)]/;
 
 /** Warns about strict modules whose code mentions what they are not given. */
 export function withheldWarnings(
