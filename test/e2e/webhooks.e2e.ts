@@ -137,6 +137,40 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     assert.deepEqual(await historyOf(a, 'plain'), []);
   });
 
+  await step('a JSON number keeps its spelling unless only its value is allowed', async () => {
+    await add(
+      cluster,
+      'numbers',
+      { params: { major: 'major', version: 'version' } },
+      {
+        params: {
+          major: { type: 'string', enum: ['1', '2'], default: '2' },
+          version: { type: 'string', default: '0' },
+        },
+        modules: { note: { run: 'echo ${{ params.major }} ${{ params.version }} >> "$LEDGER"' } },
+      },
+    );
+    const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => object };
+    const given = (version: string): object => ({
+      major: rawJSON('1.0'),
+      version: rawJSON(version),
+    });
+    const { runId, detail } = await notify(a, 'numbers', given('3.10'));
+    assert.ok(runId !== undefined, detail);
+    assert.equal(await noted(cluster, runId), '1 3.10');
+    for (const [path, version] of [
+      [`runs/${runId}:rerun`, '3.20'],
+      ['triggers/numbers:run', '3.30'],
+    ] as const) {
+      const send = (params: object) => a.ask('POST', `/api/v1/${path}`, { params });
+      assert.equal(
+        await noted(cluster, ((await send(given(version))).body as Response).runId),
+        `1 ${version}`,
+      );
+      assert.match(JSON.stringify((await send({ major: '1.0' })).body), /PARAM_INVALID/);
+    }
+  });
+
   await step('a delivery through two nodes is one run, and live runs are limited', async () => {
     const both = await Promise.all([a, b].map((node) => notify(node, 'plain', { n: 1 })));
     assert.deepEqual(

@@ -15,6 +15,7 @@ import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { textOfRun } from '../http/routes/run-origin.ts';
 import { keptParams, withGiven } from '../../pipeline/params/given.ts';
 import type { TriggerView } from '../../runtime/api.ts';
+import { orPlainNumbers } from '../../pipeline/params/plain-numbers.ts';
 
 /** What an occasion changes in the registered run. */
 export interface Changes {
@@ -23,6 +24,8 @@ export interface Changes {
    * blob that this node can fetch. Paths are refused.
    */
   readonly params?: Readonly<Record<string, Json>>;
+  /** The parameters without the spelling of their numbers, if they came as JSON. */
+  readonly plainParams?: Readonly<Record<string, Json>> | undefined;
   /**
    * Says how to fetch a remote `source`. The pipeline and its bundles stay as they were registered.
    * @default fetch the pipeline's `ref` without credentials
@@ -35,7 +38,7 @@ type Registered = Pick<TriggerView, 'spec' | 'placeholders' | 'given'>;
 /** @throws SkeinError PARAM_INVALID, PIPELINE_INVALID, RUN_SPEC_GONE, BLOB_… */
 export async function recompile(
   trigger: Registered,
-  { params = {}, fetch }: Changes,
+  { params = {}, plainParams, fetch }: Changes,
   blobs: NodeBlobs,
 ): Promise<RunSpec> {
   const { pipeline, kept } = await loadRegistered(trigger, blobs);
@@ -43,7 +46,6 @@ export async function recompile(
     ...trigger.spec,
     ...(trigger.given && { given: trigger.given }),
   });
-  const given = { ...kept, ...params };
   const options: CompileOptions = {
     place: blobs,
     directory: null,
@@ -51,8 +53,10 @@ export async function recompile(
     trigger: 'deferred',
     ...(pipeline.remote && { fetch: (await fetch?.(pipeline.remote)) ?? {} }),
   };
-  const spec = withGiven(await compileRun(pipeline, given, options), given, beside.defaultFiles);
-  return withOrigin(spec, pipeline, given, blobs);
+  return orPlainNumbers({ ...kept, ...params }, plainParams, async (given) => {
+    const spec = withGiven(await compileRun(pipeline, given, options), given, beside.defaultFiles);
+    return withOrigin(spec, pipeline, given, blobs);
+  });
 }
 
 export interface RegisteredPipeline {

@@ -18,6 +18,8 @@ export interface WantedDelivery {
   /** The body, without the form encoding that some senders add. */
   readonly payload: Uint8Array;
   readonly params: Readonly<Record<string, Json>>;
+  /** The parameters without the spelling of their numbers, if there are any numbers. */
+  readonly plainParams?: Readonly<Record<string, Json>>;
   readonly push: Push | undefined;
 }
 
@@ -39,13 +41,14 @@ export function readDelivery(
   if (settings.events.length > 0 && !settings.events.includes(event))
     return `the event ${quoted(event)} is not in \`events\` (${settings.events.join(', ')})`;
   const push = event === 'push' ? pushOf(json) : undefined;
-  return (
-    (push && whyIgnored(push, settings)) ?? {
-      payload,
-      push,
-      params: mapped(settings, json, payload),
-    }
-  );
+  const ignored = push && whyIgnored(push, settings);
+  if (ignored !== undefined) return ignored;
+  const params = mapped(settings, json);
+  if (!Object.values(params).some((value) => typeof value === 'number'))
+    return { payload, push, params };
+  // Only the payload's text tells `1.0` from `1`, and `3.10` from `3.1`.
+  const written = mapped(settings, parse(payload, parseAsWritten) ?? json);
+  return { payload, push, params: written, plainParams: params };
 }
 
 /** Returns undefined if the payload is not JSON, which matters only if a field is needed. */
@@ -102,23 +105,13 @@ function whyIgnored({ ref, commit }: Push, settings: WebhookSettings): string | 
 }
 
 /** A field that is null leaves its parameter as it was registered. A missing one is an error. */
-function mapped(
-  { params }: WebhookSettings,
-  json: Json | undefined,
-  payload: Uint8Array,
-): Record<string, Json> {
-  let written: Json | undefined;
-  // Only the payload's text tells `1.0` from `1`, and `3.10` from `3.1`.
-  const typed = (value: Json, path: string): Json =>
-    typeof value === 'number'
-      ? (fieldOf((written ??= parse(payload, parseAsWritten)), path) ?? value)
-      : value;
+function mapped({ params }: WebhookSettings, json: Json | undefined): Record<string, Json> {
   const entries = Object.entries(params).flatMap(([param, path]) => {
     const value = fieldOf(json, path);
     if (value === null) return [];
     const fault =
       json === undefined ? 'cannot be read, because the payload is not JSON' : faultOf(value);
-    if (fault === undefined) return [[param, typed(value!, path)] as const];
+    if (fault === undefined) return [[param, value!] as const];
     throw new SkeinError('PARAM_INVALID', `parameter \`${param}\`: the field \`${path}\` ${fault}`);
   });
   return Object.fromEntries(entries);

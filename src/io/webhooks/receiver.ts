@@ -140,7 +140,7 @@ export class WebhookReceiver {
   /** Returns undefined if the delivery changes nothing in the registered run. */
   async #compile(
     { trigger, settings }: Authenticated,
-    { payload, params: mapped, push }: WantedDelivery,
+    { payload, params: mapped, plainParams, push }: WantedDelivery,
   ): Promise<RunSpec | undefined> {
     const { blobs, secretOf } = this.#init;
     const { placeholders = [] } = trigger;
@@ -153,7 +153,7 @@ export class WebhookReceiver {
       credentials: secret === undefined ? undefined : await this.#retried(() => secretOf(secret)),
       signal: this.#closing.signal,
     });
-    return recompile(trigger, { params, fetch }, blobs);
+    return recompile(trigger, { params, plainParams, fetch }, blobs);
   }
 
   #fire(

@@ -30,6 +30,7 @@ import {
   type TriggerJson,
   type TriggerListJson,
 } from './trigger-views.ts';
+import { plainParamsOf } from '../server/json-body.ts';
 
 export interface TriggerRoutesInit {
   readonly api: NodeApi;
@@ -276,7 +277,7 @@ function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRou
         blobs,
         trigger,
         { occasion, by },
-        { ...body, fetch },
+        { ...body, plainParams: plainParamsOf(request), fetch },
       );
       if (answer.outcome === 'skipped')
         throw new SkeinError(

@@ -30,6 +30,8 @@ import { runResultsSchema } from '../views/results.ts';
 import * as runView from '../views/runs.ts';
 import { warningShape } from '../views/common.ts';
 import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { orPlainNumbers } from '../../../pipeline/params/plain-numbers.ts';
+import { plainParamsOf } from '../server/json-body.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
@@ -166,7 +168,10 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
           'REQUEST_INVALID',
           '`params` cannot be combined with `failedOnly` or `modules`, because no results can be reused with different parameters',
         );
-      return accepted(reply, await api.submit(await again(run, params, options), write));
+      const spec = await orPlainNumbers(params, plainParamsOf(request), (given) =>
+        again(run, given, options),
+      );
+      return accepted(reply, await api.submit(spec, write));
     },
   );
 }

@@ -1,10 +1,18 @@
 /** Parses JSON request bodies. */
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { SkeinError } from '../../../errors.ts';
 import { withWrittenParams } from '../../../core/lib/spelled-numbers.ts';
+import type { Params } from '../../../pipeline/params/spec.ts';
 
 /** The routes in whose bodies `params` are the parameters of a pipeline. */
 const ROUTES_WITH_PARAMS = /^\/api\/v1\/(?:runs|triggers)\//;
+
+const plainBodies = new WeakMap<FastifyRequest, unknown>();
+
+/** Returns the `params` in a request's body without the spelling of their numbers. */
+export function plainParamsOf(request: FastifyRequest): Params | undefined {
+  return (plainBodies.get(request) as { readonly params?: Params } | undefined)?.params;
+}
 
 /**
  * Parses bodies of this content type as JSON. An empty body is accepted, because users often run
@@ -18,6 +26,7 @@ export function acceptJsonAs(app: FastifyInstance, contentType: string): void {
     const hasParams = ROUTES_WITH_PARAMS.test(request.routeOptions.url ?? '');
     void parse(request, text, (error, value: unknown) => {
       if (error !== null) return done(invalidJson(text, error));
+      if (hasParams) plainBodies.set(request, value);
       done(null, hasParams ? spelled(value, text) : value);
     });
   });
