@@ -13,7 +13,8 @@ export class ChildWaits {
   readonly path: string;
   readonly #file: ProgressFile;
   #timer: NodeJS.Timeout | undefined;
-  #exists = false;
+  /** A client writes only after it has waited for two seconds, so short calls leave no file. */
+  #mayExist = false;
 
   constructor(path: string) {
     this.path = path;
@@ -23,10 +24,9 @@ export class ChildWaits {
   /** Reports each new message until `stop` is called. */
   watch(report: (message: string) => void): void {
     const poll = async (): Promise<void> => {
+      this.#mayExist = true;
       const progress = await this.#file.read();
-      if (progress === undefined) return;
-      this.#exists = true;
-      report(progress.message);
+      if (progress !== undefined) report(progress.message);
     };
     this.#timer = setInterval(() => void poll(), POLL_MS).unref();
   }
@@ -34,7 +34,7 @@ export class ChildWaits {
   stop(): void {
     clearInterval(this.#timer);
     // A child that was killed has not withdrawn its message.
-    if (this.#exists) rm(this.path, { force: true }).catch(() => {});
-    this.#exists = false;
+    if (this.#mayExist) rm(this.path, { force: true }).catch(() => {});
+    this.#mayExist = false;
   }
 }
