@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { RunJson } from '../../src/io/http/views/runs.ts';
 import { traceIdOf } from '../../src/io/tracing/ids.ts';
+import { CLOCKS_AGREE_MS } from '../../src/runtime/leader/clock-poll.ts';
 import { runCli } from './support/cli.ts';
 import { programsWithoutTools } from './support/programs.ts';
 import { scenario } from './support/scenario.ts';
@@ -140,7 +141,10 @@ scenario('traces', { skip }, async (cluster, step, t) => {
     assert.equal(ids.size, spans.length);
     for (const span of spans.filter((one) => one.parentId !== '')) {
       assert.ok(ids.has(span.parentId), `${span.name} has no parent`);
-      assert.ok(span.startedAt >= root!.startedAt && span.endedAt <= root!.endedAt, span.name);
+      // Python's SDK reads the machine's clock, whereas Skein's own spans use log time.
+      const skewMs = span.name === 'fit' ? CLOCKS_AGREE_MS : 0;
+      const outsideMs = Math.max(root!.startedAt - span.startedAt, span.endedAt - root!.endedAt);
+      assert.ok(outsideMs <= skewMs, `${span.name} extends ${outsideMs} ms beyond its run`);
     }
 
     const named = (name: string): Span[] =>
