@@ -141,10 +141,11 @@ scenario('traces', { skip }, async (cluster, step, t) => {
     assert.equal(ids.size, spans.length);
     for (const span of spans.filter((one) => one.parentId !== '')) {
       assert.ok(ids.has(span.parentId), `${span.name} has no parent`);
-      // Python's SDK reads the machine's clock, whereas Skein's own spans use log time.
-      const skewMs = span.name === 'fit' ? CLOCKS_AGREE_MS : 0;
-      const outsideMs = Math.max(root!.startedAt - span.startedAt, span.endedAt - root!.endedAt);
-      assert.ok(outsideMs <= skewMs, `${span.name} extends ${outsideMs} ms beyond its run`);
+      assert.ok(span.startedAt >= root!.startedAt, `${span.name} starts before its run`);
+      // Python's SDK reads the machine's clock. Skein's spans use log time, which may lag behind.
+      const lagMaxMs = span.name === 'fit' ? CLOCKS_AGREE_MS : 0;
+      const lateMs = span.endedAt - root!.endedAt;
+      assert.ok(lateMs <= lagMaxMs, `${span.name} ends ${lateMs} ms after its run`);
     }
 
     const named = (name: string): Span[] =>
