@@ -22,9 +22,10 @@ import {
   encodeDivergedCell,
 } from '../state/lineage.ts';
 import type { Origin, DivergedCell } from '../state/lineage-state.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
-import { endNow, importLegacyRun, mergeLegacyRun } from './legacy-runs.ts';
+import { endNow, importLegacyRun, mergeLegacyRun } from './released/legacy-runs.ts';
+import { importLevel5Run, mergeLevel5Run } from './released/runs.ts';
 import { importRun, mergeRun } from './runs.ts';
 import { migratedTables, migrateRun } from '../rules/migration.ts';
 import { queuePause } from '../rules/pause.ts';
@@ -403,6 +404,7 @@ function takeRun(
   const run: Writable<RunRecord> = readForeignRun(state, plain, { home, number });
   if (!mutant(state.hooks, 'foreign-times-kept')) shiftTimes(run, state.now - sender.now);
   const isLegacy = state.level < TABLES_LEVEL;
+  const isReleased = state.level < MERGE_FACTS_LEVEL;
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
   const continues = own?.summary === false && (run.phase !== 'succeeded' || overrules(own, run));
@@ -415,12 +417,17 @@ function takeRun(
   }
   if (known === undefined) {
     if (!isForgottenDuplicate(state, homes, run.requestKey))
-      (isLegacy ? importLegacyRun : importRun)(state, homes.filter(isFree), run, events);
+      (isLegacy ? importLegacyRun : isReleased ? importLevel5Run : importRun)(
+        state,
+        homes.filter(isFree),
+        run,
+        events,
+      );
   } else if (own !== undefined) {
     const all = [...originsOf(state, known), ...(isLegacy ? homes : homes.filter(isFree))];
     const each = all.filter((one, at) => all.findIndex((other) => isSameOrigin(one, other)) === at);
     if (isLegacy) mergeLegacyRun(state, each, own, run, pause, events);
-    else mergeRun(state, each, own, run, events);
+    else (isReleased ? mergeLevel5Run : mergeRun)(state, each, own, run, events);
   }
   state.established = true;
 

@@ -64,8 +64,11 @@
  */
 export const LEVEL = 6;
 
-/** The level that introduced replicated tables, write ids and the merge rules in `merge/`. */
+/** The level that introduced replicated tables and write ids. */
 export const TABLES_LEVEL = 5;
+
+/** The level from which cells merge facts. Lower levels follow the rules in `merge/released`. */
+export const MERGE_FACTS_LEVEL = 6;
 
 /** The level from which values may be large, and results move to blobs instead of being dropped. */
 export const PACKS_LEVEL = 6;

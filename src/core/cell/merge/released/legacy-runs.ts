@@ -1,21 +1,21 @@
 /**
  * Imports a run into a cell below `TABLES_LEVEL`. The merge rules in this file never change,
- * because logs of released versions must replay to the same state. The current rules are in
+ * because logs of released versions must replay to the same state. The rules of level 5 are in
  * `runs.ts`.
  */
-import { cancelledFor } from '../state/accessors.ts';
-import { raiseFences } from './fences.ts';
-import { cancelRun, maybeEndRun } from '../rules/finish.ts';
-import { setOrigins } from '../state/lineage.ts';
-import type { Origin } from '../state/lineage-state.ts';
-import { runPause } from '../rules/pause.ts';
-import { answeredRun, rememberRunOf } from '../state/requests.ts';
-import { insertRun } from '../snapshot/restore.ts';
-import { dropRecord } from '../rules/retention.ts';
-import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
-import { isCancelledAsDuplicate, isPreferred } from '../rules/duplicate-runs.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { sentence } from '../spec/sentences.ts';
+import { cancelledFor } from '../../state/accessors.ts';
+import { raiseFences } from '../fences.ts';
+import { cancelRun, maybeEndRun } from '../../rules/finish.ts';
+import { setOrigins } from '../../state/lineage.ts';
+import type { Origin } from '../../state/lineage-state.ts';
+import { runPause } from '../../rules/pause.ts';
+import { answeredRun, rememberRunOf } from '../../state/requests.ts';
+import { insertRun } from '../../snapshot/restore.ts';
+import { dropRecord } from '../../rules/retention.ts';
+import { isRunFinal, type CellState, type Pause, type RunRecord } from '../../state/state.ts';
+import { isCancelledAsDuplicate, isPreferred } from '../../rules/duplicate-runs.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { sentence } from '../../spec/sentences.ts';
 import { pairs, noteModuleRanTwice, takeResults } from './shared-run.ts';
 import { announceLiveRun } from './runs.ts';
 
