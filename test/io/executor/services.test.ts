@@ -77,7 +77,7 @@ test('services are not jobs of the shell, print to their own log, and stop in re
         ready: 'false; yes | grep -q y && test -s "$D/second"',
       },
     },
-    run: 'echo client & wait; jobs -p; echo command > "$D/order"',
+    run: 'echo client & wait $!; wait; jobs -p; echo command > "$D/order"',
   });
   const { error, tail, remark } = await ended;
   assert.deepEqual([error, tail, remark], [null, 'client\n', undefined]);
@@ -141,7 +141,8 @@ test("a command's own jobs come before its services [full]", async (t) => {
     'if false; then true & fi; echo "[$!]"; kill $(jobs -p) || echo none; wait',
     '(sleep 0.5; exit 3) & wait %1 || echo $?',
     'sleep 0.1 & while kill -0 %1; do sleep 0.1; done',
-    'true & wait; kill %1 || echo none; kill $(jobs -p) || echo none; wait',
+    // After a bare `wait`, bash keeps the job only if it had already ended, which is a race.
+    'true & wait $!; kill %1 || echo none; kill $(jobs -p) || echo none; wait',
     'stop() { wait $! || echo $?; }; jobs -p; (exit 4) & stop; echo \'$!\' "\\$!"',
   ])
     assert.equal(...(await inBashAndSkein(t, shared, command, 'alone')), command);
