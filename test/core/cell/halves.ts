@@ -68,10 +68,15 @@ export function household(absent: readonly string[], from?: CellState): EncodedV
   });
 }
 
-/** Everything that `from` has is given to `to`. */
+/** Imports everything that `from` has into `to`. */
 export function handOver(from: CellState, to: TestCell, cell = from.cellId as CellId): void {
+  importChunks(to, cell, chunksOf(from, to));
+}
+
+/** Returns the chunks of a merge, in the order in which they are sent. */
+export function chunksOf(from: CellState, to: TestCell): EncodedValue[] {
   const { runs } = toSections(from);
-  const parcels: EncodedValue[] = [
+  return [
     household(['a'], from),
     ...(Math.min(from.level, to.state.level) < TABLES_LEVEL
       ? []
@@ -80,8 +85,11 @@ export function handOver(from: CellState, to: TestCell, cell = from.cellId as Ce
       runChunk(senderOf(from, from.now), originsOf(from, run.run), run.encode()),
     ),
   ];
-  for (const [number, parcel] of parcels.entries()) {
-    const whole = encodeSnapshotValue(parcel);
+}
+
+export function importChunks(to: TestCell, cell: CellId, chunks: readonly EncodedValue[]): void {
+  for (const [number, chunk] of chunks.entries()) {
+    const whole = encodeSnapshotValue(chunk);
     const parts = Math.ceil(whole.length / PART_BYTES_MAX);
     for (let part = 0; part < parts; part++) {
       const bytes = whole.subarray(part * PART_BYTES_MAX, (part + 1) * PART_BYTES_MAX);
