@@ -207,7 +207,9 @@ export class Cluster {
 
   // ── Node lifecycle ─────────────────────────────────────────────────────────────────────────────
 
+  /** Starts a node, unless its machine has left for good. */
   bootNode(node: SimNode): void {
+    if (node.isGone) return;
     if (node.incarnation !== undefined) throw new Error(`${node.name} is already up`);
     node.boot += 1;
     node.bootedAt = node.clock.monotonic(this.kernel.now);
@@ -235,7 +237,7 @@ export class Cluster {
       random.fork('executor'),
       node.blobs,
       (cid, size) => node.runtime?.blobs.added(cid, size),
-      () => node.lacksPrerequisite,
+      (name) => node.lacksPrerequisite || node.failsModule?.(name) === true,
     );
     const mutants = node.mutants ?? this.init.mutants;
     if (mutants?.has('damage-cut') === true) cutDamage(node.disk.platter);
@@ -457,7 +459,21 @@ export class Cluster {
     this.checkers.logRetention.diskReplaced(node, source);
   }
 
+  /** Takes a machine away for good, with its log and its blobs. */
+  loseNode(node: SimNode): void {
+    this.line(node.name, 'leaves for good');
+    this.crashNode(node, 'power');
+    this.replaceDisk(node);
+    for (const cid of node.blobs.whole.keys()) node.blobs.lose(cid);
+    node.isGone = true;
+  }
+
   // ── Queries ────────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns the nodes that have not left for good. */
+  remaining(): SimNode[] {
+    return this.nodes.filter(({ isGone }) => !isGone);
+  }
 
   up(): SimNode[] {
     return this.nodes.filter((node) => node.state === 'up');

@@ -63,6 +63,10 @@ export class SimNode implements NodeView {
    * Persists across restarts.
    */
   lacksPrerequisite = false;
+  /** Selects, by name, the modules that fail on this machine only. Persists across restarts. */
+  failsModule: ((name: string) => boolean) | undefined;
+  /** Whether the machine has left for good. */
+  isGone = false;
   /** Feature level of the installed version. Read at boot. */
   level = LEVEL;
   /** Wire protocol version, read at boot. Only nodes with the same version can connect. */

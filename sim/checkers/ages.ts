@@ -25,6 +25,8 @@ export class AgeChecker implements Checker {
   /** Virtual time in ms at which each node last reported a suspend. */
   readonly #wokeAt = new Map<NodeId, number>();
   readonly #endedAt = new Map<RunId, number>();
+  /** The runs whose retention the simulator has ended early. */
+  readonly expired = new Set<RunId>();
 
   constructor(report: Report, conditions: Conditions) {
     this.#report = report;
@@ -47,7 +49,7 @@ export class AgeChecker implements Checker {
     const now = this.#conditions.now();
     for (const event of events) {
       if (event.type === 'runFinal') this.#endedAt.set(event.runId, now);
-      if (event.type !== 'runRetired' || event.asked) continue;
+      if (event.type !== 'runRetired' || event.asked || this.expired.has(event.runId)) continue;
       const endedAt = this.#endedAt.get(event.runId);
       if (endedAt === undefined || now - endedAt >= FINISHED_AGE_MAX_MS) continue;
       const state = node.replica?.state;

@@ -29,7 +29,8 @@ const TOLD_MS = 10_000;
  * @returns The virtual ms taken.
  */
 export function healAndCheckMerge(cluster: Cluster, workload: Workload): number {
-  const { kernel, nodes } = cluster;
+  const { kernel } = cluster;
+  const nodes = cluster.remaining();
   const start = kernel.now;
   cluster.line('world', 'healed: everything');
   cluster.network.healAll();

@@ -5,6 +5,7 @@
 import { absentNodes } from '../../src/core/cell/rules/diverged-cells.ts';
 import type { Cluster } from '../cluster.ts';
 import type { FaultContext, FaultKind } from './fault-kind.ts';
+import { confirmOff, recoverCluster } from './operator.ts';
 import type { PartingMix } from './split-brain.ts';
 import { bothWays, type Path } from './partitions.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -164,12 +165,7 @@ export class CellFaults {
     });
     if (words.length === 0) return 'nothing';
     const { asked, node } = random.pick(words);
-    cluster.line(asked.name, `an operator confirms that ${node.name} is off`);
-    cluster.checkers.partitionChecker.vouchedFor(node);
-    const { process, runtime } = asked.incarnation!;
-    process.run(() =>
-      runtime.write({ type: 'vouch', node: node.id, by: 'who has looked' }, () => undefined),
-    );
+    confirmOff(cluster, asked, node);
     return true;
   }
 
@@ -183,10 +179,7 @@ export class CellFaults {
           [...(replica?.state.lineage.divergedCells.values() ?? [])].some(({ yields }) => yields),
       );
     if (waiting.length === 0) return 'nothing';
-    const node = random.pick(waiting);
-    cluster.line(node.name, 'an operator runs `skein cluster recover`');
-    const { process, runtime } = node.incarnation!;
-    process.run(() => runtime.recoverCluster(() => undefined));
+    recoverCluster(cluster, random.pick(waiting));
     return true;
   }
 }

@@ -90,8 +90,7 @@ export interface FaultMix {
   readonly lateNodes: number;
   readonly joinEveryMs: number;
   /**
-   * Mean interval between node upgrades. If it is not 0, all nodes start on the first released
-   * version.
+   * Mean interval between node upgrades. If it is not 0, all nodes start on an earlier version.
    */
   readonly upgradeEveryMs: number;
 }

@@ -6,12 +6,15 @@ import { DiskDamage } from './disk-damage.ts';
 import { DiskFaults } from './disk-faults.ts';
 import type { FaultContext, FaultKind, Injection } from './fault-kind.ts';
 import { RETRY_MS_MAX, type FaultMix } from './faults.ts';
+import { startLaptop } from './laptop.ts';
 import { MachineFaults } from './machine-faults.ts';
 import { MembershipFaults } from './membership-faults.ts';
+import { lossFaults } from './node-losses.ts';
 import type { PartingMix } from './split-brain.ts';
 import { drawPaths } from './partitions.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { startResending } from './resending.ts';
+import { removalFaults } from './run-removals.ts';
 
 /**
  * The first fault of each kind occurs within this fraction of the fault phase, so that every kind
@@ -59,6 +62,10 @@ export class FaultInjector implements FaultContext {
       ...new BlobFaults(this).kinds(),
       ...(cells?.kinds() ?? []),
     ];
+    if (parting?.extras !== undefined) {
+      startLaptop(this, parting.extras);
+      others.push(...removalFaults(this, parting.extras), ...lossFaults(this, parting.extras));
+    }
     for (const kind of [partitions, ...this.#machines.kinds(), ...others])
       if (kind.everyMs > 0) this.#repeat(kind, windowMs);
   }

@@ -3,9 +3,24 @@
  * continue on its own (see docs/internals/merges.md). These seeds add some faults and disable
  * others.
  */
+import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { Takeover } from '../../src/runtime/init.ts';
 import type { FaultMix } from './faults.ts';
 import type { Prng } from '../kernel/prng.ts';
+import type { PartitionedClientMix } from '../workload/workload.ts';
+import type { LaptopMix } from './laptop.ts';
+import type { LossMix } from './node-losses.ts';
+import type { RemovalMix } from './run-removals.ts';
+
+/** The value of `--parting`. With `basic`, a seed has no `PartingExtras`, upgrades or late joins. */
+export type PartingMode = boolean | 'basic';
+
+/** What happens to a cluster besides partitions and outages. */
+export interface PartingExtras extends LaptopMix, LossMix, RemovalMix {
+  /** The level at which the nodes start if the seed has upgrades. */
+  readonly oldLevel: number;
+  readonly clients: PartitionedClientMix;
+}
 
 export interface PartingMix {
   readonly takeover: Takeover;
@@ -26,37 +41,72 @@ export interface PartingMix {
   readonly recoverEveryMs: number;
   /** Fraction of merges that are interrupted by a partition or a crash. */
   readonly breakRate: number;
+  readonly extras?: PartingExtras;
 }
 
-export function drawParting(random: Prng, nodes: number): PartingMix {
-  const sometimes = (share: number, lowMs: number, highMs: number): number =>
-    random.chance(share) ? random.between(lowMs, highMs) : 0;
+export function drawParting(
+  random: Prng,
+  nodes: number,
+  mode: PartingMode,
+): PartingMix | undefined {
+  if (mode === false) return undefined;
+  const basic = drawBasic(random, nodes);
+  if (mode === 'basic') return basic;
+  const extras = drawExtras(random.fork('extras'), nodes);
+  // Nights replace the random long partitions, whose ends would cut them short.
+  return { ...basic, ...(extras.nightMs > 0 && { longCutEveryMs: 0 }), extras };
+}
+
+function drawBasic(random: Prng, nodes: number): PartingMix {
   const strangers = nodes > 1 && random.chance(0.3) ? random.int(1, nodes - 1) : 0;
-  const offEveryMs = sometimes(nodes === 2 ? 0.7 : 0.4, 15_000, 50_000);
+  const offEveryMs = sometimes(random, nodes === 2 ? 0.7 : 0.4, 15_000, 50_000);
   return {
     takeover: random.pick(['two', 'two', 'two', 'always']),
     strangers,
-    longCutEveryMs: sometimes(offEveryMs + strangers === 0 ? 1 : 0.7, 15_000, 50_000),
+    longCutEveryMs: sometimes(random, offEveryMs + strangers === 0 ? 1 : 0.7, 15_000, 50_000),
     offEveryMs,
-    vouchEveryMs: offEveryMs === 0 ? 0 : sometimes(0.5, 2000, 10_000),
-    recoverEveryMs: sometimes(0.3, 2000, 10_000),
+    vouchEveryMs: offEveryMs === 0 ? 0 : sometimes(random, 0.5, 2000, 10_000),
+    recoverEveryMs: sometimes(random, 0.3, 2000, 10_000),
     breakRate: random.pick([0, 0.3, 0.7]),
   };
 }
 
+function drawExtras(random: Prng, nodes: number): PartingExtras {
+  return {
+    laptop: random.int(0, nodes - 1),
+    nightMs: sometimes(random, 0.35, 18_000, 30_000),
+    dayMs: random.between(5000, 20_000),
+    localFailureRate: random.pick([0, 0, 0.2, 0.5]),
+    deleteEveryMs: sometimes(random, 0.4, 3000, 15_000),
+    expireEveryMs: sometimes(random, 0.25, 10_000, 30_000),
+    wipeEveryMs: sometimes(random, 0.15, 15_000, 50_000),
+    departureAfterMs: sometimes(random, nodes === 2 ? 0.08 : 0.2, 30_000, 90_000),
+    oldLevel: random.pick([0, LEVEL - 1, LEVEL - 1]),
+    clients: { minorityRate: random.pick([0, 0.5, 1]), hangUpRate: random.pick([0, 0.3, 0.9]) },
+  };
+}
+
+/** Returns a time between the bounds in a share of the seeds, and 0 in the others. */
+function sometimes(random: Prng, share: number, lowMs: number, highMs: number): number {
+  return random.chance(share) ? random.between(lowMs, highMs) : 0;
+}
+
 /**
- * Disables faults that conflict with `--parting`: a side with one node cannot repair its disk, and
- * older versions wait for a quorum instead of taking over.
+ * Disables faults that conflict with `--parting`. A side with one node cannot repair its disk, so
+ * disks are lost only through `node-losses.ts`. The last nodes cannot both join late and start as a
+ * separate cluster.
  */
-export function withoutPartingConflicts(faults: FaultMix): FaultMix {
+export function withoutPartingConflicts(
+  faults: FaultMix,
+  { extras, strangers }: PartingMix,
+): FaultMix {
   return {
     ...faults,
     flipEveryMs: 0,
     wipeEveryMs: 0,
     rollbackEveryMs: 0,
     cloneEveryMs: 0,
-    upgradeEveryMs: 0,
-    lateNodes: 0,
-    joinEveryMs: 0,
+    ...(extras === undefined && { upgradeEveryMs: 0 }),
+    ...((extras === undefined || strangers > 0) && { lateNodes: 0, joinEveryMs: 0 }),
   };
 }

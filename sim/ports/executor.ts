@@ -86,7 +86,7 @@ export class SimExecutor implements Executor {
   readonly #random: Prng;
   readonly #shelf: BlobDisk;
   readonly #added: (cid: Cid, size: number) => void;
-  readonly #fails: () => boolean;
+  readonly #fails: (name: string) => boolean;
   readonly #running = new Map<Fence, Running>();
   #deadline: Timer | undefined;
 
@@ -94,7 +94,7 @@ export class SimExecutor implements Executor {
    * @param modules The simulated process that runs the supervisor and the modules. It stops when
    * the machine is suspended, but not when only the node's process is paused.
    * @param added Notifies the node of a new blob on its disk.
-   * @param fails Whether every module that starts now fails immediately.
+   * @param fails Whether the module with this name fails immediately if it starts now.
    */
   constructor(
     kernel: Kernel,
@@ -105,7 +105,7 @@ export class SimExecutor implements Executor {
     random: Prng,
     shelf: BlobDisk,
     added: (cid: Cid, size: number) => void,
-    fails: () => boolean,
+    fails: (name: string) => boolean,
   ) {
     this.#kernel = kernel;
     this.#process = process;
@@ -184,7 +184,7 @@ export class SimExecutor implements Executor {
       if (this.#shelf.whole.get(cid)?.rotten === true) this.#ledger.undetectedRot += 1;
       else this.#ledger.onMissingInput?.(record, { cid, what: `an intact copy of ${what}` });
     }
-    if (this.#fails()) {
+    if (this.#fails(spec.name)) {
       running.timer = this.#modules.setTimer(this.#random.exponential(FAIL_MEAN_MS), () =>
         this.#finish(running, false),
       );

@@ -2,6 +2,7 @@
  * Parses the simulator's command line. Each error quotes the invalid argument and describes the
  * expected form.
  */
+import type { PartingMode } from '../faults/split-brain.ts';
 import { suggest } from '../../src/pipeline/text/suggest.ts';
 import { parseDuration } from '../../src/pipeline/text/units.ts';
 import { mutants } from '../mutants/list.ts';
@@ -21,7 +22,8 @@ Random simulations:
   --nodes N            Simulate N nodes, from 1 to 1000 (default 5)
   --minutes M          Inject faults for M virtual minutes, then heal a majority (default 1)
   --no-faults          Keep the network and all nodes healthy
-  --parting            Let the sides of long partitions continue independently and merge later
+  --parting[=basic]    Let the sides of long partitions continue independently and merge later;
+                       basic omits laptops, removed runs, lost nodes and upgrades
   --http-workers       Include HTTP workers in every seed, instead of one in four
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
   --keep-going         Continue after a failing seed
@@ -91,7 +93,7 @@ export interface MainArguments {
   readonly nodes: number;
   readonly minutes: number;
   readonly faults: boolean;
-  readonly parting: boolean;
+  readonly parting: PartingMode;
   readonly httpWorkers: boolean;
   readonly mutants: readonly string[];
   readonly trace: TraceDetail;
@@ -135,7 +137,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--nodes': { takes: 'value', mode: 'not-scenario' },
   '--minutes': { takes: 'value', mode: 'seeds' },
   '--no-faults': { takes: 'nothing', mode: 'seeds' },
-  '--parting': { takes: 'nothing', mode: 'seeds' },
+  '--parting': { takes: 'optional', mode: 'seeds' },
   '--http-workers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
   '--keep-going': { takes: 'nothing', mode: 'not-pipeline' },
@@ -191,7 +193,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     nodes: wholeNumber('--nodes', one('--nodes') ?? '5', 1, NODES_MAX),
     minutes: number('--minutes', one('--minutes') ?? '1', 0, MINUTES_MAX),
     faults: !given.has('--no-faults'),
-    parting: given.has('--parting'),
+    parting: readParting(one('--parting')),
     httpWorkers: given.has('--http-workers'),
     mutants: readMutants(one('--mutant')),
     trace: readTrace(one('--trace')),
@@ -312,6 +314,12 @@ function readTrace(text: string | undefined): TraceDetail {
   if (text === undefined) return 'off';
   if (text === '' || text === 'all') return text === '' ? 'on' : 'all';
   throw new Error(`--trace=${text}: expected --trace or --trace=all`);
+}
+
+function readParting(text: string | undefined): PartingMode {
+  if (text === undefined || text === '') return text === '';
+  if (text === 'basic') return text;
+  throw new Error(`--parting=${text}: expected --parting or --parting=basic`);
 }
 
 function readList(text: string | undefined): ListForm {

@@ -94,6 +94,7 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
     cluster.resumeNode(node);
     cluster.slowNode(node, 0);
     node.lacksPrerequisite = false;
+    node.failsModule = undefined;
     const { rate } = node.clock;
     cluster.setClockRate(node, Math.min(1 + DRIFT_MAX, Math.max(1 - DRIFT_MAX, rate)));
   }

@@ -5,7 +5,12 @@ import { timingProfiles, type ProfileName } from '../../src/options/timing.ts';
 import type { StorageTuning, Timing } from '../../src/runtime/init.ts';
 import { CHECKPOINTED_MS } from '../workload/checkpoints.ts';
 import { drawFaults, NO_FAULTS, type FaultMix } from '../faults/faults.ts';
-import { withoutPartingConflicts, drawParting, type PartingMix } from '../faults/split-brain.ts';
+import {
+  withoutPartingConflicts,
+  drawParting,
+  type PartingMix,
+  type PartingMode,
+} from '../faults/split-brain.ts';
 import { drawHttpWorkers } from '../http-workers/fleet.ts';
 import { PIPELINE_MIX } from '../workload/pipelines.ts';
 import { drawPolicies } from '../workload/policies.ts';
@@ -30,7 +35,7 @@ export interface SimArguments {
    * Whether the sides of a partition continue independently and merge later.
    * @default false
    */
-  readonly parting?: boolean;
+  readonly parting?: PartingMode;
   /**
    * Whether to include HTTP workers, with many modules for them.
    * @default the seed decides
@@ -86,11 +91,12 @@ const SNAPSHOT_LOG_BYTES_MAX = [0, 1_000_000, 1_000_000, 1_000_000, 1_000_000, 1
 const OVERHEAD_MS = 300;
 
 export function drawOptions(args: SimArguments): SimOptions {
-  const { seed, nodes, minutes, faults, parting } = args;
+  const { seed, nodes, minutes, faults } = args;
   const random = new Prng(`${seed}/options`);
+  const parting = drawParting(random.fork('parting'), nodes, args.parting ?? false);
   const profile = random.pick<ProfileName>(['default', 'default', 'wired']);
   const slots = random.pick([1, 2, 4, 8]);
-  const durationMeanMs = random.pick(parting === true ? [300, 1500, 4000] : [20, 300, 1500]);
+  const durationMeanMs = random.pick(parting ? [300, 1500, 4000] : [20, 300, 1500]);
   const policies = drawPolicies(random.fork('policies'));
   const secrets = drawSecrets(random.fork('secrets'));
   const containers = drawContainers(random.fork('containers'));
@@ -101,7 +107,7 @@ export function drawOptions(args: SimArguments): SimOptions {
   const checkpoints = random.fork('checkpoints');
   const checkpointRate = checkpoints.chance(0.3) ? checkpoints.pick([0.1, 0.4]) : 0;
   const all = faults === false ? NO_FAULTS : drawFaults(random.fork('faults'), nodes);
-  const drawn = parting === true ? withoutPartingConflicts(all) : all;
+  const drawn = parting ? withoutPartingConflicts(all, parting) : all;
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   return {
     seed,
@@ -113,24 +119,27 @@ export function drawOptions(args: SimArguments): SimOptions {
     storage: { ...drawStorage(random.fork('storage')), ...sweeps },
     blobRetentionMs,
     faults: drawn,
-    parting: parting === true ? drawParting(random.fork('parting'), nodes) : undefined,
+    parting,
     workload: {
       submitEveryMs: Math.max(
-        random.pick(parting === true ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
+        random.pick(parting ? PARTING_SUBMIT_EVERY_MS : SUBMIT_EVERY_MS),
         (MODULES_MEAN * moduleMs) / slots,
       ),
-      cancelRate: random.pick([0, parting === true ? 0.3 : 0.1]),
+      cancelRate: random.pick([0, parting ? 0.3 : 0.1]),
       answerTimeoutMs: random.pick([1000, 5000]),
       runsMax: 2000,
       pipelines: {
         ...PIPELINE_MIX,
         durationMeanMs,
         cpuMax: slots,
-        // Older versions reject these pipeline keys.
-        ...(drawn.upgradeEveryMs > 0 ? { conditionRate: 0, graceRate: 0, hungryRate: 0 } : {}),
+        // The first release rejects these pipeline keys.
+        ...(drawn.upgradeEveryMs > 0 && (parting?.extras?.oldLevel ?? 0) === 0
+          ? { conditionRate: 0, graceRate: 0, hungryRate: 0 }
+          : {}),
       },
       curiosity: CLIENT_ACTIVITY,
       checkpointRate,
+      ...(parting?.extras && { partitioned: parting.extras.clients }),
       ...(policies === undefined ? {} : { policies }),
       ...(secrets && { secrets }),
       ...(containers && { containers }),

@@ -11,6 +11,7 @@ import { Cluster, type Violation } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from './formation.ts';
 import { coreIsMajority, healCore, mainHistory } from './core-heal.ts';
 import { FaultInjector } from '../faults/injector.ts';
+import { attendToLosses } from '../faults/node-losses.ts';
 import type { HistoryVerdict } from '../history/check-history.ts';
 import { WIRED } from '../ports/network-options.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
@@ -142,7 +143,8 @@ export class Simulation {
       ...(mutants === undefined ? {} : { mutants }),
       ...(print === undefined ? {} : { print }),
     });
-    if (faults.upgradeEveryMs > 0) for (const node of this.#cluster.nodes) node.level = 0;
+    if (faults.upgradeEveryMs > 0)
+      for (const node of this.#cluster.nodes) node.level = options.parting?.extras?.oldLevel ?? 0;
     if (workload.gpus !== undefined) {
       const random = this.#cluster.random.fork('devices');
       for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
@@ -170,6 +172,7 @@ export class Simulation {
     if (this.#cluster.violation !== undefined) return;
     // Replies from independent sides of a partition are not linearizable, so S23 is not checked.
     if (this.#options.parting !== undefined) {
+      attendToLosses(this.#cluster);
       this.#recoveryMs = healAndCheckMerge(this.#cluster, this.#workload);
       this.#notifying.finish(
         this.#cluster.nodes.every(({ lostMembers }) => lostMembers.size === 0),

@@ -27,7 +27,7 @@ export function replayCommand(
 ): string {
   const rest = [
     ...(faults ? [] : ['--no-faults']),
-    ...(parting ? ['--parting'] : []),
+    ...(parting === false ? [] : [parting === true ? '--parting' : `--parting=${parting}`]),
     ...(httpWorkers ? ['--http-workers'] : []),
     ...(mutants.length === 0 ? [] : ['--mutant', mutants.join(',')]),
   ];

@@ -106,8 +106,9 @@ export class Secrets {
     this.#cluster.kernel.after(this.#random.exponential(this.#mix.changeEveryMs), undefined, () => {
       if (this.#stopped) return;
       const name = this.#random.pick(NAMES);
+      const newcomer = this.#cluster.remaining().length > 1 ? this.#newcomer : undefined;
       if (this.#random.chance(this.#mix.rotationRate))
-        rotateKey(this.#cluster, `key${++this.#serial}`, this.#newcomer);
+        rotateKey(this.#cluster, `key${++this.#serial}`, newcomer);
       else if (this.#random.chance(REMOVAL_RATE))
         this.#send((_node, serial) => removeSecret(name, serial));
       else this.#send((node, serial) => setSecret(node, name, serial));
@@ -126,8 +127,8 @@ export class Secrets {
   }
 
   #isUpgraded(): boolean {
-    return this.#cluster.nodes.every(
-      ({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL,
-    );
+    return this.#cluster
+      .remaining()
+      .every(({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL);
   }
 }

@@ -66,6 +66,18 @@ export interface WorkloadMix {
   readonly gpus?: GpuMix;
   /** HTTP workers, and modules for them. @default none */
   readonly httpWorkers?: HttpWorkerMix;
+  /** How clients behave during long partitions. @default they pick any node, and never hang up */
+  readonly partitioned?: PartitionedClientMix;
+}
+
+export interface PartitionedClientMix {
+  /**
+   * Probability that a submit goes first to a member that has long been without a leader, if there
+   * is one. Such a member founds a cell only for a client.
+   */
+  readonly minorityRate: number;
+  /** Probability that a client closes its connection before it tries another node. */
+  readonly hangUpRate: number;
 }
 
 export interface ClientActivityMix {
@@ -138,6 +150,7 @@ export class Workload {
   readonly #answering: Answering;
   readonly #containers: Containers | undefined;
   readonly #gpus: Prng;
+  readonly #partitioned: Prng;
   readonly #fleet: Fleet | undefined;
   readonly #secrets: Secrets | undefined;
   readonly #pausing: Pausing | undefined;
@@ -178,6 +191,7 @@ export class Workload {
     this.#containers =
       mix.containers && new Containers(cluster, mix.containers, random.fork('containers'));
     this.#gpus = random.fork('gpus');
+    this.#partitioned = random.fork('partitioned');
     this.#fleet = mix.httpWorkers && new Fleet(cluster, mix.httpWorkers, random.fork('fleet'));
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
@@ -301,9 +315,9 @@ export class Workload {
     const { policies, checkpointRate = 0 } = this.#mix;
     const checkpointed =
       checkpointRate === 0 ? drawn : withCheckpoints(this.#checkpoints, checkpointRate, drawn);
-    const isUpgraded = this.#cluster.nodes.every(
-      ({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL,
-    );
+    const isUpgraded = this.#cluster
+      .remaining()
+      .every(({ level, replica }) => Math.min(level, replica?.state.level ?? level) === LEVEL);
     const chosen = withFailedValues(this.#failedValues, checkpointed);
     const kept = isUpgraded
       ? this.adapt(withSteps(this.#steps, withAffinities(this.#affinities, chosen)))
@@ -345,10 +359,12 @@ export class Workload {
   }
 
   /** Picks a random node, without repeating one until all have been tried. */
-  #another({ asked }: Request): SimNode {
+  #another({ asked, attempt }: Request): SimNode {
     const { nodes } = this.#cluster;
     if (asked.size === nodes.length) asked.clear();
     let node = this.#random.pick(nodes);
+    if (attempt === 1 && this.#partitioned.chance(this.#mix.partitioned?.minorityRate ?? 0))
+      node = this.#partitioned.shuffle(this.#cluster.up()).find(isStalledMember) ?? node;
     while (asked.has(node)) node = nodes[(node.index + 1) % nodes.length]!;
     asked.add(node);
     return node;
@@ -487,6 +503,10 @@ export class Workload {
   #after(delayMs: number, callback: () => void): void {
     this.#cluster.kernel.after(delayMs, undefined, callback);
   }
+}
+
+function isStalledMember({ runtime, replica }: SimNode): boolean {
+  return replica !== undefined && runtime?.phase === 'stalled';
 }
 
 /** Whether a retry would get the same error. */

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
+import type { PartingMode } from '../../sim/faults/split-brain.ts';
 import { parseArguments } from '../../sim/runner/arguments.ts';
 import { exitCodeOf } from '../../sim/runner/exit-codes.ts';
 import { simulate } from '../../sim/runner/run.ts';
@@ -14,7 +15,7 @@ interface CorpusSeed {
   readonly seed: string;
   readonly nodes: number;
   readonly minutes: number;
-  readonly parting?: boolean;
+  readonly parting?: PartingMode;
   readonly httpWorkers?: boolean;
   readonly found: string;
 }
