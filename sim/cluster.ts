@@ -279,6 +279,7 @@ export class Cluster {
         ...(node.exitWhenIdleMs !== undefined && { temporary: true }),
       },
       vote: node.votes && node.exitWhenIdleMs === undefined,
+      roaming: node.capabilities.roaming === true,
       takeover: this.init.takeover ?? 'never',
       level: node.level,
       timing: mutants === undefined ? this.init.timing : mutatedTiming(this.init.timing, mutants),

@@ -161,6 +161,11 @@ export interface NodeOptions extends ElasticOptions {
    */
   readonly vote: boolean;
   /**
+   * Whether the node often leaves the network, as a laptop does. See `--roaming`.
+   * @default false
+   */
+  readonly roaming?: boolean;
+  /**
    * Makes the node temporary: it never votes, and stops once it has had no work for this long.
    * @default none
    */
@@ -374,6 +379,7 @@ export function resolveOptions(
     tlsSelfSigned: one('tls-self-signed', parseSwitch, false),
     mdns: !one('no-mdns', parseSwitch, !fallback.mdns),
     vote: !one('no-vote', parseSwitch, !fallback.vote),
+    ...(one('roaming', parseSwitch, false) && { roaming: true }),
     ...(exitWhenIdleMs === undefined ? {} : { exitWhenIdleMs }),
     takeover: one('takeover', (text, origin) => oneOf(text, origin, takeovers), fallback.takeover),
     fence: one('fence', (text) => text, fallback.fence),
@@ -452,6 +458,12 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
       'OPTION_INVALID',
       '--exit-when-idle cannot be combined with --on-idle or --wake-on-lan, because the node leaves permanently',
       { option: 'exit-when-idle' },
+    );
+  if (options.roaming === true && options.takeover === 'always')
+    throw new SkeinError(
+      'OPTION_INVALID',
+      '--roaming cannot be combined with --takeover always, because a roaming node never takes over',
+      { option: 'roaming' },
     );
   if ((!options.vote || options.exitWhenIdleMs !== undefined) && options.slots === 0) {
     throw new SkeinError(

@@ -1,6 +1,7 @@
 /**
  * In a cluster of two nodes, the only voter dies during a run and the other node takes over. The
- * dead node then returns with its old log, and the two form one cluster again.
+ * dead node then returns with its old log, and the two form one cluster again, which it leads.
+ * Then the standby dies.
  */
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';

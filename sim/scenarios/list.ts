@@ -60,6 +60,7 @@ import { lateNetwork } from './late-network.ts';
 import { oneNumberTwice } from './one-number-twice.ts';
 import { replacedLongAgo } from './replaced-long-ago.ts';
 import { replacedKey } from './replaced-key.ts';
+import { secondNight } from './second-night.ts';
 import { eitherOfTwo } from './either-of-two.ts';
 import { demotedNode } from './demoted-node.ts';
 import { flippedSnapshot } from './flipped-snapshot.ts';
@@ -138,6 +139,7 @@ export const scenarios: readonly Scenario[] = [
   joinWithEmptyLog,
   joinAsWorker,
   eitherOfTwo,
+  secondNight,
   replacedKey,
   replacedInTurn,
   twoApart,

@@ -353,6 +353,7 @@ async function settle(
     functions: Object.keys(extras.modules ?? {}).sort(),
     ...((elastic?.hours ?? elastic?.readPowerSource) !== undefined && { partTime: true }),
     ...(options.exitWhenIdleMs !== undefined && { temporary: true }),
+    ...(options.roaming === true && { roaming: true }),
   };
   return {
     options,
@@ -494,6 +495,7 @@ function createRuntime(
     commit: COMMIT,
     capabilities,
     vote: options.vote && options.exitWhenIdleMs === undefined,
+    roaming: options.roaming === true,
     takeover: options.takeover,
     ...(options.notifyStalled && { stallTarget: parseStallTarget(options.notifyStalled) }),
     ...(elastic && { elastic }),

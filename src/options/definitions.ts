@@ -254,6 +254,14 @@ const optionDefinitions = [
     meaning: 'Run as a worker only, which never votes or stores the Raft log.',
   },
   {
+    flag: 'roaming',
+    env: 'SKEIN_ROAMING',
+    group: 'Cluster',
+    fallback: 'off',
+    meaning:
+      'Mark a node that often leaves the network, such as a laptop. It votes only if no other node can, never takes over runs or schedules, and is shown as away instead of offline.',
+  },
+  {
     flag: 'exit-when-idle',
     env: 'SKEIN_EXIT_WHEN_IDLE',
     value: 'DURATION',

@@ -61,6 +61,7 @@ const kinds = {
   tlsSelfSigned: flag,
   mdns: flag,
   vote: flag,
+  roaming: flag,
   exitWhenIdleMs: amount,
   takeover: word('two', 'always', 'never'),
   fence: text,

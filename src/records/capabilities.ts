@@ -55,6 +55,8 @@ export const nodeCapabilities = struct({
    * Absent if no probe failed. Beacons carry it, but the log does not.
    */
   probeFailures: added(6, textMap(text(PROBE_FAILURE_LENGTH_MAX), PROBE_FAILURES_MAX)),
+  /** Whether the node often leaves the network (`--roaming`). */
+  roaming: added(6, flag),
 });
 
 export type Capabilities = Infer<typeof nodeCapabilities>;

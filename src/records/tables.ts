@@ -14,7 +14,7 @@ import {
   OWED_MAX,
   RECEIVERS_MAX,
 } from './limits.ts';
-import { flag, struct, text, whole, type StructShape } from './shape.ts';
+import { added, flag, struct, text, whole, type StructShape } from './shape.ts';
 import {
   owedValue,
   receiverValue,
@@ -86,6 +86,8 @@ export const tables = {
       seenAt: whole(0, Number.MAX_SAFE_INTEGER),
       /** Whether the node left gracefully. */
       stopped: flag,
+      /** Set if the node runs with `--roaming`. */
+      roaming: added(6, flag),
     }),
     keysMax: DRAINED_NODES_MAX + OFFLINE_NODES_MAX,
   },

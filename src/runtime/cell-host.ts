@@ -322,12 +322,16 @@ export class CellHost {
     return [{ index: 2, term: 1, kind: 'command', data }];
   }
 
-  /** Whether this node is a standby in a cell with a single voter, as in a two-node cluster. */
+  /**
+   * Whether this node is a standby in a cell with a single voter, as in a two-node cluster, or was
+   * just receiving that vote.
+   */
   get isSecondOfTwo(): boolean {
     const replica = this.#replica;
     if (replica === undefined) return false;
     const { voters, outgoing, standbys } = replica.config;
-    return voters.length === 1 && outgoing.length === 0 && standbys.includes(replica.self);
+    if (voters.length !== 1 || outgoing.length > 1) return false;
+    return (outgoing.length === 0 ? standbys : voters).includes(replica.self);
   }
 
   /**
@@ -353,6 +357,7 @@ export class CellHost {
       cellId,
       agreed: replica.commitMark.index,
       absent: [...absent],
+      earlierLeader: earlierLeader(config, state, this.#context.self),
       yields,
       level: this.#context.level,
     };
@@ -673,6 +678,13 @@ export class CellHost {
     this.#replica?.stepDown('did not run');
     if (!this.#watch.stalled) this.#replica?.resume();
   }
+}
+
+/** Returns the node that should have the only vote once a takeover by `self` has been merged. */
+function earlierLeader({ voters }: Config, state: CellState, self: NodeId): NodeId | undefined {
+  // The other node may have left again before it returned the vote.
+  if (state.lineage.earlierLeader === self) return self;
+  return voters.length === 1 ? nodeOfMember(voters[0]!) : undefined;
 }
 
 /**

@@ -135,6 +135,8 @@ export interface NodeRuntimeInit {
   readonly capabilities: Capabilities;
   /** False with `--no-vote`, in which case the node never stores a log. */
   readonly vote: boolean;
+  /** True with `--roaming`. Other nodes read it from the capabilities. */
+  readonly roaming?: boolean;
   /**
    * The `--takeover` policy.
    * @default 'two'

@@ -145,6 +145,36 @@ export const runtimeMutants = [
       'The standby of a two-node cell continues all runs even if it has not seen a leader since it started.',
   },
   {
+    name: 'vote-not-returned',
+    rule: 'merges: takeover',
+    breaks: 'The node that took over keeps the only vote after the merge.',
+  },
+  {
+    name: 'roaming-votes',
+    rule: 'merges: roaming nodes',
+    breaks: 'A roaming node votes and leads although another node could.',
+  },
+  {
+    name: 'roaming-takes-over',
+    rule: 'merges: roaming nodes',
+    breaks: 'A roaming standby takes over runs and schedules.',
+  },
+  {
+    name: 'roaming-reported',
+    rule: 'merges: roaming nodes',
+    breaks: 'The absence of a roaming node is reported as a failure.',
+  },
+  {
+    name: 'shutdown-unexplained',
+    rule: 'merges: restart after a shutdown',
+    breaks: 'Nodes that wait for the one that stopped last do not say how to continue.',
+  },
+  {
+    name: 'reachable-node-vouched',
+    rule: 'merges: restart after a shutdown',
+    breaks: 'A recovery confirms that a node is off although it is reachable.',
+  },
+  {
     name: 'no-look-around',
     rule: 'merges: diverged cells',
     breaks:

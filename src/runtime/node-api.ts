@@ -982,7 +982,10 @@ export class RuntimeNodeApi implements NodeApi {
       alive: alive(voters),
       standbys: alive(standbys),
       machines: online.length,
-      offline: nodes.filter(({ asleep }) => !asleep).length - online.length,
+      offline: nodes.filter((one) => isOffline(this.#runtime, one) && !one.asleep && !one.away)
+        .length,
+      roaming: online.filter(({ role, capabilities }) => role === 'standby' && capabilities.roaming)
+        .length,
       hasNonVoter: online.some(({ nodeId, self }) =>
         self ? !context.init.vote : discovery.node(nodeId)?.beacon.votes === false,
       ),

@@ -199,8 +199,9 @@ const columns: Column<NodeJson>[] = [
   { head: 'ID', cell: (node) => node.nodeId, wide: true },
 ];
 
-function stateText({ state, stopped, asleep }: NodeJson): string {
+function stateText({ state, stopped, asleep, away }: NodeJson): string {
   if (asleep) return 'asleep';
+  if (away) return 'away';
   return state !== 'dead' ? state : stopped ? 'offline (shut down)' : 'offline';
 }
 
@@ -208,7 +209,7 @@ function stateText({ state, stopped, asleep }: NodeJson): string {
 function redIfOffline(column: Column<NodeJson>, paint: Paint): Column<NodeJson> {
   if (column.head !== 'NAME' && column.head !== 'STATE') return column;
   const cell = (node: NodeJson): string =>
-    !node.asleep && (node.state === 'dead' || node.state === 'suspect')
+    !node.asleep && !node.away && (node.state === 'dead' || node.state === 'suspect')
       ? paint('red', column.cell(node))
       : column.cell(node);
   return { ...column, cell };

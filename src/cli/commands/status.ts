@@ -97,6 +97,7 @@ function healthRows({ health }: StatusJson, paint: Paint): [string, string][] {
     paint('red', `${nodeLabel(oneLine(name), nodeId)}${stopped ? ', shut down' : ''}`),
   );
   if (health.asleep !== undefined) rows.push(['Asleep', oneLine(health.asleep.join(', '))]);
+  if (health.away !== undefined) rows.push(['Away', oneLine(health.away.join(', '))]);
   return offline.length === 0 ? rows : [...rows, ['Offline', lines(...offline)]];
 }
 
@@ -148,7 +149,7 @@ function describeStatus(
         : `${nodeLabel(oneLine(status.leader), status.leaderId)}${status.term > 0 ? `, term ${status.term}` : ''}`,
     ],
     ['Voters', membersText(status.voters, paint)],
-    ['Standbys', membersText(status.standbys, paint)],
+    ['Standbys', membersText(status.standbys, paint, status.health?.away)],
     ['Tolerance', losses(status, paint)],
     ['Nodes', nodesText(status)],
     ['Runs', runsText(status)],
@@ -217,14 +218,18 @@ function undeliveredText(
   return oneLine(`${who} (${address}), ${parts.join(', ')}: ${error}`);
 }
 
-function membersText(list: StatusJson['voters'], paint: Paint): string {
+function membersText(
+  list: StatusJson['voters'],
+  paint: Paint,
+  away: readonly string[] = [],
+): string {
   if (list.length === 0) return 'none';
   return list
-    .map((seat) =>
-      seat.alive
-        ? nodeLabel(oneLine(seat.name), seat.nodeId)
-        : paint('red', `${nodeLabel(oneLine(seat.name), seat.nodeId)} lost`),
-    )
+    .map(({ name, nodeId, alive }) => {
+      const label = nodeLabel(oneLine(name), nodeId);
+      if (alive) return label;
+      return away.includes(name) ? `${label} away` : paint('red', `${label} lost`);
+    })
     .join(', ');
 }
 

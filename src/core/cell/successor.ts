@@ -11,6 +11,7 @@ import { leapFences } from './merge/fences.ts';
 import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage.ts';
 import { raiseLevel } from './rules/migration.ts';
 import { addAbsent } from './rules/diverged-cells.ts';
+import { MERGE_FACTS_LEVEL } from './spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 
 export interface Succession {
@@ -26,6 +27,8 @@ export interface Succession {
    * @default yields
    */
   readonly ranksLower?: boolean;
+  /** The node that the vote returns to after a merge, if the old cell had a single voter. */
+  readonly earlierLeader?: NodeId | undefined;
   /** The level of the founding node, which is the only member. */
   readonly level: number;
   /**
@@ -48,6 +51,7 @@ export function succeed(state: CellState, succession: Succession): void {
   state.closedFor = '';
   raiseLevel(state, succession.level);
   lineage.mergingInto = '';
+  if (state.level >= MERGE_FACTS_LEVEL) lineage.earlierLeader = succession.earlierLeader ?? '';
   leapFences(state);
   advanceEvents(state, 0);
   // Decide which cell will be the target of a later merge. If the successor leaves the runs to the

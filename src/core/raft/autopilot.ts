@@ -5,6 +5,8 @@
  *
  *   stable live members   1   2             3–4   5 or more
  *   voters                1   1 + standby   3     5, plus up to 2 standbys
+ *
+ * Roaming members are not counted, and vote only while there is no other member.
  */
 import type { LogIndex, MemberId, NodeId } from '../lib/ids.ts';
 import { isJoint, sameMembers } from './config.ts';
@@ -21,6 +23,8 @@ export interface AutopilotMember {
   readonly stableMs: number;
   /** False for a node that must not store the log or cannot read it. */
   readonly voteAllowed: boolean;
+  /** Whether the node often leaves the network. */
+  readonly roaming?: boolean;
   /** The host that the member runs on. Voters are spread over different hosts where possible. */
   readonly host: string;
   /** How often the member has recently disappeared and returned. */
@@ -62,6 +66,8 @@ export interface AutopilotInput {
    * Members for which Raft raised an alarm, because their disks appear to be rolled back or cloned.
    */
   readonly alarmed: ReadonlySet<MemberId>;
+  /** The node that should vote while there is only one voter. */
+  readonly preferred?: NodeId | '';
   readonly now: number;
   readonly options: AutopilotOptions;
 }
@@ -89,7 +95,9 @@ export function nextMembershipStep(input: AutopilotInput): AutopilotStep | undef
   const view = new View(input);
   if (isJoint(input.config))
     return input.config.voters.includes(input.self) ? undefined : handOver(view);
-  const choice = view.mustGo(input.self) ? votersWithoutLeader(view) : nextVoters(view);
+  const choice = view.losesVote(input.self)
+    ? votersWithoutLeader(view)
+    : (returnedVote(view) ?? nextVoters(view));
   const standbys = chooseStandbys(view, choice.voters);
   const removed = chooseRemoved(view, choice.voters, standbys);
   const { config } = input;
@@ -116,11 +124,16 @@ class View {
   readonly input: AutopilotInput;
   readonly #members: ReadonlyMap<MemberId, AutopilotMember>;
   readonly #progress: ReadonlyMap<MemberId, FollowerProgress>;
+  /** Whether the leader or an eligible member is not roaming. */
+  readonly #hasStationary: boolean;
 
   constructor(input: AutopilotInput) {
     this.input = input;
     this.#members = new Map(input.members.map((item) => [item.member, item]));
     this.#progress = new Map(input.progress.map((item) => [item.member, item]));
+    this.#hasStationary =
+      !this.isRoaming(input.self) ||
+      input.members.some(({ member }) => !this.isRoaming(member) && this.isEligible(member));
   }
 
   member(id: MemberId): AutopilotMember | undefined {
@@ -151,7 +164,21 @@ class View {
     );
   }
 
-  /** Whether the member may become a voter or standby now. */
+  isRoaming(id: MemberId): boolean {
+    return this.#members.get(id)?.roaming === true;
+  }
+
+  /** Whether the member must not vote. A roaming member may still be a standby. */
+  losesVote(id: MemberId): boolean {
+    return this.mustGo(id) || (this.#hasStationary && this.isRoaming(id));
+  }
+
+  /** Whether the member may become a voter now. */
+  mayVote(id: MemberId): boolean {
+    return this.isEligible(id) && !this.losesVote(id);
+  }
+
+  /** Whether the member may become a standby now. */
   isEligible(id: MemberId): boolean {
     return this.isAlive(id) && !this.mustGo(id) && !this.input.config.removed.includes(id);
   }
@@ -161,6 +188,10 @@ class View {
    * before a replacement is ready.
    */
   keepsVote(id: MemberId): boolean {
+    return this.staysMember(id) && !this.losesVote(id);
+  }
+
+  staysMember(id: MemberId): boolean {
     return !this.mustGo(id) && this.deadMs(id) < this.input.options.voterDeadMs;
   }
 
@@ -175,7 +206,7 @@ class View {
   }
 
   promotable(): MemberId[] {
-    return this.input.config.standbys.filter((id) => this.isEligible(id) && this.isCaughtUp(id));
+    return this.input.config.standbys.filter((id) => this.mayVote(id) && this.isCaughtUp(id));
   }
 
   hasLiveMajority(voters: readonly MemberId[]): boolean {
@@ -241,12 +272,12 @@ function fillable(wanted: number, available: number): number {
 }
 
 /**
- * Chooses the new voters when the leader itself is leaving. The leader and unreachable voters are
+ * Chooses the new voters when the leader is leaving or roaming. It and unreachable voters are
  * left out. One of the new voters becomes the leader during joint consensus.
  */
 function votersWithoutLeader(view: View): VoterChoice {
   const { config, self } = view.input;
-  const stay = config.voters.filter((id) => id !== self && view.isEligible(id));
+  const stay = config.voters.filter((id) => id !== self && view.mayVote(id));
   const promotable = view.promotable();
   const live = countLive(view);
   const size = fillable(targetVoters(live), stay.length + promotable.length);
@@ -254,7 +285,20 @@ function votersWithoutLeader(view: View): VoterChoice {
   if (size === 0) return { voters: config.voters, why: '' };
   const kept = view.pick(stay, size, []);
   const voters = [...kept, ...view.pick(promotable, size - kept.length, kept)];
-  return { voters, why: `leader ${self} is leaving` };
+  return { voters, why: `leader ${self} is ${view.mustGo(self) ? 'leaving' : 'roaming'}` };
+}
+
+/** Gives the only vote to the preferred node, once that node has caught up as a standby. */
+function returnedVote(view: View): VoterChoice | undefined {
+  const { config, preferred = '' } = view.input;
+  if (preferred === '' || config.voters.length > 1 || targetVoters(countLive(view)) > 1)
+    return undefined;
+  const member = view.promotable().find((id) => view.member(id)?.node === preferred);
+  if (member === undefined) return undefined;
+  return {
+    voters: [member],
+    why: `returning the vote to ${member}, which led before the takeover`,
+  };
 }
 
 /**
@@ -264,10 +308,10 @@ function votersWithoutLeader(view: View): VoterChoice {
 function countLive(view: View): number {
   const { config, members, self } = view.input;
   const counted = new Set(
-    members.filter((item) => view.isEligible(item.member)).map((item) => item.member),
+    members.filter((item) => view.mayVote(item.member)).map((item) => item.member),
   );
   for (const id of config.voters) if (view.keepsVote(id)) counted.add(id);
-  if (view.mustGo(self)) counted.delete(self);
+  if (view.losesVote(self)) counted.delete(self);
   else counted.add(self);
   return counted.size;
 }
@@ -286,7 +330,7 @@ function nextVoters(view: View): VoterChoice {
       why: `growing from ${stay.length} to ${size} voters`,
     };
   }
-  const asked = gone.some((id) => view.mustGo(id));
+  const asked = gone.some((id) => view.losesVote(id));
   // An unreachable voter is replaced only by a member that has been alive for `voterDeadMs`. A
   // voter that leaves deliberately is replaced without that delay.
   const substitutes = asked
@@ -312,7 +356,7 @@ function nextVoters(view: View): VoterChoice {
 
 /**
  * Chooses the standbys. Current standbys are preferred, to avoid needless changes, then demoted
- * voters, then other members.
+ * voters, then other members. Roaming members get only the places that remain.
  */
 function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
   const { config, members, options } = view.input;
@@ -322,7 +366,7 @@ function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
   const free = (id: MemberId): boolean => !voters.includes(id);
   // A standby keeps its role while it is only briefly unreachable, just as a voter does.
   const present = config.standbys.filter(
-    (id) => free(id) && view.keepsVote(id) && !config.removed.includes(id),
+    (id) => free(id) && view.staysMember(id) && !config.removed.includes(id),
   );
   const demoted = config.voters.filter((id) => free(id) && view.isEligible(id));
   const others = members
@@ -331,8 +375,11 @@ function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
       (id) => free(id) && view.isEligible(id) && !present.includes(id) && !demoted.includes(id),
     );
   const standbys: MemberId[] = [];
-  for (const group of [present, demoted, others])
-    standbys.push(...view.pick(group, wanted - standbys.length, [...voters, ...standbys]));
+  for (const roaming of [false, true])
+    for (const group of [present, demoted, others]) {
+      const candidates = group.filter((id) => view.isRoaming(id) === roaming);
+      standbys.push(...view.pick(candidates, wanted - standbys.length, [...voters, ...standbys]));
+    }
   return standbys;
 }
 

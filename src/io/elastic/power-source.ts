@@ -6,12 +6,13 @@ import { promisify } from 'node:util';
 import type { PowerSource } from '../../ports/elastic.ts';
 
 const TIMEOUT_MS = 20_000;
+const SUPPLIES = '/sys/class/power_supply';
 const WINDOWS_QUERY =
   'Add-Type -AssemblyName System.Windows.Forms; [System.Windows.Forms.SystemInformation]::PowerStatus.PowerLineStatus';
 
 export async function readPowerSource(platform = process.platform): Promise<PowerSource> {
   try {
-    if (platform === 'linux') return await linuxPowerSource('/sys/class/power_supply');
+    if (platform === 'linux') return await linuxPowerSource(SUPPLIES);
     if (platform === 'darwin') return parsePmset(await output('/usr/bin/pmset', '-g', 'batt'));
     if (platform !== 'win32') return { unknown: `${platform} is not supported` };
     return parsePowerLine(await output('powershell.exe', '-NoProfile', '-Command', WINDOWS_QUERY));
@@ -20,13 +21,32 @@ export async function readPowerSource(platform = process.platform): Promise<Powe
   }
 }
 
+/** Whether the host has a built-in battery. It is false if that cannot be determined. */
+export async function hasBattery(
+  platform = process.platform,
+  directory = SUPPLIES,
+): Promise<boolean> {
+  try {
+    if (platform === 'darwin') return pmsetHasBattery(await output('/usr/bin/pmset', '-g', 'batt'));
+    if (platform !== 'linux') return false;
+    return (await linuxSupplies(directory)).some(({ type }) => type === 'Battery');
+  } catch {
+    return false;
+  }
+}
+
+/** Whether the output of `pmset -g batt` lists a built-in battery, as opposed to a UPS. */
+export function pmsetHasBattery(text: string): boolean {
+  return /^\s*-InternalBattery/m.test(text);
+}
+
 async function output(file: string, ...args: string[]): Promise<string> {
   const options = { timeout: TIMEOUT_MS, windowsHide: true };
   return (await promisify(execFile)(file, args, options)).stdout;
 }
 
 /** Reads the power supplies in sysfs, except those of devices such as a wireless mouse. */
-export async function linuxPowerSource(directory: string): Promise<PowerSource> {
+async function linuxSupplies(directory: string): Promise<Record<string, string>[]> {
   const read = async (name: string): Promise<Record<string, string>> => {
     const entries = ['type', 'scope', 'online', 'status', 'present'].map(async (key) => {
       const text = await readFile(join(directory, name, key), 'utf8').catch(() => '');
@@ -34,9 +54,13 @@ export async function linuxPowerSource(directory: string): Promise<PowerSource> 
     });
     return Object.fromEntries(await Promise.all(entries));
   };
-  const supplies = (await Promise.all((await readdir(directory)).map(read))).filter(
+  return (await Promise.all((await readdir(directory)).map(read))).filter(
     ({ scope, present }) => scope !== 'Device' && present !== '0',
   );
+}
+
+export async function linuxPowerSource(directory: string): Promise<PowerSource> {
+  const supplies = await linuxSupplies(directory);
   const batteries = supplies.filter(({ type }) => type === 'Battery' || type === 'UPS');
   const adapters = supplies.filter((one) => !batteries.includes(one) && one['online'] !== '');
   const has = (...states: string[]): boolean =>

@@ -174,14 +174,15 @@ export class NodeMetrics {
       ]),
       ['gpu', 'name'],
     );
+    const expected = nodes.filter(({ away }) => !away);
     this.#set('cicd_worker_count', 'Nodes in the cluster, by state', [
       [{ cicd_worker_state: 'busy' }, busy],
       [{ cicd_worker_state: 'available' }, here - busy],
-      [{ cicd_worker_state: 'offline' }, nodes.length - here],
+      [{ cicd_worker_state: 'offline' }, expected.length - here],
     ]);
     this.#set('skein_nodes', 'Nodes in the cluster that are online or offline', [
       [{ state: 'online' }, here],
-      [{ state: 'offline' }, nodes.filter(({ asleep }) => !asleep).length - here],
+      [{ state: 'offline' }, expected.filter(({ asleep }) => !asleep).length - here],
     ]);
     const { severity = 'ok', offline = [] } = status.health ?? {};
     this.#set('skein_healthy', 'Whether `skein status --check` passes on this node', [

@@ -30,6 +30,8 @@ export interface NodeView {
   readonly stopped?: true;
   /** Set if the node is offline because its `--on-idle` command has put it to sleep. */
   readonly asleep?: true;
+  /** Set if the node is unreachable and runs with `--roaming`. */
+  readonly away?: true;
   readonly role: VoteRole;
   /** Whether this is the responding node. */
   readonly self: boolean;
@@ -134,6 +136,8 @@ export interface ClusterHealth extends Health {
   readonly online: number;
   /** The names of the nodes that sleep on purpose, if any. They are not in `offline`. */
   readonly asleep?: readonly string[];
+  /** The names of the unreachable roaming nodes, if any. They are not in `offline`. */
+  readonly away?: readonly string[];
   /** How long this node waits before it continues without a quorum. Absent if it never does. */
   readonly takeoverMs?: number;
   /** Set during that wait. If `yields` is true, the node will leave earlier runs to the others. */

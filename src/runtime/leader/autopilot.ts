@@ -9,6 +9,8 @@ import { nextMembershipStep, type AutopilotMember } from '../../core/raft/autopi
 import { CellLevel } from './cell-level.ts';
 import type { NodeContext } from '../context.ts';
 import type { KnownNode } from '../cluster/discovery.ts';
+import { isRoaming } from '../cluster/roaming.ts';
+import type { SoftSession } from './leader-sessions.ts';
 import type { Leader } from './leader.ts';
 import type { Replica } from '../member/replica.ts';
 import { isResting } from '../../core/cell/tables/sleepers.ts';
@@ -125,9 +127,24 @@ export class Autopilot {
    */
   #closing(): boolean {
     for (const session of this.#leader.sessions.all())
-      if (session.downSince === undefined && !session.leaving && !this.#leaves(session.node))
-        return false;
+      if (this.#isPresent(session) && !session.leaving && !this.#leaves(session.node)) return false;
     return true;
+  }
+
+  /**
+   * Whether a session counts during a shutdown. A roaming node that keeps running does not, because
+   * it is not given the vote.
+   */
+  #isPresent({ node, downSince }: SoftSession): boolean {
+    if (downSince !== undefined) return false;
+    return !this.#roams(node) || this.#roams(this.#context.self) || this.#leaves(node);
+  }
+
+  #roams(node: NodeId): boolean {
+    const { init, self } = this.#context;
+    if (mutant(init, 'roaming-votes')) return false;
+    if (node === self) return init.roaming === true;
+    return isRoaming(this.#replica.state, node, this.#hooks.knownNode(node));
   }
 
   /**
@@ -137,9 +154,7 @@ export class Autopilot {
    */
   #releaseAll(node: NodeId): boolean {
     const { self, ports } = this.#context;
-    const present = [...this.#leader.sessions.all()].filter(
-      (session) => session.downSince === undefined,
-    );
+    const present = [...this.#leader.sessions.all()].filter((session) => this.#isPresent(session));
     if (present.some((session) => !session.leaving)) return false;
     for (const session of present) this.#leader.endSession(session.node);
     if (present.length > 0) return false;
@@ -184,6 +199,9 @@ export class Autopilot {
       deadMs: this.#dead(now),
       leaving: this.#leavingMembers(members),
       alarmed: this.#evicted,
+      preferred: mutant(this.#context.init, 'vote-not-returned')
+        ? ''
+        : this.#replica.state.lineage.earlierLeader,
       now,
       options: { electionMs, voterDeadMs, memberForgottenMs },
     });
@@ -217,6 +235,7 @@ export class Autopilot {
         alive: session.downSince === undefined && heardMs <= this.#context.timing.sessionTtlMs / 2,
         stableMs: sessionMs,
         voteAllowed: this.#level.isUnderstoodBy(session.node, beacon?.version),
+        roaming: this.#roams(session.node),
         uptimeMs: sessionMs,
         flaps: this.#leader.sessions.flaps.get(session.node) ?? 0,
         host: hostOf(beacon?.addresses ?? session.addresses) || session.node,
@@ -236,6 +255,7 @@ export class Autopilot {
         alive: true,
         stableMs: 0,
         voteAllowed: this.#level.isUnderstoodBy(node),
+        roaming: this.#roams(node),
         uptimeMs: 0,
         flaps: 0,
         host: node,

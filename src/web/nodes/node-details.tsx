@@ -74,6 +74,7 @@ function Facts({ node }: { node: NodeJson }) {
       node.version && `Skein ${buildText(node)}`,
       hostOf(node.addresses),
       node.capabilities.partTime ? 'Part-time' : '',
+      node.capabilities.roaming ? 'Roaming' : '',
       node.capabilities.temporary ? 'Temporary' : '',
     ].filter((text) => text !== ''),
   };

@@ -4,7 +4,7 @@ import type { NodeJson } from '../../io/http/views/cluster.ts';
 import { when } from '../ui/format.ts';
 
 interface NodeStatus {
-  readonly state: 'online' | 'offline' | 'asleep' | 'paused' | 'warning' | 'pending';
+  readonly state: 'online' | 'offline' | 'asleep' | 'away' | 'paused' | 'warning' | 'pending';
   readonly text: string;
 }
 
@@ -26,7 +26,7 @@ export function isOnline({ state }: Pick<NodeJson, 'state'>): boolean {
 
 /** @param seenAt When the node last responded, in ms since the epoch. */
 export function statusOf(
-  node: Pick<NodeJson, 'state' | 'asleep' | 'stopped' | 'troubles'>,
+  node: Pick<NodeJson, 'state' | 'asleep' | 'away' | 'stopped' | 'troubles'>,
   seenAt: number,
   now: number,
 ): NodeStatus {
@@ -34,6 +34,7 @@ export function statusOf(
   if (!isOnline(node)) {
     const since = when(seenAt, now);
     if (asleep) return { state: 'asleep', text: `Asleep since ${since}` };
+    if (node.away) return { state: 'away', text: `Away since ${since}` };
     if (stopped) return { state: 'offline', text: `Shut down at ${since}` };
     if (state === 'suspect') return { state: 'warning', text: 'Not responding' };
     return { state: 'offline', text: `Offline since ${since}` };

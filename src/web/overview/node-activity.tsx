@@ -58,10 +58,12 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
     name,
     state,
     asleep,
+    away,
     slotsUsed,
     capabilities: { slots },
   } = node;
-  const isGone = state === 'dead';
+  const absence = asleep ? 'asleep' : away && 'away';
+  const isLost = state === 'dead' && !absence;
   const bins = useMemo(() => (activity ? binsOf(activity, name) : []), [activity, name]);
   const peak = Math.max(0, ...bins.map(({ running }) => running));
   const usage = `${slotsUsed} of ${amount(slots, 'slot')}`;
@@ -69,22 +71,22 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
     <>
       <div class="row">
         <StatusIcon
-          state={
-            asleep ? 'asleep' : isGone ? 'offline' : state === 'suspect' ? 'warning' : 'online'
-          }
+          state={absence ?? (isLost ? 'offline' : state === 'suspect' ? 'warning' : 'online')}
         />
         <p class="grow">
           <Link to={`/machines?machine=${encodeURIComponent(name)}`} class="run-link">
             <b class="clip">{name}</b>
           </Link>
-          <span class={`sub clip ${isGone && !asleep ? 'toned bad' : ''}`}>
+          <span class={`sub clip ${isLost ? 'toned bad' : ''}`}>
             {
               {
+                asleep: 'Asleep',
+                away: 'Away',
                 alive: usage,
                 draining: `Draining, ${usage}`,
                 suspect: 'Not responding',
-                dead: asleep ? 'Asleep' : node.stopped ? 'Shut down' : 'Offline',
-              }[state]
+                dead: node.stopped ? 'Shut down' : 'Offline',
+              }[absence ?? state]
             }
           </span>
         </p>
@@ -118,7 +120,7 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
             </rect>
           );
         })}
-        {isGone && !asleep && activity && <Outage nodeId={node.nodeId} activity={activity} />}
+        {isLost && activity && <Outage nodeId={node.nodeId} activity={activity} />}
       </svg>
     </>
   );

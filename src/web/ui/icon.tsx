@@ -226,6 +226,7 @@ export const statuses = {
   online: ['online', 'ok', 'Online'],
   offline: ['offline', 'bad', 'Offline'],
   asleep: ['moon', 'idle', 'Asleep'],
+  away: ['moon', 'idle', 'Away'],
   warning: ['warning', 'warn', 'Warning'],
   info: ['info', 'run', 'Note'],
 } as const satisfies Record<string, readonly [IconName, Tone, string]>;

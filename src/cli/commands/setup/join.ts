@@ -1,5 +1,6 @@
 /** `skein join`: checks an invitation against the cluster and saves it for later starts. */
 import { SkeinError, isSkeinError } from '../../../errors.ts';
+import { hasBattery } from '../../../io/elastic/power-source.ts';
 import { loadClusterKey } from '../../../io/key/cluster-key.ts';
 import { saveClusterKey, type SavedKey } from '../../../io/key/save-key.ts';
 import { programName } from '../../../io/program-name.ts';
@@ -18,6 +19,7 @@ import { decodeInvitation, INVITATION_LENGTH_MAX, type Invitation } from './invi
 
 interface JoinFlags {
   readonly bootstrap?: readonly string[];
+  readonly roaming?: boolean;
 }
 
 const overridingVariables = ['SKEIN_KEY', 'SKEIN_BOOTSTRAP', 'SKEIN_CLUSTER_NAME', 'SKEIN_PROFILE'];
@@ -46,6 +48,7 @@ export const addJoin: AddCommand = (program, context) => {
       'Use this address instead of those in the invitation, such as a forwarded port (repeatable)',
       collect,
     )
+    .option('--roaming', 'Mark this host as one that often leaves the network, such as a laptop')
     .action(action(context, (words: string[], flags: JoinFlags) => join(context.io, words, flags)));
 };
 
@@ -56,13 +59,14 @@ async function join(io: CliIo, words: readonly string[], flags: JoinFlags): Prom
   const path = configPath(io.env);
   const before = readConfigText(path) ?? '';
   const file = parseConfig(before, path, io.env);
-  const { keyFile, dataDir } = resolveOptions({}, io.env, file);
+  const { keyFile, dataDir, roaming } = resolveOptions({}, io.env, file);
   const reached = await reachable(invitation, flags.bootstrap ?? invitation.addresses);
   const running = await runningNode(io, dataDir, invitation);
   const text = editedConfig(path, {
     bootstrap: reached,
     'cluster-name': clusterName,
     profile: profile === 'default' ? undefined : profile,
+    ...(flags.roaming === true && { roaming: 'true' }),
   });
   resolveOptions({}, {}, parseConfig(text, path, io.env));
   writeConfig(path, text);
@@ -86,6 +90,11 @@ async function join(io: CliIo, words: readonly string[], flags: JoinFlags): Prom
     running ||
       `Start a node with \`${programName()}\`, or at every boot with \`${programName()} service install\`.`,
   );
+  if (flags.roaming !== true && roaming !== true && (await hasBattery()))
+    line(
+      io.stdout,
+      `This host has a battery. If it leaves the network at times, mark it as roaming before you start the node, so that it never takes over schedules or causes alerts: ${programName()} config set roaming true`,
+    );
   for (const name of overridingVariables)
     if ((io.env[name] ?? '') !== '')
       line(io.stderr, `warning: ${name} overrides what was saved; unset it before starting a node`);

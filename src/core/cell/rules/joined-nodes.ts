@@ -119,6 +119,7 @@ function writeOf({ cellId, appliedIndex }: CellState, node: NodeId): string {
 
 function encoded(state: CellState, session: SessionRecord, stopped: boolean): string {
   const { name, capabilities } = session;
-  const { os, arch, slots } = capabilities;
-  return encodeValue('nodes', { name, os, arch, slots, seenAt: state.now, stopped });
+  const { os, arch, slots, roaming } = capabilities;
+  const value = { name, os, arch, slots, seenAt: state.now, stopped };
+  return encodeValue('nodes', roaming === true ? { ...value, roaming } : value);
 }

@@ -45,6 +45,7 @@
  *    - Modules keep their names of level 4 in `legacyName` and `legacyItemNames`, and a resume
  *      records that it matches modules by them.
  *    - Runs record the `tokenId` that submitted them, and assignments have a `submitter`.
+ *    - Nodes may be `roaming`, and a successor records its `earlierLeader`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.

@@ -84,6 +84,11 @@ export interface Lineage {
   readonly divergedCells: Map<CellId, DivergedCell>;
   /** The cell that this one is merging into, or ''. No new work starts during the merge. */
   mergingInto: CellId | '';
+  /**
+   * The node that had the only vote before a takeover, or ''. It gets the vote back whenever it is
+   * the standby of a single voter.
+   */
+  earlierLeader: NodeId | '';
 }
 
 export function emptyLineage(): Lineage {
@@ -96,5 +101,6 @@ export function emptyLineage(): Lineage {
     byOrigin: new Map(),
     divergedCells: new Map(),
     mergingInto: '',
+    earlierLeader: '',
   };
 }

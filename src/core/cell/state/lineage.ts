@@ -189,6 +189,7 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
       Array.from(rivals.values(), encodeDivergedCell),
       movingTo,
       eventShift,
+      ...(lineage.earlierLeader === '' ? [] : [lineage.earlierLeader]),
     ],
   ];
 }
@@ -217,6 +218,7 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   }
   lineage.mergingInto = reader.text() as CellId | '';
   lineage.eventShift = reader.count();
+  if (reader.remaining > 0) lineage.earlierLeader = reader.text() as NodeId;
   reader.end();
   if (lineage.former.some(({ last }, at) => last <= (lineage.former[at - 1]?.last ?? 0)))
     throw damaged('the predecessor cells are out of order');

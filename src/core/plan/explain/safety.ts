@@ -13,6 +13,11 @@ export interface ClusterCounts {
   readonly alive: number;
   /** Number of responding nodes that store the log but do not vote. */
   readonly standbys: number;
+  /**
+   * Number of those standbys that are roaming, and so never take over.
+   * @default 0
+   */
+  readonly roaming?: number;
   /** Number of responding nodes of any kind. */
   readonly machines: number;
   /**
@@ -124,6 +129,11 @@ function oneVoter(seats: ClusterCounts): Safety {
       safer: hasNonVoter
         ? 'start another node without --no-vote so that it stores the log too'
         : '',
+    };
+  if (standbys === seats.roaming)
+    return {
+      losses: 'roaming nodes do not take over: if the leader fails, its runs and schedules wait',
+      safer: 'add a node without --roaming',
     };
   return {
     losses:

@@ -41,6 +41,10 @@ export const nodeViewSchema = z
       .literal(true)
       .exactOptional()
       .meta({ description: 'Set if the node is offline because `--on-idle` has put it to sleep' }),
+    away: z
+      .literal(true)
+      .exactOptional()
+      .meta({ description: 'Set if the node is unreachable and runs with `--roaming`' }),
     role: z.enum(['leader', 'voter', 'standby', 'worker']),
     self: z.boolean(),
     addresses: z.array(z.string()),
@@ -197,6 +201,9 @@ export const statusSchema = z
         online: count.meta({ description: 'The number of reachable nodes' }),
         asleep: z.array(z.string()).readonly().exactOptional().meta({
           description: 'Names of the nodes that sleep on purpose; absent if there are none',
+        }),
+        away: z.array(z.string()).readonly().exactOptional().meta({
+          description: 'Names of the unreachable roaming nodes; absent if there are none',
         }),
         takeoverMs: z.number().exactOptional().meta({
           description:

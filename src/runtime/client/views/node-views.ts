@@ -32,6 +32,7 @@ export function nodeViews(runtime: NodeRuntime): NodeView[] {
       name: beacon.name,
       state: asleep ? 'dead' : state,
       ...(asleep && { asleep }),
+      ...(isGone && !asleep && beacon.capabilities.roaming && { away: true }),
       ...(isGone && beacon.stopping && { stopped: true }),
       role: roleOf(runtime, beacon.node),
       self: false,
@@ -118,7 +119,7 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
 
 /** Describes an offline node by its row, which has only the basic capabilities. */
 function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
-  const { nodeId, name, os, arch, slots, seenAt, stopped, asleep } = joined;
+  const { nodeId, name, os, arch, slots, seenAt, stopped, asleep, roaming } = joined;
   const remembered = runtime.current && sleeperOf(runtime.current.state, nodeId)?.wakeable;
   return {
     nodeId,
@@ -126,6 +127,7 @@ function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
     state: 'dead',
     ...(stopped && { stopped }),
     ...(asleep && { asleep }),
+    ...(roaming && !asleep && { away: true }),
     role: roleOf(runtime, nodeId),
     self: false,
     addresses: [],
@@ -138,6 +140,7 @@ function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
       tools: {},
       labels: {},
       functions: [],
+      ...(roaming && { roaming }),
     },
     slotsUsed: 0,
     load: 0,

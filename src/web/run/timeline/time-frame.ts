@@ -31,7 +31,7 @@ export function paintFrame(
     draw.fillRect(0, Math.round(middle - bars.laneHeight / 2 - GAP_PX / 2), width, 1);
     const node = isNarrow ? undefined : nodes.find(({ name }) => name === lane.name);
     if (node !== undefined) {
-      const isOffline = node.state === 'dead' && node.asleep !== true;
+      const isOffline = node.state === 'dead' && node.asleep !== true && node.away !== true;
       const tone = isOffline ? 'bad' : node.state === 'alive' ? 'ok' : 'idle';
       draw.fillStyle = colour(isOffline ? tone : tone === 'ok' ? 'ok-line' : 'line');
       fillRounded(draw, 17, middle - 7, 14, 14, isOffline ? 4 : 7);

@@ -45,7 +45,8 @@ function presences(): Presence[] {
   return nodes.peek().map((node) => ({
     name: node.name,
     ...(node.state === 'dead' &&
-      node.asleep !== true && {
+      node.asleep !== true &&
+      node.away !== true && {
         offlineSince: lastSeen(node),
       }),
     ...(typeof node.onlineSince === 'string' && { onlineSince: Date.parse(node.onlineSince) }),

@@ -1,0 +1,15 @@
+/** Recognises nodes that run with `--roaming`. See docs/operations/laptops.md. */
+import { joinedNode } from '../../core/cell/rules/joined-nodes.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import type { KnownNode } from './discovery.ts';
+
+/**
+ * Whether another node is roaming. Its last beacon takes precedence, because a cell below level 6
+ * does not record the setting.
+ */
+export function isRoaming(state: CellState, node: NodeId, known: KnownNode | undefined): boolean {
+  const session = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
+  const record = known?.beacon.capabilities ?? session?.capabilities ?? joinedNode(state, node);
+  return record?.roaming === true;
+}
