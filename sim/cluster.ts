@@ -149,8 +149,7 @@ export class Cluster {
         electionMs: init.timing.electionMs,
         marginMs: init.timing.sessionTtlMs - init.timing.selfFenceMs,
         clocks: this.clocks,
-        hasConfirmedOffNodeRestarted: () =>
-          this.checkers.partitionChecker.hasConfirmedOffNodeRestarted,
+        excusesOverlap: (executions) => this.checkers.confirmations.excusesOverlap(executions),
       },
     );
     this.receivers.onArrival = (arrival) => this.checkers.notifications.arrived(arrival);

@@ -51,8 +51,8 @@ export class Ledger {
     | undefined;
   /** Called when two executions of one effectful module overlap. */
   onOverlap: ((first: ExecutionRecord, second: ExecutionRecord) => void) | undefined;
-  /** Called when an effectful module starts although its success is already recorded. */
-  onRepeat: ((execution: ExecutionRecord) => void) | undefined;
+  /** Called when an effectful module starts. */
+  onEffect: ((execution: ExecutionRecord) => void) | undefined;
   /**
    * Called when a module starts although an input file or its bundle is missing or corrupt, unless
    * an injected fault caused that.
@@ -78,17 +78,11 @@ export class Ledger {
    */
   readonly #names = new Map<string, string>();
 
-  readonly #succeeded = new Set<string>();
   /** The original cell from which each successor cell descends. */
   readonly #origins = new Map<string, string>();
 
   descends(cell: CellId, from: CellId): void {
     this.#origins.set(cell, this.#origins.get(from) ?? from);
-  }
-
-  /** Notes that some cell has recorded this module's success. */
-  succeeded(work: Work): void {
-    this.#succeeded.add(this.#workKey(work));
   }
 
   /** Returns the ID by which all cells' records of a run are tracked. */
@@ -126,7 +120,7 @@ export class Ledger {
     if (record.effectful) {
       const other = this.#effects.get(module);
       if (other !== undefined) this.onOverlap?.(other, opened);
-      if (this.#succeeded.has(module)) this.onRepeat?.(opened);
+      this.onEffect?.(opened);
       this.#effects.set(module, opened);
     }
     for (const { key } of record.limits) this.#hold(key, opened);

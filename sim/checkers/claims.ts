@@ -2,7 +2,7 @@
  * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
  * log entry when the first replica applies that entry.
  */
-import { SUCCESS, hasConditions, isMet } from '../../src/core/cell/state/conditions.ts';
+import { SUCCESS } from '../../src/core/cell/state/conditions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import {
   isFinal,
@@ -71,6 +71,14 @@ function generationsOf({ expansions, modules }: RunRecord, index: number): numbe
   return modules.slice(first, first + count).map(({ generation }) => generation);
 }
 
+/** Whether a run has a key that lets modules continue after one that did not succeed. */
+function usesConditions(modules: readonly ModuleSpec[]): boolean {
+  return modules.some(
+    ({ condition, continueOnError, excusedItems, after, together }) =>
+      continueOnError === true || (condition ?? excusedItems ?? after ?? together) !== undefined,
+  );
+}
+
 export class ClaimChecker implements Checker {
   readonly #report: Report;
   readonly #ledger: Ledger;
@@ -122,7 +130,7 @@ export class ClaimChecker implements Checker {
   #overlap(first: ExecutionRecord, second: ExecutionRecord): void {
     const { clocks, marginMs } = this.#conditions;
     if (
-      this.#conditions.hasConfirmedOffNodeRestarted?.() === true ||
+      this.#conditions.excusesOverlap?.([first, second]) === true ||
       !clocks.hold(
         [...new Set([...this.#nodeOfSession.values(), first.node, second.node])],
         first.startedAt,
@@ -371,7 +379,10 @@ export class ClaimChecker implements Checker {
     // S19: a module can be claimed only when all its dependencies are done. In a run that uses `if`
     // conditions, a dependency that ended in any way counts as done. S39 checks the conditions
     // themselves.
-    const open = spec.needs.filter((need) => !isMet(run.modules[need]!));
+    const open = spec.needs.filter((need) => {
+      const { phase } = run.modules[need]!;
+      return phase !== 'succeeded' && !(isFinal(phase) && usesConditions(run.spec.modules));
+    });
     if (open.length > 0)
       this.#report('S19', `${name} was claimed before its dependencies ${open.join()} were done`);
   }
@@ -542,7 +553,7 @@ export class ClaimChecker implements Checker {
       (withFailed &&
         (phase === 'failed' || phase === 'cancelled') &&
         'sum' in this.#values(cell, run, index));
-    return hasConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
+    return usesConditions(modules) ? all.filter((each) => hasGiven(run.modules[each]!)) : all;
   }
 
   /** Whether a module should get the values that a dependency had set before it failed. */

@@ -4,6 +4,7 @@
  * node is suspended for longer than `Conditions.marginMs`.
  */
 import type { NodeId } from '../../src/core/lib/ids.ts';
+import type { ExecutionRecord } from '../ledger.ts';
 
 const RATIO_MAX = 1.1;
 /**
@@ -25,8 +26,8 @@ export interface Conditions {
    */
   readonly marginMs: number;
   readonly clocks: ClockRecord;
-  /** Whether a node has restarted after an operator confirmed that it was off. */
-  hasConfirmedOffNodeRestarted?(): boolean;
+  /** Whether these executions overlap because a node that was confirmed to be off has restarted. */
+  excusesOverlap?(executions: readonly ExecutionRecord[]): boolean;
 }
 
 interface Rate {

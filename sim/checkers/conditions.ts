@@ -3,13 +3,7 @@
  * its `if` is true, cleanup modules included. The checker derives the status of dependencies
  * independently, by walking all ancestors.
  */
-import {
-  CANCELLED,
-  countingNeeds,
-  FAILURE,
-  SKIPPED,
-  SUCCESS,
-} from '../../src/core/cell/state/conditions.ts';
+import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/state/conditions.ts';
 import type { CellEvent, Condition, ModulePhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
@@ -200,7 +194,10 @@ export class ConditionChecker implements Checker {
 
   #standing(run: FollowedRun, position: number): number {
     const { spec, phases } = run;
-    const counting = (at: number): readonly number[] => countingNeeds(spec.modules[at]!);
+    const counting = (at: number): readonly number[] => {
+      const { needs, after = [] } = spec.modules[at]!;
+      return needs.filter((need) => !after.includes(need));
+    };
     const before = new Set(counting(position));
     for (const each of before) for (const need of counting(each)) before.add(need);
     const all = [...before].map((each) => ({

@@ -14,6 +14,7 @@ import { CANCEL_REASON } from '../history/sim-client.ts';
 import { demandResealed } from '../workload/secrets.ts';
 import type { Workload } from '../workload/workload.ts';
 import { LivenessChecker } from './liveness.ts';
+import { demandMajorityProgress } from './merge/majority.ts';
 import { demandRepair } from './repair.ts';
 
 /**
@@ -32,6 +33,7 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   const { kernel } = cluster;
   const nodes = cluster.remaining();
   const start = kernel.now;
+  demandMajorityProgress(cluster, nodes);
   cluster.line('world', 'healed: everything');
   cluster.network.healAll();
   healNodes(cluster, nodes);
@@ -75,7 +77,7 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
 function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): void {
   for (const [key, runId] of cluster.checkers.requests.promised) {
     const run = findRun(state, runId);
-    if (run?.requestKey === key) continue;
+    if (run?.requestKey === key || cluster.checkers.removals.has(runId)) continue;
     const found = run === undefined ? 'missing' : `the run of request ${run.requestKey}`;
     cluster.report('S44', `run ${runId} was acknowledged for request ${key} but is now ${found}`);
   }

@@ -26,6 +26,13 @@ import { LimitChecker } from './limits.ts';
 import { LogChecker } from './log.ts';
 import { Logs } from './logs.ts';
 import { MembershipChecker } from './membership.ts';
+import { CancelChecker } from './merge/cancels.ts';
+import { Confirmations } from './merge/confirmations.ts';
+import { DuplicateChecker } from './merge/duplicates.ts';
+import { FailureChecker } from './merge/failures.ts';
+import { Knowledge } from './merge/knowledge.ts';
+import { RemovalChecker } from './merge/removals.ts';
+import { WithdrawnTimeChecker } from './merge/withdrawn-times.ts';
 import { MergeChecker } from './merges.ts';
 import { NotificationChecker } from './notifications.ts';
 import { PackChecker } from './packs.ts';
@@ -50,6 +57,8 @@ import { WaitChecker } from './waits.ts';
 export class Checkers {
   readonly logs: Logs;
   readonly partitionChecker: PartitionChecker;
+  readonly confirmations: Confirmations;
+  readonly removals: RemovalChecker;
   readonly ages: AgeChecker;
   readonly elections: ElectionChecker;
   readonly membership: MembershipChecker;
@@ -95,7 +104,18 @@ export class Checkers {
   ) {
     this.#nodeOf = nodeOf;
     this.logs = new Logs(report);
-    this.partitionChecker = new PartitionChecker(report, ledger);
+    const knowledge = new Knowledge();
+    const confirmations = new Confirmations(knowledge, () => conditions.now());
+    const withdrawnTimes = new WithdrawnTimeChecker(report, knowledge);
+    this.logs.listen(withdrawnTimes);
+    this.confirmations = confirmations;
+    this.removals = new RemovalChecker(report, knowledge);
+    this.partitionChecker = new PartitionChecker(report, {
+      ledger,
+      knowledge,
+      confirmations,
+      conditions,
+    });
     this.ages = new AgeChecker(report, conditions);
     this.elections = new ElectionChecker(report);
     this.membership = new MembershipChecker(report, this.logs, this.elections, nodeOf, conditions);
@@ -106,7 +126,9 @@ export class Checkers {
     this.housekeeping = new HousekeepingChecker(report);
     this.conditions = new ConditionChecker(report);
     this.policies = new PolicyChecker(report, ledger, conditions);
-    this.logRetention = new LogRetentionChecker(report, conditions);
+    this.logRetention = new LogRetentionChecker(report, conditions, (runId) =>
+      this.removals.has(runId),
+    );
     this.leases = new LeaseChecker(report, conditions);
     this.quorums = new QuorumChecker(report, this.logs, nodeOf);
     this.levels = new LevelChecker(report, nodeOf);
@@ -120,7 +142,7 @@ export class Checkers {
     const reads = new ReadChecker(report, this.logs);
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
-    this.triggers = new TriggerChecker(report, this.logs, () => conditions.now());
+    this.triggers = new TriggerChecker(report, this.logs, () => conditions.now(), confirmations);
     this.merges = new MergeChecker(report);
     this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);
@@ -131,7 +153,10 @@ export class Checkers {
       this.quorums,
       this.disks,
       this.leases,
+      knowledge,
+      confirmations,
       this.partitionChecker,
+      this.removals,
       this.claims,
       this.copies,
       this.packs,
@@ -143,6 +168,10 @@ export class Checkers {
       this.requests,
       this.triggers,
       this.merges,
+      new CancelChecker(report, knowledge),
+      new FailureChecker(report, knowledge, ledger),
+      new DuplicateChecker(report, knowledge),
+      withdrawnTimes,
       this.notifications,
       this.tables,
       new WriteChecker(report),

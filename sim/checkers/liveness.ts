@@ -5,7 +5,6 @@
  */
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';
-import { targetVoters } from '../../src/core/raft/autopilot.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Core } from '../runner/core-heal.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -198,7 +197,7 @@ export class LivenessChecker {
     const voters = (): readonly MemberId[] => this.leader()?.replica?.config.voters ?? [];
     const living = (): number =>
       voters().filter((member) => alive.has(nodeOfMember(member))).length;
-    const wanted = targetVoters(this.#core.nodes.length);
+    const wanted = [5, 3].find((size) => size <= this.#core.nodes.length) ?? 1;
     const within = (ms: number): number =>
       Math.max(0, start + this.#settleMs + this.#pace * ms - kernel.now);
     const describe = (): string =>

@@ -47,8 +47,14 @@ export class LogRetentionChecker implements Checker {
   readonly #ancestors = new Map<CellId | '', readonly CellId[]>();
   readonly #chunks = new Set<string>();
   readonly #conditions: Conditions;
+  readonly #isRemoved: (runId: RunId) => boolean;
 
-  constructor(report: Report, conditions: Conditions) {
+  constructor(
+    report: Report,
+    conditions: Conditions,
+    isRemoved: (runId: RunId) => boolean = () => false,
+  ) {
+    this.#isRemoved = isRemoved;
     this.#report = report;
     this.#conditions = conditions;
   }
@@ -184,6 +190,8 @@ export class LogRetentionChecker implements Checker {
   #hasTaken({ replica }: NodeView, cell: CellId): boolean {
     if (replica === undefined || replica.cell === cell) return false;
     const { state } = replica;
-    return [...(this.#runs.get(cell) ?? [])].every((runId) => findRun(state, runId) !== undefined);
+    return [...(this.#runs.get(cell) ?? [])].every(
+      (runId) => findRun(state, runId) !== undefined || this.#isRemoved(runId),
+    );
   }
 }

@@ -7,7 +7,6 @@
  */
 import { cancelledFor, findRun, moduleName } from '../../src/core/cell/state/accessors.ts';
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
-import { isOlder } from '../../src/core/cell/merge/group-order.ts';
 import {
   countOf,
   isRunFinal,
@@ -15,6 +14,7 @@ import {
   type RunRecord,
 } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
+import type { Position } from './merge/knowledge.ts';
 import { isRejected, waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 
 interface Successes {
@@ -35,18 +35,22 @@ export class MergeChecker implements Checker {
    * Modules that had to run again because their files were lost, as request key and module name.
    */
   readonly #remade = new Set<string>();
+  /** The entry that accepted each run which a client has submitted. */
+  readonly #accepted = new Map<string, Position>();
 
   constructor(report: Report) {
     this.#report = report;
   }
 
-  applied({ node, command, events, first }: Applied): void {
+  applied({ node, cell, entry, command, events, first }: Applied): void {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     const claimed = new Set<RunRecord>();
     for (const event of events) {
       const run = 'run' in event ? state.runs.get(event.run) : undefined;
       if (run === undefined) continue;
+      if (event.type === 'runSubmitted' && command?.type !== 'adopt' && run.runId.endsWith(cell))
+        this.#accepted.set(run.runId, { cell, index: entry.index });
       if (event.type === 'runFinal' && run.phase === 'succeeded') this.#of(run).hasSucceeded = true;
       const module = event.type === 'module' ? run.modules[event.module] : undefined;
       if (event.type !== 'module' || module === undefined) continue;
@@ -88,7 +92,7 @@ export class MergeChecker implements Checker {
       if (group === undefined || other.spec.concurrency?.group.toLowerCase() !== group) continue;
       if (other.startedAt === 0 || countOf(other, 'succeeded') === 0) continue;
       const isLive = !isRunFinal(other.phase) && cancelledFor(other) === undefined;
-      if (isOlder(state, run, other))
+      if (this.#isOlder(state, run, other))
         this.#report(
           'S49',
           `run ${run.runId} continued after the newer run ${other.runId} of its group had made progress`,
@@ -99,6 +103,18 @@ export class MergeChecker implements Checker {
           `run ${run.runId} started while run ${other.runId} of its group was in progress`,
         );
     }
+  }
+
+  /** Whether `run` came first: in a log that has accepted one of the two, or else by the times shown. */
+  #isOlder({ cellId, lineage }: CellState, run: RunRecord, other: RunRecord): boolean {
+    const [one, two] = [this.#accepted.get(run.runId), this.#accepted.get(other.runId)];
+    if (one !== undefined && one.cell === two?.cell) return one.index < two.index;
+    // A run that this log accepted is newer than all runs that it already had.
+    const later = run.number > other.number ? one : two;
+    const isOwn =
+      later?.cell === cellId ||
+      lineage.former.some(({ id, agreed }) => id === later?.cell && later.index <= agreed);
+    return isOwn ? run.number < other.number : run.submittedAt < other.submittedAt;
   }
 
   /** @param state The state of the final merged cell after all runs have ended. */

@@ -3,56 +3,67 @@
  * to the other side nor an exclusive module that the other side could claim. S43: an effectful
  * module does not start again after a cell with no diverged cells has recorded its success.
  */
-import { hasExclusiveDivergedCell } from '../../src/core/cell/state/remote-executions.ts';
-import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
-import { originsOf } from '../../src/core/cell/state/lineage.ts';
-import { isExclusive } from '../../src/core/cell/spec/policy.ts';
-import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
+import { findRun, moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
-import type { Fence } from '../../src/core/lib/ids.ts';
-import type { Ledger } from '../ledger.ts';
+import type { CellId, Fence, RunId } from '../../src/core/lib/ids.ts';
+import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
+import type { Conditions } from './clocks.ts';
+import type { Confirmations, Success } from './merge/confirmations.ts';
+import { positionOf, type Knowledge } from './merge/knowledge.ts';
+import { continues, idsOf, newClaims, waitsForAnotherCell } from './observed.ts';
+
+interface Components {
+  readonly ledger: Ledger;
+  readonly knowledge: Knowledge;
+  readonly confirmations: Confirmations;
+  readonly conditions: Conditions;
+}
+
+interface FollowedCell {
+  /** The generation with which the cell began. */
+  readonly generation: number;
+  /** The node that was the first to apply the latest entry, which is normally the leader. */
+  leader: NodeView;
+  hasStoodAlone: boolean;
+}
 
 export class PartitionChecker implements Checker {
   readonly #report: Report;
-  readonly #ledger: Ledger;
+  readonly #components: Components;
   /** Fences already checked, such as those of claims made before the partition. */
   readonly #known = new Set<Fence>();
-  /** Nodes that an operator confirmed to be off, each with its boot number at that time. */
-  readonly #vouched = new Map<NodeView, number>();
+  readonly #cells = new Map<CellId, FollowedCell>();
+  /** The recorded successes, by run and module. */
+  readonly #successes = new Map<string, Success[]>();
 
-  constructor(report: Report, ledger: Ledger) {
+  constructor(report: Report, components: Components) {
     this.#report = report;
-    this.#ledger = ledger;
-    ledger.onRepeat = ({ name, runId, node }) => {
-      // A repeat is allowed once an operator has confirmed that a node is off, because that node
-      // may hold the only record of the success.
-      if (this.#vouched.size === 0)
-        report(
-          'S43',
-          `effectful module ${name} of ${runId} started on ${node} after it had already succeeded`,
-        );
-    };
+    this.#components = components;
+    components.ledger.onEffect = (execution) => this.#effectStarted(execution);
   }
 
   vouchedFor(node: NodeView): void {
-    if (!this.#vouched.has(node)) this.#vouched.set(node, node.boot);
+    this.#components.confirmations.seenOff(node);
   }
 
-  /**
-   * Whether a node that was confirmed to be off has restarted. From then on, exclusive modules may
-   * overlap.
-   */
-  get hasConfirmedOffNodeRestarted(): boolean {
-    for (const [node, boot] of this.#vouched) if (node.boot > boot) return true;
-    return false;
+  /** Whether there was a time at which this cell waited for no other. */
+  hasStoodAlone(cell: CellId): boolean {
+    return this.#cells.get(cell)?.hasStoodAlone === true;
   }
 
-  applied({ node, cell, command, events, first, inherited = [] }: Applied): void {
+  applied(applied: Applied): void {
+    const { node, cell, events, first, inherited = [] } = applied;
+    const { ledger, conditions } = this.#components;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    const before = state.lineage.former.at(-1);
-    if (before !== undefined) this.#ledger.descends(cell, before.id);
+    const { former, generation, divergedCells } = state.lineage;
+    const followed = this.#cells.get(cell) ?? { generation, leader: node, hasStoodAlone: false };
+    this.#cells.set(cell, followed);
+    followed.leader = node;
+    followed.hasStoodAlone ||= divergedCells.size === 0;
+    const before = former.at(-1);
+    if (before !== undefined) ledger.descends(cell, before.id);
     for (const run of inherited) this.#learnName(state, run);
     for (const event of events) {
       if (event.type !== 'module') continue;
@@ -61,30 +72,74 @@ export class PartitionChecker implements Checker {
       this.#learnName(state, module.run);
       // Ignore a success during a partition, because the other side cannot see it and treats the
       // module as lost.
-      if (event.phase === 'succeeded' && !hasExclusiveDivergedCell(state))
-        this.#ledger.succeeded({ runId: event.runId, name: moduleName(module) });
-      if (event.phase === 'claimed' && command?.type === 'claimBatch')
-        this.#claimed(state, module, event.fence);
+      if (event.phase !== 'succeeded' || waitsForAnotherCell(state)) continue;
+      const key = this.#workKey(event.runId, moduleName(module));
+      const success = { ...positionOf(applied), at: conditions.now() };
+      this.#successes.set(key, [...(this.#successes.get(key) ?? []), success]);
+    }
+    for (const module of newClaims(state, applied)) {
+      this.#compareWithRecords(state, module);
+      this.#compareWithPredecessors(cell, state, module);
     }
   }
 
-  #learnName(state: CellState, { runId, number, requestKey }: RunRecord): void {
-    if (this.#ledger.knows(runId)) return;
-    const ids = originsOf(state, number).map((home) => runIdOf(home.cell, home.number));
-    this.#ledger.learn(ids, requestKey);
+  #workKey(runId: RunId, name: string): string {
+    return `${this.#components.ledger.canonicalId(runId)}/${name}`;
   }
 
-  #claimed({ lineage }: CellState, module: ModuleRecord, fence: Fence): void {
-    const { run, index } = module;
+  #effectStarted(execution: ExecutionRecord): void {
+    const { confirmations } = this.#components;
+    const { name, runId, node } = execution;
+    const successes = this.#successes.get(this.#workKey(runId, name)) ?? [];
+    if (successes.some((one) => !confirmations.excusesRepeat(confirmations.cellOf(execution), one)))
+      this.#report(
+        'S43',
+        `effectful module ${name} of ${runId} started on ${node} after it had already succeeded`,
+      );
+  }
+
+  #learnName(state: CellState, run: RunRecord): void {
+    const { ledger } = this.#components;
+    if (!ledger.knows(run.runId)) ledger.learn(idsOf(state, run), run.requestKey);
+  }
+
+  /** S42, by what the cell itself has recorded about other cells. */
+  #compareWithRecords({ lineage }: CellState, module: ModuleRecord): void {
+    const { run, index, fence } = module;
     if (!run.shared || this.#known.has(fence)) return;
     this.#known.add(fence);
     const rivals = [...lineage.divergedCells.values()];
     const isLeft = rivals.some(({ yields, after }) => yields && run.number > after);
-    const isOnly = isExclusive(specOf(module)) && rivals.some(({ exclusive }) => exclusive);
+    const isOnly = isExclusive(module) && rivals.some(({ exclusive }) => exclusive);
     if (isLeft || isOnly)
       this.#report(
         'S42',
         `module ${index} of ${run.runId} was claimed although diverged cell ${rivals.map(({ cell }) => cell.slice(0, 8)).join()} may run it`,
       );
   }
+
+  /** S42, by the leaders that really exist, whatever the cell has recorded about them. */
+  #compareWithPredecessors(cell: CellId, { lineage }: CellState, module: ModuleRecord): void {
+    const { knowledge, confirmations } = this.#components;
+    const { runId, requestKey, number } = module.run;
+    for (const [distance, id] of knowledge.predecessorsOf(cell).entries()) {
+      const { leader, generation } = this.#cells.get(id) ?? {};
+      const replica = leader?.replica;
+      if (replica?.cell !== id || !replica.mayPlan() || replica.state.closedFor !== '') continue;
+      const copy = findRun(replica.state, runId);
+      if (copy?.requestKey !== requestKey || !continues(copy)) continue;
+      // A successor that takes the runs over, by itself or on request, raises its generation.
+      const isLeft = distance === 0 && copy.number === number && lineage.generation === generation;
+      if ((isLeft || isExclusive(module)) && !confirmations.isContradicted())
+        this.#report(
+          'S42',
+          `${moduleName(module)} of ${runId} was claimed although ${leader!.name} still leads the cell that the run came from`,
+        );
+    }
+  }
+}
+
+function isExclusive(module: ModuleRecord): boolean {
+  const { effectful, policy } = specOf(module);
+  return effectful || (policy?.limits.length ?? 0) > 0;
 }

@@ -78,7 +78,7 @@ export class PolicyChecker implements Checker {
     const { clocks, marginMs } = this.#conditions;
     const since = Math.min(execution.startedAt, ...before.map(({ startedAt }) => startedAt));
     if (
-      this.#conditions.hasConfirmedOffNodeRestarted?.() === true ||
+      this.#conditions.excusesOverlap?.([...before, execution]) === true ||
       !clocks.hold(
         [...new Set([...this.#nodes, execution.node, ...before.map(({ node }) => node)])],
         since,

@@ -1,8 +1,8 @@
 /** Checks request deduplication (S21) and that acknowledged runs are never lost. */
 import { findRun } from '../../src/core/cell/state/accessors.ts';
-import { isCancelledAsDuplicate } from '../../src/core/cell/rules/duplicate-runs.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
+import { gaveWay } from './observed.ts';
 
 export class RequestChecker implements Checker {
   readonly #report: Report;
@@ -47,7 +47,7 @@ export class RequestChecker implements Checker {
       const key = `${cell} ${run.requestKey}`;
       const told = this.#runs.get(key);
       const before = told === undefined ? undefined : findRun(replica.state, told);
-      if (before !== undefined && isCancelledAsDuplicate(replica.state, before))
+      if (before !== undefined && gaveWay(before))
         this.#runs.set(key, replica.state.requests.get(run.requestKey)?.runId ?? before.runId);
     }
   }
@@ -70,12 +70,12 @@ export class RequestChecker implements Checker {
    * Final check that no acknowledged run is lost. Each run is looked up only in the cell named in
    * its ID.
    */
-  finish(nodes: readonly NodeView[]): void {
+  finish(nodes: readonly NodeView[], isRemoved: (runId: RunId) => boolean = () => false): void {
     for (const { replica, name } of nodes) {
       if (replica === undefined) continue;
       const known = new Set([...replica.state.runs.values()].map(({ runId }) => runId));
       const lost = [...this.promised].filter(
-        ([, runId]) => runId.endsWith(`-${replica.cell}`) && !known.has(runId),
+        ([, runId]) => runId.endsWith(`-${replica.cell}`) && !known.has(runId) && !isRemoved(runId),
       );
       for (const [key, runId] of lost)
         this.#report(

@@ -3,7 +3,7 @@
  * is checked at planning time, against the leader's view at that moment, since the other node's
  * availability may change later.
  */
-import { nodeProblem } from '../../src/core/cell/state/node-capacity.ts';
+import type { ModuleRecord, SessionRecord } from '../../src/core/cell/state/state.ts';
 import type { ClaimItem } from '../../src/core/cell/spec/types.ts';
 import type { SessionId } from '../../src/core/lib/ids.ts';
 import type { PlannableSession } from '../../src/core/plan/planner.ts';
@@ -17,6 +17,8 @@ export class RetryChecker implements Checker {
   readonly #now: () => number;
   /** When a claim was last planned for each session. */
   readonly #planned = new Map<SessionId, number>();
+  /** The requirements for which each process has been chosen. */
+  readonly #met = new Set<string>();
   /** Number of retries checked. */
   judged = 0;
 
@@ -39,6 +41,7 @@ export class RetryChecker implements Checker {
       const chosen = state.sessions.get(session);
       // A hedge is not a retry: it runs beside the first execution, on a different node.
       if (module === undefined || chosen === undefined || module.phase !== 'ready') continue;
+      this.#met.add(`${chosen.nodeId} ${chosen.bootId} ${module.requirement.key}`);
       const failedOn = new Set(
         module.executions
           .filter(({ fence }) => fence > module.staleFence)
@@ -54,7 +57,8 @@ export class RetryChecker implements Checker {
           other.milliCpuUsed > 0 ||
           offer.slots * 1000 < module.requirement.milliCpu ||
           now - (this.#planned.get(other.id) ?? -Infinity) < UNAPPLIED_MS_MAX ||
-          nodeProblem(state, module.requirement, other) !== ''
+          state.drained.has(other.nodeId) ||
+          !this.#suits(other, module, chosen)
         )
           continue;
         this.#report(
@@ -64,5 +68,16 @@ export class RetryChecker implements Checker {
         return;
       }
     }
+  }
+
+  /** Whether an idle node can evidently run a module for which `chosen` is suitable. */
+  #suits(node: SessionRecord, { requirement }: ModuleRecord, chosen: SessionRecord): boolean {
+    const { nodeId, bootId, capabilities, memoryUsed } = node;
+    if (memoryUsed + requirement.memory > capabilities.memory) return false;
+    return (
+      requirement.anywhere ||
+      this.#met.has(`${nodeId} ${bootId} ${requirement.key}`) ||
+      JSON.stringify(capabilities) === JSON.stringify(chosen.capabilities)
+    );
   }
 }

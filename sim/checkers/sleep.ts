@@ -5,9 +5,10 @@
  * - S100: it has no work, and starts none until it has slept or the command has evidently failed.
  */
 import { nodeOfMember, type CellId, type Cid, type RunId } from '../../src/core/lib/ids.ts';
-import { isRunFinal } from '../../src/core/cell/state/state.ts';
-import type { RunRecord } from '../../src/core/cell/state/state.ts';
-import { retainedBy } from '../../src/runtime/blobs/retained.ts';
+import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
+import type { ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
+import { blobsOf } from '../../src/core/cell/spec/files.ts';
+import { blobsOfLog } from '../../src/core/cell/state/execution-log.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Applied, Checker, NodeView, ReplicaView } from './checker.ts';
@@ -51,8 +52,8 @@ export class SleepChecker implements Checker {
     if (cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0)) return;
     const others = cluster.nodes.filter((other) => this.#told.get(other)?.() !== true);
     for (const run of replica.state.runs.values())
-      for (const { index, holders } of this.#hasExpired(run) ? [] : run.modules)
-        for (const { cid } of holders.includes(node.id) ? retainedBy(run, index) : [])
+      for (const module of this.#hasExpired(run) ? [] : run.modules)
+        for (const { cid } of module.holders.includes(node.id) ? filesOf(module) : [])
           if (node.blobs.whole.has(cid) && !others.some((other) => hadCopy(other, cid)))
             cluster.report('S99', `${node.name} was asked to sleep with the only copy of ${cid}`);
   }
@@ -68,4 +69,17 @@ export class SleepChecker implements Checker {
 /** A copy that a fault has destroyed counts, because its node may not have noticed yet. */
 function hadCopy({ blobs }: NodeView, cid: Cid): boolean {
   return blobs.whole.has(cid) || blobs.harmed.has(cid);
+}
+
+/** Returns the blobs of a module's artifacts and logs, and of the checkpoint that a rerun needs. */
+function filesOf({
+  phase,
+  outcome,
+  executions,
+  checkpoint,
+}: ModuleRecord): { readonly cid: Cid }[] {
+  const files = Object.values(outcome?.files ?? {});
+  if (checkpoint !== null && isFinal(phase)) files.push(checkpoint.files);
+  const logs = [outcome, ...executions].flatMap((one) => one?.log ?? []);
+  return [...files.flatMap((ref) => [...blobsOf(ref)]), ...logs.flatMap((log) => blobsOfLog(log))];
 }

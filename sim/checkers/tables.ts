@@ -4,12 +4,13 @@
  * state's table rows. It uses write IDs to determine which pauses had reached a cell before each
  * resume.
  */
-import { cancelledFor, findRun } from '../../src/core/cell/state/accessors.ts';
-import { isRunFinal, type CellState } from '../../src/core/cell/state/state.ts';
+import { findRun } from '../../src/core/cell/state/accessors.ts';
+import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { CellId, NodeId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
+import { continues } from './observed.ts';
 
 /** The target of a pause or resume: `queue`, `node ID` or `run ID`. */
 export type Target = 'queue' | `node ${string}` | `run ${string}`;
@@ -119,16 +120,19 @@ export class TableChecker implements Checker {
   finish(state: CellState): void {
     if (this.#cells.get(state.cellId as CellId)?.index !== state.appliedIndex) return;
     for (const target of new Set(Array.from(this.#writes.values(), (write) => write.target))) {
-      const isOn = isPaused(state, target);
-      if (isOn === undefined || this.#unknown.has(target)) continue;
+      const flags = flagsOf(state, target);
+      if (this.#unknown.has(target)) continue;
       const pauses = this.#pausesOf(target).map(({ id }) => id);
-      if (isOn && pauses.every((id) => this.#ended.has(id) && !this.#doubled.has(id)))
+      if (
+        flags.includes(true) &&
+        pauses.every((id) => this.#ended.has(id) && !this.#doubled.has(id))
+      )
         this.#report(
           'S47',
           `${target} is still paused although every pause was followed by a resume`,
         );
       const lost = pauses.find((id) => !this.#mayHaveEnded.has(id));
-      if (!isOn && lost !== undefined && !this.#departed.has(target))
+      if (flags.includes(false) && lost !== undefined && !this.#departed.has(target))
         this.#report(
           'S47',
           `${target} is not paused although no resume came after the pause ${lost}`,
@@ -151,15 +155,14 @@ function targetOf({ runs }: CellState, command: Command): string | undefined {
 }
 
 /**
- * Whether the target is paused or drained. Returns undefined for a run that has ended, is being
- * cancelled or has a duplicate.
+ * Returns whether the target is paused or drained. A request has one answer for each of its runs
+ * that continues.
  */
-function isPaused(state: CellState, target: string): boolean | undefined {
-  if (target === 'queue') return state.queuePaused !== null;
-  if (target.startsWith('node ')) return state.drained.has(target.slice(5) as NodeId);
-  const [run, duplicate] = [...state.runs.values()].filter(
-    ({ requestKey }) => `run ${requestKey}` === target,
+function flagsOf(state: CellState, target: string): boolean[] {
+  if (target === 'queue') return [state.queuePaused !== null];
+  if (target.startsWith('node ')) return [state.drained.has(target.slice(5) as NodeId)];
+  const live = [...state.runs.values()].filter(
+    (run) => `run ${run.requestKey}` === target && continues(run),
   );
-  if (run === undefined || duplicate !== undefined) return undefined;
-  return isRunFinal(run.phase) || cancelledFor(run) !== undefined ? undefined : run.paused !== null;
+  return live.map(({ paused }) => paused !== null);
 }

@@ -30,6 +30,8 @@ import { WALL_EPOCH_MS } from '../kernel/machine-clock.ts';
 import { periodOf } from '../ports/schedule.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from './checker.ts';
 import type { LogListener, Logs, LogTrack } from './logs.ts';
+import type { Confirmations, Success } from './merge/confirmations.ts';
+import { waitsForAnotherCell } from './observed.ts';
 
 /** Two clocks that are each this wrong can make the reducer distrust and reset a trigger's progress. */
 const CLOCK_ERROR_MAX_MS = 11 * 3_600_000;
@@ -51,13 +53,14 @@ export class TriggerChecker implements Checker, LogListener {
   readonly #logged = new Map<string, { track: LogTrack; writes: Map<LogIndex, Write> }>();
   /** The period of each trigger, or undefined once an edit or a resume may have passed over times. */
   readonly #periods = new Map<string, number | undefined>();
-  readonly #effects = new Set<string>();
+  readonly #effects = new Map<string, Success[]>();
+  readonly #confirmations: Confirmations;
   readonly #removed = new Set<string>();
   #isClockWrong = false;
-  #isVouched = false;
 
   /** @param now Returns the virtual time. */
-  constructor(report: Report, logs: Logs, now: () => number) {
+  constructor(report: Report, logs: Logs, now: () => number, confirmations: Confirmations) {
+    this.#confirmations = confirmations;
     this.#report = report;
     this.#now = now;
     logs.listen(this);
@@ -74,12 +77,11 @@ export class TriggerChecker implements Checker, LogListener {
     else writes.delete(index);
   }
 
-  applied({ node, command, reply, events, first, inherited }: Applied): void {
+  applied({ node, cell, entry, command, reply, events, first, inherited }: Applied): void {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     if (inherited !== undefined && command?.type !== 'adopt') this.#tookOver(node, state);
     if (command === undefined) return;
-    this.#isVouched ||= command.type === 'vouch';
     if (command.type === 'trigger' || command.type === 'fire') this.#noteClock(command.wall);
     if (command.type === 'trigger' && reply?.type === 'ok') this.#written(state, command);
     if (command.type === 'fire' && reply?.type === 'run' && !reply.duplicate)
@@ -89,7 +91,9 @@ export class TriggerChecker implements Checker, LogListener {
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module?.run.spec.trigger === undefined) continue;
       if (event.phase === 'claimed' && command.type === 'claimBatch') this.#claimed(state, module);
-      if (event.phase === 'succeeded' && !isDiverged(state)) this.#effects.add(workOf(module));
+      if (event.phase !== 'succeeded' || waitsForAnotherCell(state)) continue;
+      const success = { cell, index: entry.index, at: this.#now() };
+      this.#effects.set(workOf(module), [...(this.#effects.get(workOf(module)) ?? []), success]);
     }
   }
 
@@ -167,9 +171,10 @@ export class TriggerChecker implements Checker, LogListener {
     if (queued && isFirstClaim && ahead !== undefined)
       this.#report('S62', `run ${run.runId} started before run ${ahead.runId} had ended`);
     if (!specOf(module).effectful || kind === 'manual') return;
-    if (isDiverged(state))
+    if (waitsForAnotherCell(state))
       this.#report('S61', `${workOf(module)} was claimed although another cell may run it`);
-    if (this.#effects.has(workOf(module)) && !this.#isVouched)
+    const successes = this.#effects.get(workOf(module)) ?? [];
+    if (successes.some((one) => !this.#confirmations.excusesRepeat(state.cellId || undefined, one)))
       this.#report('S61', `${workOf(module)} was claimed after it had succeeded`);
   }
 
@@ -222,10 +227,6 @@ function remembered(map: Map<string, string>, key: string, value: string): strin
 function completeAfter(history: readonly Occasion[]): number {
   const parts = Map.groupBy(history, ({ outcome }) => outcome === 'fired').values();
   return Math.max(0, ...Array.from(parts, (part) => part[TRIGGER_HISTORY_MAX - 1]?.time ?? 0));
-}
-
-function isDiverged({ lineage }: CellState): boolean {
-  return [...lineage.divergedCells.values()].some(({ exclusive }) => exclusive);
 }
 
 function workOf(module: ModuleRecord): string {

@@ -326,7 +326,7 @@ export class Simulation {
     if (replicas.length === 0)
       this.#fail('L6', 'no replica has applied everything that was committed');
     cluster.checkers.states.compareAll(replicas);
-    cluster.checkers.requests.finish(replicas);
+    cluster.checkers.requests.finish(replicas, (runId) => cluster.checkers.removals.has(runId));
     const state = replicas[0]?.replica?.state;
     if (state !== undefined) this.#workload.lookAtAll(state);
     if (state !== undefined && cluster.newCells === this.#cellsFormed)

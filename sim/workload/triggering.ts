@@ -33,7 +33,13 @@ export function scheduledRun(durationMs: number): RunSpec {
 
 /** Sends requests about triggers without waiting for the answers. */
 export class TriggerClient {
+  readonly #name: string;
   #writes = 0;
+
+  /** @param name Keeps this client's write IDs apart from those of others. */
+  constructor(name = 'trigger') {
+    this.#name = name;
+  }
 
   put(node: SimNode, name: string, on: Partial<TriggerSettings>, spec: RunSpec, row = ''): void {
     const settings = { schedule: [], overlap: 'default', catchUpMs: 0, ...on } as const;
@@ -88,7 +94,14 @@ export class TriggerClient {
     row: string,
     value: string,
   ): void {
-    send(node, { type: 'trigger', action, name, row, value, write: `trigger:${++this.#writes}` });
+    send(node, {
+      type: 'trigger',
+      action,
+      name,
+      row,
+      value,
+      write: `${this.#name}:${++this.#writes}`,
+    });
   }
 }
 

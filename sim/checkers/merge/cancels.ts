@@ -1,0 +1,42 @@
+/** S102: once an acknowledged cancel has reached a cell, no run of that request continues there. */
+import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { Applied, Checker, Report } from '../checker.ts';
+import { continues } from '../observed.ts';
+import { positionOf, type Knowledge, type Position } from './knowledge.ts';
+
+export class CancelChecker implements Checker {
+  readonly #report: Report;
+  readonly #knowledge: Knowledge;
+  /** The acknowledged cancels, by request key. */
+  readonly #cancels = new Map<string, Position[]>();
+  readonly #writes = new Set<string>();
+
+  constructor(report: Report, knowledge: Knowledge) {
+    this.#report = report;
+    this.#knowledge = knowledge;
+  }
+
+  applied(applied: Applied): void {
+    const { node, cell, command, reply, first } = applied;
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    if (command?.type === 'cancel' && reply?.type === 'ok') {
+      // A resent write gets its first reply, which may be from a lower level.
+      const isResent = command.write !== undefined && this.#writes.has(command.write);
+      if (command.write) this.#writes.add(command.write);
+      const key = state.runs.get(command.run)?.requestKey;
+      if (key !== undefined && !isResent && state.level >= MERGE_FACTS_LEVEL)
+        this.#cancels.set(key, [...(this.#cancels.get(key) ?? []), positionOf(applied)]);
+    }
+    for (const run of this.#knowledge.affected) {
+      const cancel = this.#cancels
+        .get(run.requestKey)
+        ?.find((one) => this.#knowledge.knows(cell, one));
+      if (cancel !== undefined && continues(run))
+        this.#report(
+          'S102',
+          `run ${run.runId} is ${run.phase} although cell ${cancel.cell.slice(0, 8)} acknowledged a cancel of its request`,
+        );
+    }
+  }
+}

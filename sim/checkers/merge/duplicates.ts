@@ -1,0 +1,66 @@
+/**
+ * Checks the runs that different cells have created for one request:
+ * - S21: a cell creates no run for a request that has one there, and none continues beside one that
+ *   has succeeded. Two runs can therefore succeed only in cells that do not have each other's result.
+ * - S106: a run starts no module while a duplicate that continues has one running.
+ * - S107: no request is lost. A run gives way only after a duplicate has ended for another reason.
+ */
+import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { countOf, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { RunNumber } from '../../../src/core/lib/ids.ts';
+import type { Applied, Checker, Report } from '../checker.ts';
+import { continues, gaveWay, newClaims } from '../observed.ts';
+import type { Knowledge } from './knowledge.ts';
+
+export class DuplicateChecker implements Checker {
+  readonly #report: Report;
+  readonly #knowledge: Knowledge;
+  /** The runs of each request, by cell and request key. */
+  readonly #numbers = new Map<string, Set<RunNumber>>();
+  /** The requests of which a run has ended by itself, or by the rules of a lower level. */
+  readonly #ended = new Set<string>();
+
+  constructor(report: Report, knowledge: Knowledge) {
+    this.#report = report;
+    this.#knowledge = knowledge;
+  }
+
+  applied(applied: Applied): void {
+    const { node, cell, reply, first } = applied;
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    const isCurrent = state.level >= MERGE_FACTS_LEVEL;
+    for (const run of this.#knowledge.affected) {
+      const key = `${cell} ${run.requestKey}`;
+      this.#numbers.set(key, (this.#numbers.get(key) ?? new Set<RunNumber>()).add(run.number));
+      if (!continues(run) && !(isCurrent && gaveWay(run))) this.#ended.add(run.requestKey);
+    }
+    if (!isCurrent) return;
+    for (const run of this.#knowledge.affected) {
+      const { runId, requestKey, number } = run;
+      if (gaveWay(run) && !this.#ended.has(requestKey))
+        this.#report('S107', `run ${runId} was cancelled for a duplicate that had not ended`);
+      const all = this.#runsOf(state, run);
+      if (all.length < 2) continue;
+      if (reply?.type === 'run' && !reply.duplicate && reply.run === number)
+        this.#report('S21', `run ${runId} was created although request ${requestKey} had a run`);
+      if (all.some(({ phase }) => phase === 'succeeded') && all.some(continues))
+        this.#report('S21', `request ${requestKey} has both a succeeded and a live run`);
+    }
+    for (const { run } of newClaims(state, applied)) {
+      const running = this.#runsOf(state, run).filter(
+        (one) => continues(one) && countOf(one, 'claimed') > 0,
+      );
+      if (running.length > 1 && continues(run))
+        this.#report(
+          'S106',
+          `the duplicates ${running.map(({ runId }) => runId).join(' and ')} both run modules`,
+        );
+    }
+  }
+
+  #runsOf({ cellId, runs }: CellState, { requestKey }: RunRecord): RunRecord[] {
+    const numbers = this.#numbers.get(`${cellId} ${requestKey}`) ?? [];
+    return [...numbers].flatMap((number) => runs.get(number) ?? []);
+  }
+}

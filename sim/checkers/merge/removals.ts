@@ -1,0 +1,83 @@
+/**
+ * S103: once the deletion or expiry of a run has reached a cell, the run does not exist there. If
+ * the run had succeeded, no duplicate repeats its effects.
+ */
+import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { CellId, RunId } from '../../../src/core/lib/ids.ts';
+import type { Applied, Checker, Report } from '../checker.ts';
+import { continues, idsOf, newClaims } from '../observed.ts';
+import { positionOf, type Knowledge, type Position } from './knowledge.ts';
+
+interface SeenRun {
+  readonly requestKey: string;
+  readonly ids: readonly RunId[];
+  readonly hasSucceeded: boolean;
+}
+
+interface Removal extends SeenRun, Position {
+  readonly level: number;
+}
+
+export class RemovalChecker implements Checker {
+  readonly #report: Report;
+  readonly #knowledge: Knowledge;
+  /** Each run by cell and number, because its record is gone when its removal is observed. */
+  readonly #seen = new Map<string, SeenRun>();
+  /** The removals, by request key. */
+  readonly #removals = new Map<string, Removal[]>();
+  readonly #removedIds = new Set<string>();
+  /** The other IDs of each run that has several. */
+  readonly #aliases = new Map<string, readonly RunId[]>();
+
+  constructor(report: Report, knowledge: Knowledge) {
+    this.#report = report;
+    this.#knowledge = knowledge;
+  }
+
+  /** Whether any cell has deleted or expired this run. */
+  has(runId: string): boolean {
+    return (this.#aliases.get(runId) ?? [runId]).some((id) => this.#removedIds.has(id));
+  }
+
+  applied(applied: Applied): void {
+    const { node, cell, command, events, first } = applied;
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    if (command?.type === 'removeRun' || command?.type === 'retire')
+      for (const event of events) {
+        const run = event.type === 'runRetired' && this.#seen.get(`${cell} ${event.run}`);
+        if (run) this.#removed({ ...run, ...positionOf(applied), level: state.level });
+      }
+    for (const run of this.#knowledge.affected) {
+      const { requestKey, runId, number, phase } = run;
+      const ids = state.lineage.origins.has(number) ? idsOf(state, run) : [runId];
+      if (ids.length > 1) this.#aliases.set(runId, ids);
+      this.#seen.set(`${cell} ${number}`, { requestKey, ids, hasSucceeded: phase === 'succeeded' });
+      if (this.#knownTo(cell, run).some((removal) => removal.ids.some((id) => ids.includes(id))))
+        this.#report('S103', `run ${runId} is ${phase} although it had been removed`);
+    }
+    for (const module of newClaims(state, applied)) {
+      const { run } = module;
+      if (!specOf(module).effectful || !continues(run)) continue;
+      if (this.#knownTo(cell, run).some(({ hasSucceeded }) => hasSucceeded))
+        this.#report(
+          'S103',
+          `${moduleName(module)} of ${run.runId} repeats the effect of a run that succeeded and was removed`,
+        );
+    }
+  }
+
+  #removed(removal: Removal): void {
+    const { requestKey, ids } = removal;
+    this.#removals.set(requestKey, [...(this.#removals.get(requestKey) ?? []), removal]);
+    for (const id of ids) this.#removedIds.add(id);
+  }
+
+  #knownTo(cell: CellId, { requestKey }: RunRecord): Removal[] {
+    return (this.#removals.get(requestKey) ?? []).filter(
+      (removal) => removal.level >= MERGE_FACTS_LEVEL && this.#knowledge.knows(cell, removal),
+    );
+  }
+}

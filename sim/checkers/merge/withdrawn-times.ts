@@ -1,0 +1,101 @@
+/**
+ * S105: a scheduled time that came after the removal of its trigger, or during a pause, starts no
+ * module in a cell that the removal or pause has reached.
+ */
+import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { Command } from '../../../src/core/cell/spec/types.ts';
+import { moduleName } from '../../../src/core/cell/state/accessors.ts';
+import type { CellState } from '../../../src/core/cell/state/state.ts';
+import { triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import type { Entry } from '../../../src/core/raft/types.ts';
+import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
+import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
+import type { LogListener, LogTrack } from '../logs.ts';
+import { continues, newClaims } from '../observed.ts';
+import { positionOf, type Knowledge, type Position } from './knowledge.ts';
+
+type Write = Extract<Command, { type: 'trigger' }>;
+
+interface Withdrawal extends Position {
+  readonly write: Write;
+  /** The latest time that had come, by the leader's clock or because a cell had fired it. */
+  readonly after: number;
+  /** The resumes that were applied before it, and so cannot end it. */
+  readonly earlier: ReadonlySet<string>;
+}
+
+export class WithdrawnTimeChecker implements Checker, LogListener {
+  readonly #report: Report;
+  readonly #knowledge: Knowledge;
+  readonly #withdrawals: Withdrawal[] = [];
+  /** The resumes in any log. A takeover commits entries that no replica applies. */
+  readonly #resumes = new Map<string, Write>();
+  readonly #appliedResumes = new Set<string>();
+  readonly #writes = new Set<string>();
+  /** The latest time that each trigger has fired in any cell. */
+  readonly #fired = new Map<string, number>();
+
+  constructor(report: Report, knowledge: Knowledge) {
+    this.#report = report;
+    this.#knowledge = knowledge;
+  }
+
+  appended(_node: NodeView, _replica: ReplicaView, _track: LogTrack, { kind, data }: Entry): void {
+    if (kind !== 'command' || commandType(data) !== 'trigger') return;
+    const write = decodeCommand(data) as Write;
+    if (write.action === 'resume') this.#resumes.set(keyOf(write), write);
+  }
+
+  applied(applied: Applied): void {
+    const { node, cell, command, reply, first } = applied;
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    if (command?.type === 'fire' && command.kind === 'schedule') {
+      const { row, occasion } = command;
+      this.#fired.set(row, Math.max(Number(occasion), this.#fired.get(row) ?? 0));
+    }
+    if (command?.type === 'trigger' && reply?.type === 'ok')
+      this.#written(state, command, positionOf(applied));
+    if (this.#withdrawals.length === 0) return;
+    for (const module of newClaims(state, applied)) {
+      const { run } = module;
+      const { trigger } = run.spec;
+      if (trigger?.kind !== 'schedule' || !continues(run)) continue;
+      const by = this.#withdrawals.find(
+        (one) =>
+          one.write.row === triggerIdOf(run) &&
+          this.#knowledge.knows(cell, one) &&
+          this.#covers(one, trigger.time),
+      );
+      if (by !== undefined)
+        this.#report(
+          'S105',
+          `${moduleName(module)} of ${run.runId} was claimed although trigger ${trigger.name} was ${by.write.action}d ${trigger.time - by.write.wall} ms before its time`,
+        );
+    }
+  }
+
+  #written({ level }: CellState, write: Write, position: Position): void {
+    const { action, row, wall } = write;
+    if (action === 'resume') this.#appliedResumes.add(keyOf(write));
+    if (action !== 'pause' && action !== 'remove') return;
+    // Neither a resent write nor a second removal changes anything.
+    const id = action === 'remove' ? row : (write.write ?? keyOf(write));
+    if (this.#writes.has(id)) return;
+    this.#writes.add(id);
+    if (level < MERGE_FACTS_LEVEL) return;
+    const after = Math.max(wall, this.#fired.get(row) ?? 0);
+    this.#withdrawals.push({ ...position, write, after, earlier: new Set(this.#appliedResumes) });
+  }
+
+  #covers({ write, after, earlier }: Withdrawal, time: number): boolean {
+    if (time <= after) return false;
+    const endsPause = ([key, { row, wall }]: readonly [string, Write]): boolean =>
+      row === write.row && wall <= time && !earlier.has(key);
+    return write.action === 'remove' || !this.#resumes.entries().some(endsPause);
+  }
+}
+
+function keyOf({ write = '', wall }: Write): string {
+  return `${write} ${wall}`;
+}
