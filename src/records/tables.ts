@@ -65,6 +65,24 @@ export const PAUSE_KEY = 'queue';
 /** The only key in the `backlogs` table. */
 export const BACKLOG_KEY = 'backlog';
 
+/** Number of requests whose cancel or pause is remembered. */
+const REQUEST_FACTS_MAX = 10_000;
+
+const requestFacts = {
+  kind: 'flag',
+  key: 'request key',
+  value: struct({
+    reason: text(PAUSE_REASON_LENGTH_MAX),
+    /** The run that the user named, and when that run was accepted, in wall-clock ms. */
+    runId: text(NAME_LENGTH_MAX),
+    submittedAt: whole(0, Number.MAX_SAFE_INTEGER),
+    /** 1 if the run was cleaning up after a failure, 2 after a cancel, and otherwise 0. */
+    stage: whole(0, 2),
+  }),
+  keysMax: REQUEST_FACTS_MAX,
+  isPrivate: true,
+} as const;
+
 export const tables = {
   drains: { kind: 'flag', key: 'node id', value: struct({}), keysMax: DRAINED_NODES_MAX },
   pauses: {
@@ -192,6 +210,9 @@ export const tables = {
     keysMax: 1,
     isPrivate: true,
   },
+  /** Only the reducer writes the next two, from level 6 on (`core/cell/state/requests/facts.ts`). */
+  runCancels: requestFacts,
+  runPauses: requestFacts,
   /** Only the reducer writes these rows, from level 6 on (`core/cell/state/cache/epochs.ts`). */
   epochs: {
     kind: 'object',

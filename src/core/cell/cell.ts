@@ -43,6 +43,8 @@ import { answer } from './answers/answers.ts';
 import { workerClaim, workerLog, workerReturn } from './worker-claims.ts';
 import { pack, unpack, packLost } from './packs/commands.ts';
 import { commandPart } from './packs/parts.ts';
+import { settleHeld } from './merge/duplicates.ts';
+import { recordCancel } from './state/requests/facts.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -109,7 +111,11 @@ function applyPrepared(
       events: [],
     };
   }
-  return applyOnce(state, command, () => applyFounded(state, index, command, prepared));
+  const applied = applyOnce(state, command, () => applyFounded(state, index, command, prepared));
+  if (state.held.size === 0) return applied;
+  const events = [...applied.events];
+  settleHeld(state, events);
+  return { ...applied, events };
 }
 
 /** Advances the applied index past an entry without a command (noop or config). */
@@ -315,7 +321,8 @@ function cancel(
       events: [],
     };
   const events: CellEvent[] = [];
-  cancelRun(state, run, reason, events);
+  cancelRun(state, run, reason, events, true, 'user');
+  recordCancel(state, run);
   return { reply: ok, events };
 }
 
@@ -325,8 +332,7 @@ function raise(state: CellState, level: number): Applied {
       reply: refuse('REQUEST_INVALID', `this cell is already at level ${state.level}`),
       events: [],
     };
-  raiseLevel(state, level);
-  return { reply: ok, events: [] };
+  return { reply: ok, events: raiseLevel(state, level) };
 }
 
 /**

@@ -13,6 +13,7 @@ import { raiseLevel } from './rules/migration.ts';
 import { addAbsent } from './rules/diverged-cells.ts';
 import { MERGE_FACTS_LEVEL } from './spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
+import { settleHeld } from './merge/duplicates.ts';
 
 export interface Succession {
   readonly cellId: CellId;
@@ -87,4 +88,6 @@ export function succeed(state: CellState, succession: Succession): void {
       writable.shared = true;
       writable.revision = state.appliedIndex;
     }
+  // Run ids break ties between duplicates, and may have changed.
+  settleHeld(state, []);
 }

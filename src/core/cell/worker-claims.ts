@@ -40,7 +40,7 @@ function mayClaim(state: CellState, module: ModuleRecord, id: string, key: strin
   return (
     module.phase === 'ready' &&
     openNeeds(module) === 0 &&
-    Math.max(module.notBefore, answerDueUntil(module, id, worker)) <= state.now &&
+    Math.max(module.notBefore, answerDueUntil(state, module, id, worker)) <= state.now &&
     admissionProblem(state, module) === '' &&
     workerLacks(worker, module.requirement).length === 0 &&
     workerHasRoom(worker, held, module.requirement) &&

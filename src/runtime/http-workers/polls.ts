@@ -131,7 +131,7 @@ export class Polls {
     const item = planner.planForWorker(replica.state, now, {
       fits: (wanted) =>
         workerHasRoom(worker, held, wanted) && workerLacks(worker, wanted).length === 0,
-      isBarred: (module) => answerDueUntil(module, id, worker) > now,
+      isBarred: (module) => answerDueUntil(replica.state, module, id, worker) > now,
     });
     if (item === undefined) return;
     const module = moduleAt(replica.state, item.run, item.module)!;

@@ -1,84 +1,99 @@
 /**
- * Decides between duplicate runs, which two sides of a partition created for one request. The run
- * that got further continues, and the other one is cancelled. See docs/internals/merges.md.
+ * Brings the runs of a request in line with what is known about it: users' cancels and pauses, and
+ * the progress of duplicates. Doing so again changes nothing. See docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor, hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
-import { mergeRunPauses } from '../rules/pause.ts';
-import { answeredRun, rememberRunOf } from '../state/requests.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { isCancelledAsDuplicate } from '../rules/duplicate-runs.ts';
-import type { CellEvent } from '../spec/types.ts';
+import { holdRun, releaseRun } from '../rules/hold.ts';
+import { applyPause } from '../rules/pause.ts';
 import { sentence } from '../spec/sentences.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import { answeredRun, rememberRunOf } from '../state/requests.ts';
+import {
+  duplicatesOf,
+  endsDuplicates,
+  holderOfRun,
+  isWanted,
+  runsOfKey,
+} from '../state/requests/duplicates.ts';
+import { cancelOf, hasFacts, isAimedAt, recordCancel } from '../state/requests/facts.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { cancelOvertaken, placeInGroup } from './group-order.ts';
 
-/**
- * The progress ranks of duplicate runs. The duplicate with the lower rank is cancelled. If a user
- * cancelled one duplicate, the cancel applies to both.
- */
-const ranks = {
-  lost: 0,
-  queued: 1,
-  started: 2,
-  failedWithEffects: 3,
-  effects: 4,
-  cancelled: 5,
-  succeeded: 6,
-} as const;
-
-/**
- * Ranks a run by its progress.
- * @param duplicate Supplies the `effectful` flags, which a finished run no longer stores.
- */
-function rankOf(state: CellState, run: RunRecord, duplicate: RunRecord): number {
-  if (run.phase === 'succeeded') return ranks.succeeded;
-  if (isCancelledAsDuplicate(state, run)) return ranks.lost;
-  if (run.phase === 'failed')
-    return hasEffects(run, duplicate.spec) ? ranks.failedWithEffects : ranks.lost;
-  if (cancelledFor(run) !== undefined) return ranks.cancelled;
-  if (hasEffects(run)) return ranks.effects;
-  return run.startedAt === 0 ? ranks.queued : ranks.started;
+/** Settles the request of a run that is part of the state, and has just been imported or changed. */
+export function settleRequest(state: CellState, changed: RunRecord, events: CellEvent[]): void {
+  const runs = runsOfKey(state, changed.requestKey);
+  recordCancel(state, changed);
+  for (const run of runs) if (isWanted(run)) cancelIfOver(state, run, events);
+  for (const run of runs) {
+    if (!isRunFinal(run.phase)) applyPause(state, run, events);
+    const holder = holderOfRun(state, run);
+    if (holder !== undefined) holdRun(state, run, holder, events);
+  }
+  for (const run of runs) {
+    if (holderOfRun(state, run) !== undefined || !releaseRun(state, run, events)) continue;
+    cancelOvertaken(state, run, events);
+    placeInGroup(state, run, events);
+  }
+  const answered = answeredRun(state, changed.requestKey);
+  const ranked = [answered ?? changed, ...duplicatesOf(state, answered ?? changed)];
+  ranked.sort((a, b) => rankOf(state, b) - rankOf(state, a));
+  if (ranked[0] !== answered) rememberRunOf(state, ranked[0]!);
 }
 
-/**
- * Compares a run with each of its duplicates, and cancels the one that made less progress.
- * @param run A run that was just imported, or that just succeeded through a merge. It loses a tie.
- */
-export function settleDuplicates(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  for (const other of state.runs.values()) {
-    if (other.requestKey !== run.requestKey || other === run) continue;
-    const wins =
-      rankOf(state, run, other) > rankOf(state, other, run) &&
-      !mutant(state.hooks, 'live-duplicate-continues');
-    const [winner, loser] = wins ? [run, other] : [other, run];
-    if (isRunFinal(loser.phase) || cancelledFor(loser) !== undefined) continue;
-    if (rankOf(state, winner, loser) === ranks.lost) continue;
-    const isUnwanted = rankOf(state, winner, loser) === ranks.cancelled;
-    if (!isUnwanted && !isRunFinal(winner.phase)) mergeRunPauses(state, winner, loser, events);
-    // Clean up only if a user cancelled the request. Otherwise a clean-up such as a rollback would
-    // undo the work of the winning duplicate.
-    const cleansUp = isUnwanted && loser.startedAt !== 0;
-    const hadKey = answeredRun(state, run.requestKey) === loser;
-    cancelRun(state, loser, sentence('duplicate', { run: winner.shortId }), events, cleansUp);
-    if (hadKey) rememberRunOf(state, winner);
+/** Applies the cancels and pauses that have arrived with another cell's tables. */
+export function settleRequests(state: CellState, events: CellEvent[]): void {
+  for (const run of state.runs.values())
+    if (!isRunFinal(run.phase) && (run.paused !== null || hasFacts(state, run.requestKey)))
+      settleRequest(state, run, events);
+}
+
+/** Settles the requests with a held run that the current log entry has changed. */
+export function settleHeld(state: CellState, events: CellEvent[]): void {
+  // The end of one run can end others, so repeat until nothing more happens.
+  for (let seen = -1; seen !== events.length;) {
+    seen = events.length;
+    const changed = [...state.held].filter((pair) =>
+      pair.some((number) => (state.runs.get(number)?.revision ?? Infinity) >= state.appliedIndex),
+    );
+    // Sort by number, because the order of the map differs after a snapshot is restored.
+    for (const [number] of changed.sort(([a], [b]) => a - b))
+      settleRequest(state, state.runs.get(number)!, events);
   }
 }
 
-/**
- * Passes a user's cancel on to the surviving duplicate. After an interrupted merge, a run that this
- * cell cancelled as a duplicate is still live in the other cell, where a user may cancel it.
- */
-export function passOnCancel(
-  state: CellState,
-  own: RunRecord,
-  other: RunRecord,
-  events: CellEvent[],
-): void {
-  if (!isCancelledAsDuplicate(state, own) || rankOf(state, other, own) !== ranks.cancelled) return;
-  const reason = sentence('duplicateCancelled', { reason: cancelledFor(other)! });
-  for (const run of state.runs.values()) {
-    const isLive = !isRunFinal(run.phase) && cancelledFor(run) === undefined;
-    if (isLive && run.requestKey === own.requestKey)
-      cancelRun(state, run, reason, events, run.startedAt !== 0);
+function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const others = duplicatesOf(state, run);
+  const ended = others.find(
+    (other) =>
+      endsDuplicates(other, run) ||
+      (other.phase !== 'failed' && mutant(state.hooks, 'twins-end-each-other')),
+  );
+  if (ended !== undefined && !mutant(state.hooks, 'live-duplicate-continues')) {
+    // A clean-up such as a rollback would undo the work of the other run.
+    const reason = sentence('duplicate', { run: ended.shortId });
+    return cancelRun(state, run, reason, events, false, 'duplicate');
   }
+  const cancel = cancelOf(state, run);
+  if (cancel !== undefined && isAimedAt(state, cancel, run))
+    return cancelRun(state, run, cancel.reason, events, true, 'user');
+  const replaced = others.find(({ cancelCode }) => cancelCode === 'replaced');
+  const reason = cancel?.reason ?? (replaced && cancelledFor(replaced));
+  if (reason === undefined) return;
+  const code = cancel === undefined ? 'replaced' : 'user';
+  cancelRun(
+    state,
+    run,
+    sentence('duplicateCancelled', { reason }),
+    events,
+    run.startedAt !== 0,
+    code,
+  );
+}
+
+/** The request key resolves to the run with the highest rank. */
+function rankOf(state: CellState, run: RunRecord): number {
+  if (run.cancelCode === 'duplicate' || state.held.has(run.number)) return 0;
+  return run.phase === 'succeeded' ? 3 : isWanted(run) ? 2 : 1;
 }

@@ -5,7 +5,7 @@
  * docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor, hasEffects } from '../state/accessors.ts';
+import { hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { groupKeyOf, sortGroup } from '../state/groups.ts';
 import { originOf, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
@@ -14,6 +14,7 @@ import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/st
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { CLOCKS_DIFFER_MS } from './clock-offset.ts';
+import { isWanted } from '../state/requests/duplicates.ts';
 
 /** The level from which triggered runs are ordered by time, and a doubtful order is reported. */
 const CLOCK_ORDER_LEVEL = 6;
@@ -58,15 +59,14 @@ function cancelIfOvertaken(
   by: RunRecord,
   events: CellEvent[],
 ): void {
-  if (isRunFinal(run.phase) || cancelledFor(run) !== undefined) return;
+  if (!isWanted(run) || state.held.has(run.number)) return;
   if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(by)) return;
   const names = { run: by.shortId, group: by.spec.concurrency!.group };
   const seconds = Math.round((by.submittedAt - run.submittedAt) / 1000);
-  const reason =
-    state.level >= CLOCK_ORDER_LEVEL && isOrderDoubtful(state, run, by)
-      ? sentence('overtakenByClock', { ...names, seconds })
-      : sentence('overtaken', names);
-  cancelRun(state, run, reason, events, run.startedAt !== 0);
+  const reason = isOrderDoubtful(state, run, by)
+    ? sentence('overtakenByClock', { ...names, seconds })
+    : sentence('overtaken', names);
+  cancelRun(state, run, reason, events, run.startedAt !== 0, 'replaced');
 }
 
 /**

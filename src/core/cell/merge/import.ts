@@ -62,6 +62,8 @@ import { readWrites, rememberWrites, encodeWrites } from '../state/writes.ts';
 import { settleProgress } from '../triggers/progress.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { overrules } from './waits.ts';
+import { settleRequests } from './duplicates.ts';
+import { deriveFacts } from './released/facts.ts';
 
 /**
  * From this level on, if both merging cells track the same diverged cell, the merge combines their
@@ -214,6 +216,7 @@ function unpack(
     mergeAuditLog(state.audit, readAuditEntries(reader));
     events.push(...mergeTables(state, tables));
     settleProgress(state);
+    if (state.level >= MERGE_FACTS_LEVEL) settleRequests(state, events);
     rememberWrites(state, writes);
     state.sharedRevision = state.appliedIndex;
   } else if (what === 'run') {
@@ -415,6 +418,7 @@ function takeRun(
     migrateRun(run);
     if (own !== undefined && pause === null) run.pauses = null;
   }
+  if (!isReleased && sender.level < MERGE_FACTS_LEVEL) deriveFacts(state, run);
   if (known === undefined) {
     if (!isForgottenDuplicate(state, homes, run.requestKey))
       (isLegacy ? importLegacyRun : isReleased ? importLevel5Run : importRun)(

@@ -15,13 +15,10 @@ import { setOrigins } from '../state/lineage.ts';
 import type { Origin } from '../state/lineage-state.ts';
 import { editModule, editRun } from '../state/mutate.ts';
 import { topologicalOrder } from '../spec/needs.ts';
-import { mergeRunPauses } from '../rules/pause.ts';
-import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import { insertRun } from '../snapshot/restore.ts';
 import { dropRecord } from '../rules/retention.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { isCancelledAsDuplicate, isPreferred, lostTo } from '../rules/duplicate-runs.ts';
 import type { CellEvent } from '../spec/types.ts';
 import {
   failIfValuesDropped,
@@ -30,7 +27,7 @@ import {
   noteModuleRanTwice,
   takeResults,
 } from './shared-run.ts';
-import { passOnCancel, settleDuplicates } from './duplicates.ts';
+import { settleRequest } from './duplicates.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { isOutdated, keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
@@ -49,17 +46,14 @@ export function importRun(
   events: CellEvent[],
   cancelled?: string,
 ): void {
-  const answered = answeredRun(state, run.requestKey);
-  const mayHaveDuplicates = state.requests.has(run.requestKey);
   setOrigins(state, run.number, homes);
   editRun(state, run).turn = isRunFinal(run.phase) ? 0 : lastTurn(state, run);
   insertRun(state, run);
   raiseFences(state, run);
-  if (answered === undefined || isCancelledAsDuplicate(state, answered)) rememberRunOf(state, run);
   if (!isRunFinal(run.phase)) announceLiveRun(state, run, events);
   if (cancelled !== undefined && cancelledFor(run) === undefined)
     cancelRun(state, run, cancelled, events);
-  if (mayHaveDuplicates) settleDuplicates(state, run, events);
+  settleRequest(state, run, events);
   cancelOvertaken(state, run, events);
   placeInGroup(state, run, events);
   maybeEndRun(state, run, events);
@@ -95,12 +89,11 @@ export function mergeRun(
   }
   if (homes.length > 1) setOrigins(state, own.number, homes);
   raiseFences(state, other);
-  passOnCancel(state, own, other, events);
   const hadSucceeded = own.phase === 'succeeded';
   const run = other.phase === 'succeeded' && !hadSucceeded && !overrules(own, other) ? other : own;
   if (run === other) replace(state, own, other, events);
   else combine(state, own, other, events);
-  if (run.phase === 'succeeded' && !hadSucceeded) settleDuplicates(state, run, events);
+  settleRequest(state, run, events);
   cancelOvertaken(state, run, events);
   events.push({ type: 'runAdopted', run: run.number });
 }
@@ -110,7 +103,7 @@ export function mergeRun(
  * Its clean-up modules must then still run.
  */
 function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolean {
-  if (own.phase !== 'cancelled' || own.startedAt !== 0 || isCancelledAsDuplicate(state, own))
+  if (own.phase !== 'cancelled' || own.startedAt !== 0 || own.cancelCode === 'duplicate')
     return false;
   return other.flow !== null && other.startedAt !== 0;
 }
@@ -167,16 +160,13 @@ function combine(state: CellState, own: RunRecord, other: RunRecord, events: Cel
   failIfOverruled(state, own, other, events);
   mergePins(state, own, other, events);
   if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
-  const gaveWay = isCancelledAsDuplicate(state, other);
-  const continues = gaveWay && (isPreferred(state, own) || lostTo(state, other, own));
-  const reason = continues ? undefined : cancelledFor(other);
+  const reason = other.cancelCode === 'duplicate' ? undefined : cancelledFor(other);
   // If both sides cancelled the run, cancel it only once. A second cancel would stop its clean-up
   // modules.
   if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
-    cancelRun(state, own, reason, events, !(gaveWay && isRunFinal(other.phase)));
+    cancelRun(state, own, reason, events, true, other.cancelCode);
     if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
   }
-  if (!isRunFinal(own.phase)) mergeRunPauses(state, own, other, events);
   keepResults(state, own, other, events);
   if (other.summary) failIfValuesDropped(state, own, events);
   maybeEndRun(state, own, events);

@@ -93,10 +93,11 @@ export function reserveForNode(state: CellState, module: ModuleRecord): void {
 }
 
 /**
- * Whether a module's last claim can be reinstated: its limits have free permits, and no claim from
- * another cell has the same fence.
+ * Whether a module's last claim can be reinstated: its run is not held, its limits have free
+ * permits, and no claim from another cell has the same fence.
  */
 export function mayTake(state: CellState, module: ModuleRecord): boolean {
+  if (state.held.has(module.run.number)) return false;
   const { limits } = modulePolicy(specOf(module));
   return limits.every((limit) => hasFreePermit(state, limit)) && !isFenceTaken(state, module.fence);
 }

@@ -36,6 +36,7 @@ import {
   isFinal,
   isRunFinal,
   phaseOrdinal,
+  type CancelCode,
   type CellState,
   type Ending,
   type Expansion,
@@ -52,6 +53,7 @@ import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
+import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -667,9 +669,13 @@ export function cancelRun(
   reason: string,
   events: CellEvent[],
   cleansUp = true,
+  code: CancelCode = '',
 ): void {
   const { flow } = run;
-  const hasTurn = cleansUp && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
+  if (state.level >= MERGE_FACTS_LEVEL) editRun(state, run).cancelCode ||= code;
+  const isHeldBack = run.startedAt === 0 && state.held.has(run.number);
+  const hasTurn =
+    cleansUp && !isHeldBack && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
   const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;
   if (isFirst && !mutant(state.hooks, 'clean-up-cancelled')) {
     const { phase, reason: before } = flow.ending ?? { phase: 'cancelled', reason };
@@ -754,7 +760,7 @@ function cancelModules(state: CellState, run: RunRecord, note: string, events: C
   }
 }
 
-function stopClaims(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
+export function stopClaims(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   for (const fence of liveFences(module)) {
     const session = dropClaim(state, module, fence, false);
     events.push({

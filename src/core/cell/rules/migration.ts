@@ -1,10 +1,11 @@
 /**
- * Converts state from before `TABLES_LEVEL`, when a cell reaches that level or imports from a cell
- * below it. Row ids are derived from the old state, so cells that migrate separately agree on them.
+ * Converts state of a lower level, when a cell's level rises or the cell imports from an older
+ * one. Row ids are derived from the old state, so cells that migrate separately agree on them.
  */
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
+import type { CellEvent } from '../spec/types.ts';
 import { editRun } from '../state/mutate.ts';
 import {
   isRunFinal,
@@ -17,11 +18,32 @@ import { mergeTables } from './table-rows.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import { emptyTable, newRow, type Table } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import { recordCancel } from '../state/requests/facts.ts';
+import { settleHeld, settleRequest } from '../merge/duplicates.ts';
+import { deriveFacts } from '../merge/released/facts.ts';
 
-export function raiseLevel(state: CellState, level: number): void {
+export function raiseLevel(state: CellState, level: number): CellEvent[] {
   const before = state.level;
   state.level = Math.max(before, level);
-  if (before >= TABLES_LEVEL || level < TABLES_LEVEL) return;
+  if (before < TABLES_LEVEL && level >= TABLES_LEVEL) migrateToTables(state);
+  return before < MERGE_FACTS_LEVEL && level >= MERGE_FACTS_LEVEL ? migrateToFacts(state) : [];
+}
+
+function migrateToFacts(state: CellState): CellEvent[] {
+  const events: CellEvent[] = [];
+  for (const run of state.runs.values()) {
+    if (run.pauses !== null || cancelledFor(run) !== undefined)
+      deriveFacts(state, editRun(state, run));
+    recordCancel(state, run);
+  }
+  for (const run of state.runs.values())
+    if (!isRunFinal(run.phase)) settleRequest(state, run, events);
+  settleHeld(state, events);
+  return events;
+}
+
+function migrateToTables(state: CellState): void {
   mergeTables(state, migratedTables(state.drained, state.queuePaused));
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase)) migrateRun(editRun(state, run));

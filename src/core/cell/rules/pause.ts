@@ -6,18 +6,18 @@
 import { PAUSE_KEY, tables } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor } from '../state/accessors.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { clip, editRun } from '../state/mutate.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
-import { mergeTable } from '../tables/merge.ts';
 import { pauseOf, put, putRow, remove, writeOf } from './table-rows.ts';
-import { deleteRows, emptyTable } from '../tables/table.ts';
+import { createRow, deleteRows, emptyTable } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
+import { runsOfKey } from '../state/requests/duplicates.ts';
+import { factsChanged, factValue, pauseOfRun } from '../state/requests/facts.ts';
 
 /** Pauses or resumes a run. If the run is paused several times, the first reason is kept. */
 export function runPause(
@@ -37,6 +37,8 @@ export function runPause(
       events: [],
     };
   if (!on && run.paused === null) return { reply: ok, events: [] };
+  if (state.level >= MERGE_FACTS_LEVEL)
+    return { reply: ok, events: pauseRequest(state, run, command) };
   if (state.level < TABLES_LEVEL) {
     if (on && run.paused !== null) return { reply: ok, events: [] };
     return { reply: ok, events: setPaused(state, run, on ? newPause(state, reason) : null) };
@@ -53,27 +55,33 @@ export function runPause(
   return { reply: ok, events: setPaused(state, run, pauseOf(table)) };
 }
 
-/**
- * Copies the pauses and resumes of `other` to a live run. `other` is a duplicate of the run, or
- * another cell's record of it.
- */
-export function mergeRunPauses(
+/** Writes a pause or a resume to the table `runPauses`, and applies it to the request's runs. */
+function pauseRequest(
   state: CellState,
   run: RunRecord,
-  other: RunRecord,
-  events: CellEvent[],
-): void {
-  if (other.pauses === null || mutant(state.hooks, 'run-pauses-not-merged')) return;
-  const table = (editRun(state, run).pauses ??= emptyTable());
-  mergeTable(table, other.pauses);
-  // If the other side paused the run without having seen its cancellation, drop that pause. It
-  // would block the clean-up modules.
-  if (cancelledFor(run) !== undefined && cancelledFor(other) === undefined)
-    for (const { id } of other.pauses.rows.get(PAUSE_KEY) ?? []) deleteRows(table, PAUSE_KEY, id);
-  events.push(...setPaused(state, run, pauseOf(table)));
+  command: Extract<Command, { type: 'runPause' }>,
+): CellEvent[] {
+  const { requestKey: key } = run;
+  const { reason, at } = run.paused ?? newPause(state, command.reason);
+  const write = `${writeOf(state, command)} ${key}`;
+  if (command.on) createRow(state.tables.runPauses, key, write, factValue(run, reason), at);
+  else deleteRows(state.tables.runPauses, key);
+  if (mutant(state.hooks, 'run-pauses-not-merged')) state.tables.runPauses.tombstones.clear();
+  factsChanged(state, 'runPauses');
+  const events: CellEvent[] = [];
+  for (const one of runsOfKey(state, key))
+    if (!isRunFinal(one.phase)) applyPause(state, one, events);
+  return events;
 }
 
-function setPaused(state: CellState, run: RunRecord, pause: Pause | null): CellEvent[] {
+/** Pauses or resumes a live run, as the table `runPauses` says. */
+export function applyPause(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const pause = pauseOfRun(state, run);
+  if (pause?.at !== run.paused?.at || pause?.reason !== run.paused?.reason)
+    events.push(...setPaused(state, run, pause));
+}
+
+export function setPaused(state: CellState, run: RunRecord, pause: Pause | null): CellEvent[] {
   const on = pause !== null;
   const wasOn = run.paused !== null;
   const writable = editRun(state, run);

@@ -14,6 +14,7 @@ import { rememberIfDuplicate } from './duplicate-runs.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
+import { unindexRun } from '../state/requests/duplicates.ts';
 
 /**
  * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,
@@ -88,6 +89,8 @@ export function dropRecord(state: CellState, run: RunRecord): void {
   dropSource(state, run);
   state.finished.delete(run.number);
   state.runs.delete(run.number);
+  state.held.delete(run.number);
+  unindexRun(state, run);
   forgetOrigin(state, run.number, run.requestKey);
   state.finishedModules -= run.modules.length;
   state.finishedBytes -= run.valuesBytes + run.tailsLength;

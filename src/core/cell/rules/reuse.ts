@@ -44,6 +44,7 @@ export function tryReuse(
   const spec = specOf(module);
   if (!isCached(spec) && run.spec.resumes === undefined) return 'miss';
   if (module.phase !== 'ready' || openNeeds(module) !== 0) return 'miss';
+  if (state.held.has(run.number)) return 'miss';
   if ((aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined) return 'miss';
   if (state.level < LOOKUPS_LEVEL) {
     if (takeEarlier(state, module, events)) return 'ended';

@@ -11,7 +11,7 @@ import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import { joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
 import { touchPipeline } from '../state/duration-history.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';
 import { reclaimId } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
@@ -34,6 +34,9 @@ import { notifyReplaced } from '../notifications/causes.ts';
 import { tokenIdOf } from '../submitter.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
+import { indexRun, runsOfKey } from '../state/requests/duplicates.ts';
+import { hasFacts } from '../state/requests/facts.ts';
+import { settleRequest } from '../merge/duplicates.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -165,6 +168,7 @@ export function submit(
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
   state.runs.set(run.number, run);
+  indexRun(state, run);
   if (state.level >= TABLES_LEVEL) reclaimId(state, run.number);
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);
@@ -190,6 +194,9 @@ export function submit(
   joinGroup(state, run);
   replaceOthers(state, run, events);
   expandFirst(state, run, events);
+  // An interrupted merge may have brought a cancel or a pause without its run.
+  const isKnown = hasFacts(state, requestKey) || runsOfKey(state, requestKey).length > 1;
+  if (isKnown && state.level >= MERGE_FACTS_LEVEL) settleRequest(state, run, events);
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };
 }
 
@@ -216,7 +223,7 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
     if (waits && queue === 'single' && approval !== undefined)
       notifyReplaced(state, other, approval);
     if (waits ? queue === 'single' : cancelInProgress && !isCancelled)
-      cancelRun(state, other, reason, events);
+      cancelRun(state, other, reason, events, true, 'replaced');
   }
 }
 

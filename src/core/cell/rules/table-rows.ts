@@ -149,9 +149,9 @@ const views: Partial<Record<TableName, View>> = {
   },
 };
 
-/** No command writes `epochs`, which nodes of level 5 do not know. */
+/** No command writes the tables that nodes of level 5 do not know. */
 function isWritable(name: string): name is TableName {
-  return isTableName(name) && name !== 'epochs';
+  return isTableName(name) && !['epochs', 'runCancels', 'runPauses'].includes(name);
 }
 
 function isValidKey(name: TableName, key: string): boolean {

@@ -4,7 +4,13 @@ import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-val
 import { FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import { encodeOutcome, readOutcome } from '../spec/outcome-encoding.ts';
 import { textsOf } from '../spec/record-encoding.ts';
-import type { ForeignResult, RunRecord, Writable } from '../state/state.ts';
+import {
+  cancelCodes,
+  type CancelCode,
+  type ForeignResult,
+  type RunRecord,
+  type Writable,
+} from '../state/state.ts';
 import { readTable, encodeTable } from '../tables/snapshot.ts';
 import { encodePins, readPins } from '../images/encoding.ts';
 import { resultKey } from '../rules/foreign-results.ts';
@@ -16,9 +22,11 @@ import { resultKey } from '../rules/foreign-results.ts';
 export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred, startedBy, tokenId, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
-  if (isPlain && startedBy === '' && images.length === 0) return undefined;
+  if (isPlain && startedBy === '' && images.length === 0 && run.cancelCode === '') return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
   const fields = [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
+  if (run.cancelCode !== '')
+    return [...fields, startedBy, encodePins(run), tokenId, run.cancelCode];
   if (tokenId !== '') return [...fields, startedBy, encodePins(run), tokenId];
   if (images.length > 0) return [...fields, startedBy, encodePins(run)];
   return startedBy === '' ? fields : [...fields, startedBy];
@@ -42,8 +50,15 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
   if (reader.remaining > 0) run.startedBy = reader.text();
   if (reader.remaining > 0) run.images = readPins(run, reader.list());
   if (reader.remaining > 0) run.tokenId = reader.text();
+  if (reader.remaining > 0) run.cancelCode = readCancelCode(reader.text());
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
+}
+
+function readCancelCode(text: string): CancelCode {
+  const code = cancelCodes.find((one) => one === text);
+  if (code === undefined) throw damaged(`unknown cancel code ${text}`);
+  return code;
 }
 
 function readResult(run: RunRecord, reader: EncodedReader): ForeignResult {

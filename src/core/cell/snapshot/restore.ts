@@ -7,7 +7,7 @@ import { readCheckpoint } from '../rules/checkpoints.ts';
 import { countUnmet, isDone } from '../state/conditions.ts';
 import { readLogRef } from '../spec/files.ts';
 import { appendItems, expansionOf } from '../state/foreach.ts';
-import { joinGroup, sortGroup } from '../state/groups.ts';
+import { leaveGroup, joinGroup, sortGroup } from '../state/groups.ts';
 import { SkeinError } from '../../../errors.ts';
 import {
   CLAIMS_PER_BATCH_MAX,
@@ -72,6 +72,7 @@ import { readWrites } from '../state/writes.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { isWorkerHolder } from '../../lib/worker-ids.ts';
 import { sessionById } from '../state/accessors.ts';
+import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
 
 /**
  * Restores a cell from a snapshot.
@@ -652,6 +653,12 @@ function derive(state: CellState): void {
     deriveRun(state, run);
     awaitingCopies += run.awaitingCopies;
   }
+  for (const run of state.runs.values()) {
+    const holder = holderOfRun(state, run);
+    if (holder === undefined) continue;
+    state.held.set(run.number, holder.number);
+    leaveGroup(state, run, []);
+  }
   for (const group of state.groups.values()) sortGroup(group);
   if (awaitingCopies !== state.awaitingCopies.size)
     throw damaged('a claim that is waiting for copies does not exist');
@@ -661,6 +668,7 @@ function derive(state: CellState): void {
 }
 
 function deriveRun(state: CellState, run: RunRecord): void {
+  indexRun(state, run);
   for (const module of run.modules) deriveModule(state, run, module);
   const final = isRunFinal(run.phase);
   if (run.source !== null && !final)

@@ -46,6 +46,7 @@
  *      records that it matches modules by them.
  *    - Runs record the `tokenId` that submitted them, and assignments have a `submitter`.
  *    - Nodes may be `roaming`, and a successor records its `earlierLeader`.
+ *    - Runs have a `cancelCode`, and there are the tables `runCancels` and `runPauses`.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.

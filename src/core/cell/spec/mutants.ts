@@ -113,7 +113,7 @@ export const cellMutants = [
   {
     name: 'run-pauses-not-merged',
     rule: 'merges: tables',
-    breaks: 'A merge ignores the pauses and resumes of a run on the other side.',
+    breaks: 'A merge ignores the resumes of a run on the other side.',
   },
   {
     name: 'resent-write-applied',
@@ -124,6 +124,16 @@ export const cellMutants = [
     name: 'foreign-success-dropped',
     rule: 'merges: results',
     breaks: 'A module that succeeded on the other side stays cancelled or skipped.',
+  },
+  {
+    name: 'cancel-not-recorded',
+    rule: 'merges: tables',
+    breaks: "A user's cancel is stored only in the run that it names, and misses its duplicates.",
+  },
+  {
+    name: 'duplicate-not-held',
+    rule: 'merges: duplicates',
+    breaks: 'Two live runs of one request both start modules.',
   },
   {
     name: 'live-duplicate-continues',

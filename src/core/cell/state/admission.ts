@@ -22,6 +22,7 @@ export function queueIsPaused(state: CellState): boolean {
  */
 export function runProblem(state: CellState, run: RunRecord, pending = 0): string {
   if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
+  if (state.held.has(run.number)) return 'the run is waiting for its duplicate';
   if (aheadOf(state, run) !== undefined)
     return 'the run is waiting for another run of its concurrency group';
   if (queuedBehind(state, run) !== undefined)

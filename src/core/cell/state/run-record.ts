@@ -78,6 +78,7 @@ export function* newRunInSlices(
     legacyKeyPrefix: '',
     startedBy: '',
     tokenId: '',
+    cancelCode: '',
     images: [],
     turn: 0,
     deferred: null,

@@ -335,6 +335,13 @@ export interface PinnedImage extends ImagePin {
   readonly users: Set<number>;
 }
 
+/**
+ * Why a run was cancelled: by a user, for a newer run of its group or trigger, or because a
+ * duplicate has ended. The first two apply to its duplicates too. Any other cause is ''.
+ */
+export const cancelCodes = ['', 'user', 'replaced', 'duplicate'] as const;
+export type CancelCode = (typeof cancelCodes)[number];
+
 /** The state of one run, live or finished. */
 export interface RunRecord {
   readonly number: RunNumber;
@@ -377,11 +384,13 @@ export interface RunRecord {
    * display.
    */
   readonly reason: string;
+  /** The cause of the run's first cancel. It is '' below level 6. */
+  readonly cancelCode: CancelCode;
   /** The current pause. It is set if and only if the phase is `paused`. */
   readonly paused: Pause | null;
   /**
    * The pauses and resumes of a live run, stored as a replicated table. `paused` is derived from
-   * this table. Null until the first pause.
+   * this table. Null until the first pause, and from level 6 on, which has the table `runPauses`.
    */
   readonly pauses: Table | null;
   /**
@@ -579,6 +588,10 @@ export interface CellState {
   readonly nodeNames: Map<NodeId, string>;
   /** Live and finished runs, by number, in the order in which they were submitted. */
   readonly runs: Map<RunNumber, RunRecord>;
+  /** Derived: the numbers of the runs that have each request key, in ascending order. */
+  readonly runsByKey: Map<string, readonly RunNumber[]>;
+  /** Derived: the runs that may start nothing, each with its duplicate that is further. */
+  readonly held: Map<RunNumber, RunNumber>;
   /** Derived: the finished runs, in the order in which they ended. */
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
@@ -726,6 +739,8 @@ export function createCell(hooks: CellHooks): CellState {
     groups: new Map(),
     nodeNames: new Map(),
     runs: new Map(),
+    runsByKey: new Map(),
+    held: new Map(),
     finished: new Map(),
     cache: new ResultCache(),
     sources: new Map(),

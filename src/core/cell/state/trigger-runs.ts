@@ -36,14 +36,17 @@ const lastAhead = new WeakMap<RunRecord, RunRecord>();
 /** Returns a run of the same trigger that must end before `run` may start. */
 export function queuedBehind(state: CellState, run: RunRecord): RunRecord | undefined {
   if (run.spec.trigger?.queued !== true || run.startedAt !== 0) return undefined;
+  if (state.held.has(run.number)) return undefined;
   const known = lastAhead.get(run);
-  if (known !== undefined && !isRunFinal(known.phase) && state.runs.get(known.number) === known)
-    return known;
+  const blocks = ({ phase, number }: RunRecord): boolean =>
+    !isRunFinal(phase) && !state.held.has(number);
+  if (known !== undefined && blocks(known) && state.runs.get(known.number) === known) return known;
   const id = triggerIdOf(run);
   if (id === '' || mutant(state.hooks, 'trigger-queue-ignored')) return undefined;
   // A concurrency group orders its own runs. After a merge, a second order could contradict it.
   const ahead = liveRunsOf(state, id).findLast(
     (other) =>
+      blocks(other) &&
       (other.number < run.number || other.startedAt !== 0) &&
       (run.group === null || other.group !== run.group),
   );
@@ -56,6 +59,11 @@ export function announceQueued(state: CellState, ended: RunRecord, events: CellE
   const id = triggerIdOf(ended);
   if (id === '') return;
   for (const run of liveRunsOf(state, id))
-    if (run.spec.trigger!.queued && run.startedAt === 0 && queuedBehind(state, run) === undefined)
+    if (
+      run.spec.trigger!.queued &&
+      run.startedAt === 0 &&
+      !state.held.has(run.number) &&
+      queuedBehind(state, run) === undefined
+    )
       events.push({ type: 'runTurn', run: run.number, runId: run.runId, at: state.now });
 }

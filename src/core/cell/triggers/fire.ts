@@ -239,7 +239,14 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   if (overlap === 'replace')
     for (const other of current.toReversed())
       if (!isRunFinal(other.phase) && cancelledFor(other) === undefined)
-        cancelRun(state, other, sentence('replacedByTrigger', { run: run.shortId }), events);
+        cancelRun(
+          state,
+          other,
+          sentence('replacedByTrigger', { run: run.shortId }),
+          events,
+          true,
+          'replaced',
+        );
   return { reply, events };
 }
 

@@ -84,6 +84,7 @@ export function mayOpen(state: CellState, module: ModuleRecord): boolean {
     isReached(module) &&
     !queueIsPaused(state) &&
     run.paused === null &&
+    !state.held.has(run.number) &&
     aheadOf(state, run) === undefined &&
     queuedBehind(state, run) === undefined &&
     !waitsWithGroup(state, run) &&

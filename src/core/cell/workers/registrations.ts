@@ -3,9 +3,12 @@ import type { WorkerValue } from '../../../records/http-workers.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { holderOf } from '../../lib/worker-ids.ts';
 import { hasLabel, MILLI, type Requirement } from '../spec/matching.ts';
-import type { CellState, ModuleRecord } from '../state/state.ts';
+import type { CellState, ExecutionEnd, ModuleRecord } from '../state/state.ts';
 import type { Version } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
+import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { duplicatesOf } from '../state/requests/duplicates.ts';
+import { moduleName, specOf } from '../state/accessors.ts';
 
 const decoded = new WeakMap<Version, WorkerValue | undefined>();
 
@@ -72,16 +75,41 @@ const ANSWER_WAIT_MS = 3_600_000;
  * Returns the log time until which a worker that sends no fence may still answer for an execution
  * of this module that it lost, or 0. That answer would be mistaken for the result of a new claim.
  */
-export function answerDueUntil(module: ModuleRecord, id: string, worker: WorkerValue): number {
-  if (!worker.sendsNoFence || module.fence === 0) return 0;
-  const holder = holderOf(id);
-  const waitMs = Math.max(
-    worker.silenceMs,
-    module.run.spec.modules[module.template]!.timeoutMs || ANSWER_WAIT_MS,
+export function answerDueUntil(
+  state: CellState,
+  module: ModuleRecord,
+  id: string,
+  worker: WorkerValue,
+): number {
+  if (!worker.sendsNoFence) return 0;
+  if (state.level < MERGE_FACTS_LEVEL) return dueUntil(module, module, id, worker, ['lost']);
+  // To the worker, the same module of a duplicate run is the same work.
+  const name = moduleName(module);
+  const same = duplicatesOf(state, module.run).flatMap(({ modules }) =>
+    modules.filter((one) => one.fence !== one.acceptedFence && moduleName(one) === name),
   );
+  return Math.max(
+    ...[module, ...same].map((one) => dueUntil(one, module, id, worker, ['lost', 'stopped'])),
+  );
+}
+
+/**
+ * @param wanted Supplies the timeout, which a finished run no longer stores.
+ * @param unanswered The ends of a claim after which its worker may still answer.
+ */
+function dueUntil(
+  module: ModuleRecord,
+  wanted: ModuleRecord,
+  id: string,
+  worker: WorkerValue,
+  unanswered: readonly ExecutionEnd[],
+): number {
+  if (module.fence === 0) return 0;
+  const holder = holderOf(id);
+  const waitMs = Math.max(worker.silenceMs, specOf(wanted).timeoutMs || ANSWER_WAIT_MS);
   let until = 0;
   for (const { nodeId, end, code, endedAt } of module.past)
-    if (nodeId === holder && (end === 'lost' || code === 'MODULE_TIMEOUT'))
+    if (nodeId === holder && (unanswered.includes(end) || code === 'MODULE_TIMEOUT'))
       until = Math.max(until, endedAt + waitMs);
   // A claim that was running during a merge has no recorded end.
   const { fence, nodeId, past, startedAt } = module;

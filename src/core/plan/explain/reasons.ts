@@ -234,8 +234,13 @@ function paused({ at, reason }: Pause, now: number): string {
   return `has been paused for ${formatSpan(now - at)}${reason === '' ? '' : ` (${reason})`}`;
 }
 
-/** Returns the reason for a run that is waiting for an earlier run of its trigger or group. */
+/** Returns the reason for a run that is waiting for a duplicate, its trigger or its group. */
 export function groupReason(state: CellState, run: RunRecord): Reason[] {
+  const further = state.runs.get(state.held.get(run.number) ?? 0);
+  if (further !== undefined) {
+    const text = `waiting for run ${further.shortId}, which has the same request key and runs instead`;
+    return [{ code: 'group', text, awaits: 'an earlier run' }];
+  }
   const earlier = queuedBehind(state, run);
   if (earlier !== undefined)
     return [

@@ -12,6 +12,7 @@ import {
 } from '../../cell/workers/registrations.ts';
 import { formatList, formatSpan } from './format.ts';
 import type { Reason } from './reason-code.ts';
+import { runsOfKey } from '../../cell/state/requests/duplicates.ts';
 
 /** Returns how long ago a worker last polled: 0 during a poll, and Infinity if it is not known. */
 export type WorkerOutlook = (worker: string) => number;
@@ -52,8 +53,9 @@ export class WorkerReasons {
 
   /** Returns why no worker takes a module, assuming that nothing else blocks it. */
   of(module: ModuleRecord, now: number): Reason | undefined {
-    // Only a module that has been claimed before can be barred from a worker.
-    if (module.fence !== 0) return this.#reason(module, now);
+    // Only a module that has been claimed before, perhaps in a duplicate run, can be barred.
+    if (module.fence !== 0 || runsOfKey(this.#state, module.run.requestKey).length > 1)
+      return this.#reason(module, now);
     const { key } = module.requirement;
     if (!this.#known.has(key)) this.#known.set(key, this.#reason(module, now));
     return this.#known.get(key);
@@ -66,9 +68,13 @@ export class WorkerReasons {
       ([, worker]) => workerLacks(worker, requirement).length === 0,
     );
     if (fitting.length === 0) return unfitWorkersReason(this.#state, requirement);
-    const allowed = fitting.filter(([id, worker]) => answerDueUntil(module, id, worker) <= now);
+    const allowed = fitting.filter(
+      ([id, worker]) => answerDueUntil(this.#state, module, id, worker) <= now,
+    );
     if (allowed.length === 0) {
-      const dueAt = Math.min(...fitting.map(([id, worker]) => answerDueUntil(module, id, worker)));
+      const dueAt = Math.min(
+        ...fitting.map(([id, worker]) => answerDueUntil(this.#state, module, id, worker)),
+      );
       const text = `waiting for another ${subject}, or for ${formatSpan(dueAt - now)}: ${namesOf(fitting)} lost the module, and may still send its result`;
       return { code: 'silent', text };
     }

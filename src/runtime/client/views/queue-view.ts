@@ -80,6 +80,7 @@ export function queueView(state: CellState, now: number): QueueView {
 }
 
 function waitingCause(state: CellState, run: RunRecord): Pick<WaitingRun, 'behind' | 'wait'> {
+  if (state.held.has(run.number)) return {};
   const { trigger, concurrency } = run.spec;
   const earlier = queuedBehind(state, run);
   if (earlier !== undefined)

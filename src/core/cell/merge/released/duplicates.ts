@@ -4,7 +4,7 @@
  */
 import { cancelledFor, hasEffects } from '../../state/accessors.ts';
 import { cancelRun } from '../../rules/finish.ts';
-import { mergeRunPauses } from '../../rules/pause.ts';
+import { mergeRunPauses } from './pauses.ts';
 import { answeredRun, rememberRunOf } from '../../state/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { isCancelledAsDuplicate } from '../../rules/duplicate-runs.ts';

@@ -15,7 +15,7 @@ import { setOrigins } from '../../state/lineage.ts';
 import type { Origin } from '../../state/lineage-state.ts';
 import { editModule, editRun } from '../../state/mutate.ts';
 import { topologicalOrder } from '../../spec/needs.ts';
-import { mergeRunPauses } from '../../rules/pause.ts';
+import { mergeRunPauses } from './pauses.ts';
 import { answeredRun, rememberRunOf } from '../../state/requests.ts';
 import { insertRun } from '../../snapshot/restore.ts';
 import { dropRecord } from '../../rules/retention.ts';

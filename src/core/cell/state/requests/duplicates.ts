@@ -1,0 +1,120 @@
+/**
+ * Compares duplicate runs, which two sides of a partition created for one request. Nothing here
+ * depends on which cell asks. See docs/internals/merges.md.
+ */
+import { mutant } from '../../../lib/mutants.ts';
+import { uuidV7Time } from '../../../lib/uuid-v7.ts';
+import { MERGE_FACTS_LEVEL } from '../../spec/level.ts';
+import { REQUEST_KEYS_MAX } from '../../spec/limits.ts';
+import { isRejected } from '../../waits/status.ts';
+import { cancelledFor, hasEffects, moduleName, specOf } from '../accessors.ts';
+import {
+  countOf,
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state.ts';
+import { publicIdOf } from '../lineage.ts';
+
+export function indexRun({ runsByKey }: CellState, { requestKey, number }: RunRecord): void {
+  const numbers = new Set(runsByKey.get(requestKey)).add(number);
+  runsByKey.set(
+    requestKey,
+    [...numbers].sort((a, b) => a - b),
+  );
+}
+
+export function unindexRun({ runsByKey }: CellState, { requestKey, number }: RunRecord): void {
+  const rest = (runsByKey.get(requestKey) ?? []).filter((other) => other !== number);
+  if (rest.length === 0) runsByKey.delete(requestKey);
+  else runsByKey.set(requestKey, rest);
+}
+
+/** Returns the live and finished runs that have a request key. */
+export function runsOfKey({ runsByKey, runs }: CellState, key: string): RunRecord[] {
+  return (runsByKey.get(key) ?? []).flatMap((number) => runs.get(number) ?? []);
+}
+
+/** The keys of live runs are not evicted, so this many may be older than a forgotten key. */
+const OVERDUE_KEYS_MAX = REQUEST_KEYS_MAX / 10;
+
+/**
+ * Whether an event belongs to an earlier request, whose key was forgotten and then used for `run`.
+ * @param submittedAt When the run of the event was accepted.
+ * @param at When the event happened.
+ */
+export function isEarlierUse(
+  { requests }: CellState,
+  submittedAt: number,
+  at: number,
+  run: RunRecord,
+): boolean {
+  if (requests.size < REQUEST_KEYS_MAX || at > run.submittedAt) return false;
+  // A forgotten key with a timestamp is refused, so it is never used again.
+  if (uuidV7Time(run.requestKey) !== undefined) return false;
+  if ((requests.get(run.requestKey)?.at ?? Infinity) <= submittedAt) return false;
+  let older = 0;
+  for (const { time } of requests.values()) if (time < submittedAt) older++;
+  return older <= OVERDUE_KEYS_MAX;
+}
+
+/** Returns the other runs of a run's request. */
+export function duplicatesOf(state: CellState, run: RunRecord): RunRecord[] {
+  const precedes = (one: RunRecord, other: RunRecord): boolean =>
+    isRunFinal(one.phase) && isEarlierUse(state, one.submittedAt, one.finishedAt, other);
+  return runsOfKey(state, run.requestKey).filter(
+    (other) => other !== run && !precedes(other, run) && !precedes(run, other),
+  );
+}
+
+/** Whether a run is live and has not been cancelled. */
+export function isWanted(run: RunRecord): boolean {
+  return !isRunFinal(run.phase) && cancelledFor(run) === undefined;
+}
+
+/** Returns 2 if a module has succeeded, 1 if it has ever started, and otherwise 0. */
+function progressOf({ phase, fence, acceptedFence }: ModuleRecord): number {
+  return phase === 'succeeded' ? 2 : Math.sign(fence + acceptedFence);
+}
+
+function effectsOf({ modules }: RunRecord): number {
+  return modules.reduce((sum, one) => sum + (specOf(one).effectful ? progressOf(one) : 0), 0);
+}
+
+/** Orders runs with the furthest first. */
+function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
+  return (
+    effectsOf(b) - effectsOf(a) ||
+    countOf(b, 'succeeded') - countOf(a, 'succeeded') ||
+    Math.sign(b.startedAt) - Math.sign(a.startedAt) ||
+    (publicIdOf(state, a.number) < publicIdOf(state, b.number) ? -1 : 1)
+  );
+}
+
+/** Computes the run for which `run` is held, which `state.held` caches. */
+export function holderOfRun(state: CellState, run: RunRecord): RunRecord | undefined {
+  if (state.level < MERGE_FACTS_LEVEL || !isWanted(run)) return undefined;
+  const [furthest] = runsOfKey(state, run.requestKey)
+    .filter(isWanted)
+    .sort((a, b) => byProgress(state, a, b));
+  return furthest === run || mutant(state.hooks, 'duplicate-not-held') ? undefined : furthest;
+}
+
+/**
+ * Whether a run has ended in a way that leaves nothing for a duplicate to do. A merge can overrule
+ * a failure, so a failure counts only if the duplicate would repeat an effect or a rejected approval.
+ * @param duplicate By default, one that has not started.
+ */
+export function endsDuplicates(run: RunRecord, duplicate?: RunRecord): boolean {
+  if (run.phase !== 'failed') return run.phase === 'succeeded';
+  if (run.modules.some(isRejected)) return true;
+  if (duplicate === undefined) return hasEffects(run);
+  const effects = duplicate.modules.filter((module) => specOf(module).effectful);
+  const reached = new Map(effects.map((module) => [moduleName(module), progressOf(module)]));
+  return run.modules.some(
+    (module) =>
+      reached.has(specOf(module).name) &&
+      progressOf(module) > (reached.get(moduleName(module)) ?? 0),
+  );
+}
