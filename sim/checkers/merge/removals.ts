@@ -45,7 +45,7 @@ export class RemovalChecker implements Checker {
     const { node, cell, command, events, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    if (command?.type === 'removeRun' || command?.type === 'retire')
+    if (command?.type !== 'adopt')
       for (const event of events) {
         const run = event.type === 'runRetired' && this.#seen.get(`${cell} ${event.run}`);
         if (run) this.#removed({ ...run, ...positionOf(applied), level: state.level });
