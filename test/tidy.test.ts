@@ -381,3 +381,15 @@ test('the README starts with the two commands', () => {
   assert.match(readme, /^npm ci && npm run demo/m);
   assert.match(readme, /^npm ci && npm test/m);
 });
+
+test('no current rule parses a stored sentence', () => {
+  // These display text, replay released levels, or convert the text that those levels stored.
+  const readers =
+    /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/note-codes\.ts)/;
+  const rules = sources.filter(
+    ({ file }) => /^src\/(?:core|runtime)\//.test(file) && !readers.test(file),
+  );
+  const parses =
+    /\b(?:beginsAs|valuesIn|warningIn)\b|\b(?:note|reason)\??\.(?:startsWith|endsWith|includes|indexOf|match|split)\(|\.(?:test|exec)\([\w.]*\b(?:note|reason)\)/;
+  assert.deepEqual(linesWith(rules, parses), []);
+});

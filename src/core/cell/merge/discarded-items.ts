@@ -1,9 +1,10 @@
 /** Reports the work that a merge cannot record, because two `foreach` lists differ in length. */
-import { NOTE_LENGTH_MAX } from '../spec/limits.ts';
 import { sentence } from '../spec/sentences.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
-import { clip, editModule } from '../state/mutate.ts';
+import { clip, setNote } from '../state/mutate.ts';
+import { hasNoteCode } from '../state/note-codes.ts';
+import { withWarning } from '../state/note-warnings.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 
 const DISCARDED_ITEMS_LEVEL = 6;
@@ -21,21 +22,30 @@ export function warnOfDiscardedItems(
   other: RunRecord,
 ): void {
   if (state.level < DISCARDED_ITEMS_LEVEL) return;
+  if (warningFor(template, other) === undefined) return;
+  const noted = notedFor(template);
+  // The same run may be merged twice, so all warnings for one note are added at once.
+  if (hasNoteCode(noted, 'itemsDiscarded')) return;
+  for (const index of template.run.expansions.keys()) {
+    const each = template.run.modules[index]!;
+    const warning = notedFor(each) === noted ? warningFor(each, other) : undefined;
+    if (warning !== undefined) setNote(state, noted, withWarning(noted, warning, 'itemsDiscarded'));
+  }
+}
+
+function notedFor(template: ModuleRecord): ModuleRecord {
+  const source = isFinal(template.phase) ? undefined : specOf(template).foreach?.source;
+  return source !== undefined && 'module' in source
+    ? template.run.modules[source.module]!
+    : template;
+}
+
+function warningFor(template: ModuleRecord, other: RunRecord): string | undefined {
   const { run, index } = template;
   const [ours, theirs] = [run.expansions.get(index), other.expansions.get(index)];
-  if (ours === undefined || theirs === undefined || ours.count === theirs.count) return;
+  if (ours === undefined || theirs === undefined || ours.count === theirs.count) return undefined;
   const count = itemsOf(other, theirs).filter(({ startedAt }) => startedAt !== 0).length;
-  if (count === 0) return;
-  const { name, foreach } = specOf(template);
-  const source = isFinal(template.phase) ? undefined : foreach?.source;
-  const noted = source !== undefined && 'module' in source ? run.modules[source.module]! : template;
-  const module = clip(name, NAME_SHOWN_MAX);
-  const warning = sentence('itemsDiscarded', { module, count, total: theirs.count });
-  // The same run may be merged twice.
-  if (noted.note.endsWith(warning)) return;
-  const room = NOTE_LENGTH_MAX - sentence('withWarning', { note: '', warning }).length;
-  editModule(state, noted).note =
-    noted.note === ''
-      ? sentence('warning', { warning })
-      : sentence('withWarning', { note: clip(noted.note, room), warning });
+  if (count === 0) return undefined;
+  const module = clip(specOf(template).name, NAME_SHOWN_MAX);
+  return sentence('itemsDiscarded', { module, count, total: theirs.count });
 }

@@ -15,7 +15,7 @@ import { isOutdated } from '../rules/foreign-results.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
 import { TABLES_LEVEL } from '../spec/level.ts';
-import { dropClaim, editModule, keepPast, setOutcome } from '../state/mutate.ts';
+import { dropClaim, editModule, setNote, keepPast, setOutcome } from '../state/mutate.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import {
   isFinal,
@@ -250,7 +250,7 @@ function take(
   writable.startedAt = theirs.startedAt;
   if (theirs.cacheKey !== '' && theirs.phase === 'succeeded' && !state.cache.has(theirs.cacheKey))
     giveKey(state, module, theirs.cacheKey);
-  const note = theirs.phase === 'failed' ? theirs.note : specOf(module).effectful ? '' : elsewhere;
+  const note = theirs.phase === 'failed' ? theirs : specOf(module).effectful ? '' : elsewhere;
   endModule(state, module, theirs.phase, note, events);
 }
 
@@ -315,5 +315,5 @@ export function noteModuleRanTwice(
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
   if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;
   const name = state.nodeNames.get(theirs.nodeId as NodeId) ?? fallbackName(theirs.nodeId);
-  editModule(state, module).note = sentence('ranTwice', { node: name });
+  setNote(state, module, sentence('ranTwice', { node: name }));
 }

@@ -43,7 +43,7 @@ export function takeWait(
   }
   setWaitOutcome(state, module, outcome);
   editModule(state, module).startedAt = theirs.startedAt;
-  endModule(state, module, phase, theirs.note, events);
+  endModule(state, module, phase, theirs, events);
 }
 
 function endingCounts(

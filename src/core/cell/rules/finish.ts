@@ -54,6 +54,7 @@ import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -79,7 +80,7 @@ export function endModule(
   state: CellState,
   module: ModuleRecord,
   phase: ModulePhase,
-  note: string,
+  note: Note,
   events: CellEvent[],
 ): void {
   closeModule(state, module, phase, note, events);
@@ -105,12 +106,12 @@ function closeModule(
   state: CellState,
   module: ModuleRecord,
   phase: ModulePhase,
-  note: string,
+  note: Note,
   events: CellEvent[],
 ): void {
   assert(isFinal(phase) && !isFinal(module.phase), 'a module must end exactly once');
   assert(module.session === 0, 'a final module must not have a live claim');
-  setPhase(state, module, phase, withFailedValuesWarning(state, module, phase, note));
+  setPhase(state, module, phase, withFailedValuesWarning(state, module, phase, coded(note)));
   const writable = editModule(state, module);
   writable.finishedAt = state.now;
   writable.notBefore = 0;
@@ -218,7 +219,7 @@ function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]
 const DEPENDENCY_NOTES_LEVEL = 5;
 
 /** Returns the final phase and the note for a module that will not run. */
-function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', string] {
+function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', Note] {
   const { run } = module;
   const { ending, statuses: standings } = run.flow!;
   if (ending !== null) return ['cancelled', endingNote(ending)];
@@ -240,9 +241,15 @@ function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancel
   if (condition !== undefined && !isLeftOut && !isStopped)
     return [
       'skipped',
-      sentence('conditionFalseWithText', { condition: condition.written ?? condition.text }),
+      conditionFalse(
+        sentence('conditionFalseWithText', { condition: condition.written ?? condition.text }),
+      ),
     ];
   return ['skipped', dependencyNote(run.modules[lacking!]!)];
+}
+
+function conditionFalse(note: string): Note {
+  return { note, noteCodes: NOTE_CODES.conditionFalse };
 }
 
 function dependencyNote(need: ModuleRecord): string {
@@ -383,7 +390,7 @@ export function expandAs(
   run.flow?.answers.set(template.index, ALL_STATUSES_MASK);
   for (const item of itemsOf(run, expansion)) {
     if (skipped[item.item]) {
-      closeModule(state, item, 'skipped', sentence('conditionFalse'), events);
+      closeModule(state, item, 'skipped', conditionFalse(sentence('conditionFalse')), events);
       expansion.open--;
     } else if (restPhase(item) === 'waiting') {
       setPhase(state, item, 'waiting', '');
@@ -537,7 +544,7 @@ function endItems(
   state: CellState,
   template: ModuleRecord,
   phase: 'skipped' | 'cancelled',
-  note: string,
+  note: Note,
   events: CellEvent[],
 ): void {
   const expansion = template.run.expansions.get(template.index);

@@ -171,7 +171,7 @@ function addEndedItems(state: CellState, template: ModuleRecord, count: number):
   const expansion = appendItems(run, template, count);
   run.counts[phaseOrdinal.ready]! += count;
   for (const item of itemsOf(run, expansion)) {
-    setPhase(state, item, template.phase === 'skipped' ? 'skipped' : 'cancelled', template.note);
+    setPhase(state, item, template.phase === 'skipped' ? 'skipped' : 'cancelled', template);
     editModule(state, item).finishedAt = template.finishedAt;
   }
   expansion.open = 0;

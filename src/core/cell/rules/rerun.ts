@@ -28,13 +28,13 @@ import {
   type Writable,
 } from '../state/state.ts';
 import type { Command, ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
-import { beginsAs } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { REPEATS_LEVEL } from '../cache/bypass.ts';
 import { withGuardedEffects } from './rerun/effects.ts';
 import { withRepeats } from './rerun/repeats.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
+import { hasNoteCode } from '../state/note-codes.ts';
 
 type Rerun = Extract<Command, { type: 'rerun' }>;
 
@@ -267,10 +267,14 @@ function takeItems(
   if (isAnswered) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;
-    if (isAnswered && source.phase === 'skipped' && beginsAs(source.note, 'conditionFalse')) {
+    if (isAnswered && source.phase === 'skipped' && hasNoteCode(source, 'conditionFalse')) {
       const module = run.modules[expansion.first + item]!;
       setPhase(run, module, 'skipped');
-      Object.assign(module, { finishedAt: run.submittedAt, note: source.note });
+      Object.assign(module, {
+        finishedAt: run.submittedAt,
+        note: source.note,
+        noteCodes: source.noteCodes,
+      });
       expansion.open--;
       continue;
     }

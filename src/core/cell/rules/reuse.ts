@@ -27,6 +27,7 @@ import { getsTypes } from '../spec/python/number-types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { queuedBehind } from '../state/trigger-runs.ts';
 import type { Lookup } from '../spec/commands.ts';
+import { hasNoteCode, NOTE_CODES, type Note } from '../state/note-codes.ts';
 
 /**
  * Completes a ready module from the run that its run resumes, or from the cache if there is a result
@@ -145,7 +146,8 @@ function endWithEarlier(
   const message = sentence('effectNotRepeated', { run: module.run.spec.resumes!.run });
   start(state, module);
   setOutcome(state, module, ownFailure('MODULE_SPAWN', message), 0);
-  endModule(state, module, 'failed', message, events);
+  const note = { note: message, noteCodes: NOTE_CODES.effectNotRepeated };
+  endModule(state, module, 'failed', note, events);
   maybeEndRun(state, module.run, events);
   return true;
 }
@@ -224,13 +226,13 @@ export function cachedNote(state: CellState, { run, reusedFrom }: ModuleRecord):
 }
 
 /** Warns if a Python function's result has integers that it may have returned as floats. */
-function reuseNote(state: CellState, module: ModuleRecord, source: ModuleRecord): string {
+function reuseNote(state: CellState, module: ModuleRecord, source: ModuleRecord): Note {
   const note = cachedNote(state, source);
   if (!getsTypes(module.run.spec, specOf(module))) return note;
   const warning = sentence('untypedResult');
-  const isUntyped = source.run.spec.keepsTypes !== true || source.note.includes(warning);
+  const isUntyped = source.run.spec.keepsTypes !== true || hasNoteCode(source, 'untypedResult');
   return isUntyped && hasInteger(source.outcome!.values)
-    ? sentence('withWarning', { note, warning })
+    ? { note: sentence('withWarning', { note, warning }), noteCodes: NOTE_CODES.untypedResult }
     : note;
 }
 

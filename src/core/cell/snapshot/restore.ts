@@ -73,6 +73,7 @@ import { nextWave, restPhase } from '../state/waves.ts';
 import { isWorkerHolder } from '../../lib/worker-ids.ts';
 import { sessionById } from '../state/accessors.ts';
 import { holderOfRun, indexRun } from '../state/requests/duplicates.ts';
+import { codesOfOldNote } from '../state/note-codes.ts';
 
 /**
  * Restores a cell from a snapshot.
@@ -574,8 +575,11 @@ function readModule(
   }
   const memoryRaised = reader.remaining > 0 ? reader.count() : 0;
   if (memoryRaised > 0) raiseMemory(module, memoryRaised);
-  if (reader.remaining > 0)
-    writable.workerClaim = readWorkerClaim(new EncodedReader(reader.list(), 'claim of a worker'));
+  const claim = reader.remaining > 0 ? reader.listOrNull() : null;
+  if (claim !== null)
+    writable.workerClaim = readWorkerClaim(new EncodedReader(claim, 'claim of a worker'));
+  writable.noteCodes =
+    reader.remaining > 0 ? reader.count() : codesOfOldNote(module.phase, module.note);
   reader.end();
 }
 

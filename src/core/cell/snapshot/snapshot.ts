@@ -37,6 +37,7 @@ import { encodeTables } from '../tables/snapshot.ts';
 import { encodeWrites } from '../state/writes.ts';
 
 export { fromPieces, fromSections } from './restore.ts';
+import { areCodesStored } from '../state/note-codes.ts';
 
 export interface RunSection {
   readonly run: RunNumber;
@@ -210,6 +211,7 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
     module.fence === 0 &&
     module.outcome === null &&
     module.note === '' &&
+    module.noteCodes === 0 &&
     module.startedAt === 0 &&
     module.finishedAt === 0 &&
     module.readyAt === 0 &&
@@ -262,14 +264,19 @@ function encodeModule(module: ModuleRecord, numberOf: (node: NodeId) => number):
  * Encodes the optional trailing fields of a module. They are all absent below level 2, and
  * `memoryRaised` is absent below level 3, so that older versions can read the snapshot.
  */
-function restPlain({ readyAt, past, memoryRaised, workerClaim }: ModuleRecord): EncodedValue[] {
-  if (workerClaim !== null) {
-    const { key, inputsHash, logBytes, logTail, logReport } = workerClaim;
-    const claim = [key, inputsHash, logBytes, logTail, logReport];
-    return [readyAt, past.map(pastPlain), memoryRaised, claim];
-  }
+function restPlain(module: ModuleRecord): EncodedValue[] {
+  const { readyAt, past, memoryRaised, noteCodes } = module;
+  const claim = workerClaimPlain(module);
+  if (areCodesStored(module)) return [readyAt, past.map(pastPlain), memoryRaised, claim, noteCodes];
+  if (claim !== null) return [readyAt, past.map(pastPlain), memoryRaised, claim];
   if (readyAt === 0 && past.length === 0 && memoryRaised === 0) return [];
   return [readyAt, past.map(pastPlain), ...(memoryRaised === 0 ? [] : [memoryRaised])];
+}
+
+function workerClaimPlain({ workerClaim }: ModuleRecord): EncodedValue {
+  if (workerClaim === null) return null;
+  const { key, inputsHash, logBytes, logTail, logReport } = workerClaim;
+  return [key, inputsHash, logBytes, logTail, logReport];
 }
 
 function pastPlain(execution: PastExecution): EncodedValue {

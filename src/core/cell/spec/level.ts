@@ -62,6 +62,7 @@
  *      commands are split with `commandPart`, and large results of HTTP workers travel in base64.
  *    - Runs have `keepsTypes` and `typedParams`, lists and assigned items have `types`, and Python
  *      functions report the types of an output NAME as the output `#types:NAME`.
+ *    - Modules store `noteCodes` beside their notes.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
  */
 export const LEVEL = 6;

@@ -31,6 +31,7 @@ import {
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
 import { sessionById } from './accessors.ts';
 import { PACKS_LEVEL } from '../spec/level.ts';
+import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
@@ -60,7 +61,7 @@ export function setPhase(
   state: CellState,
   module: ModuleRecord,
   phase: ModulePhase,
-  note: string,
+  note: Note,
 ): void {
   const { counts } = module.run;
   counts[phaseOrdinal[module.phase]]!--;
@@ -73,7 +74,17 @@ export function setPhase(
   if (phase === 'ready' && keepsTimes(state)) writable.readyAt = state.now;
   if (module.workerClaim !== null && isFinal(phase)) endWorkerClaim(state, module, phase);
   writable.phase = phase;
-  writable.note = clip(note, NOTE_LENGTH_MAX);
+  writeNote(state, writable, coded(note));
+}
+
+/** Replaces a module's note and its codes. */
+export function setNote(state: CellState, module: ModuleRecord, note: Note): void {
+  writeNote(state, editModule(state, module), coded(note));
+}
+
+function writeNote({ level }: CellState, module: Writable<ModuleRecord>, given: CodedNote): void {
+  module.noteCodes = codesToKeep(level, module.phase, given);
+  module.note = clip(given.note, NOTE_LENGTH_MAX);
 }
 
 /** Drops the record of a worker's claim, but keeps the log of an execution that is cancelled. */

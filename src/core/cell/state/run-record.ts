@@ -195,6 +195,7 @@ export function newModule(
     staleFence: 0,
     inputsMissed: 0,
     note: '',
+    noteCodes: 0,
     checkpoint: null,
     cacheKey: '',
     reusedFrom: 0,

@@ -259,6 +259,8 @@ export interface ModuleRecord {
   readonly inputsMissed: number;
   /** Why the module is in this phase, or ''. Pass it through `shownNote` for display. */
   readonly note: string;
+  /** The facts in `note` that rules depend on. See `note-codes.ts`. */
+  readonly noteCodes: number;
   /**
    * The checkpoint that the next execution resumes from, or null. A failed or cancelled module keeps
    * it for a rerun.

@@ -7,11 +7,11 @@ import type { ResumedModule } from '../../../../records/run.ts';
 import type { Slice } from '../../../lib/slice.ts';
 import { orderInSlices } from '../../spec/needs.ts';
 import type { SpecProblem } from '../../spec/run-spec.ts';
-import { beginsAs } from '../../spec/sentences.ts';
 import type { RunSpec } from '../../spec/types.ts';
 import { CANCELLED, FAILURE } from '../../state/conditions.ts';
 import { producersOf } from '../../state/foreach.ts';
 import type { ModuleRecord, RunRecord } from '../../state/state.ts';
+import { hasNoteCode } from '../../state/note-codes.ts';
 
 /**
  * Returns the spec of a rerun, with such modules in `resumes`.
@@ -48,7 +48,7 @@ export function* withGuardedEffects(
     if (!effectful || isAsked || cleansUp || isTaken(position)) continue;
     const isMissing = (one: ModuleRecord): boolean =>
       !named.has(one.index) &&
-      (beginsAs(one.note, 'effectNotRepeated') ||
+      (hasNoteCode(one, 'effectNotRepeated') ||
         (one.item === -1 && (one.phase === 'cancelled' || (one.phase === 'skipped' && follows))));
     if (promised.has(position) && producers.some(isMissing)) return missingResult(name, before);
     if (needs.every(isTaken) || !producers.some(({ phase }) => phase === 'succeeded')) continue;

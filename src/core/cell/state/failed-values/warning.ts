@@ -1,7 +1,6 @@
 /** Warns in a module's note when `failed-values` is not set although it makes a difference. */
 import { scriptOf } from '../../../../records/actions.ts';
-import { NOTE_LENGTH_MAX } from '../../spec/limits.ts';
-import { beginsAs, sentence, valuesIn } from '../../spec/sentences.ts';
+import { sentence } from '../../spec/sentences.ts';
 import type { ModulePhase } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
 import { countingNeeds } from '../conditions.ts';
@@ -9,37 +8,35 @@ import { hasValues, producersOf } from '../foreach.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../state.ts';
 import { ALIGNED_VALUES_LEVEL, isCleanup, omitsFailedValues } from './rule.ts';
 import { clip } from '../mutate.ts';
+import { withWarning } from '../note-warnings.ts';
+import { hasNoteCode, type CodedNote } from '../note-codes.ts';
 
-/** These lengths leave room for the whole warning in a note. */
+/** This leaves room for the whole warning in a note. */
 const DIFFERENCES_LENGTH_MAX = 120;
-const SEPARATOR_LENGTH = sentence('withWarning', { note: '', warning: '' }).length;
 
 /** Returns the note of a module that is about to end. A `foreach` module warns for all its items. */
 export function withFailedValuesWarning(
   { level }: CellState,
   module: ModuleRecord,
   phase: ModulePhase,
-  note: string,
-): string {
+  note: CodedNote,
+): CodedNote {
   if (level < ALIGNED_VALUES_LEVEL || module.run.flow === null || module.item !== -1) return note;
   const spec = specOf(module);
   const hasRead =
     phase === 'skipped'
-      ? spec.condition?.open === true && beginsAs(note, 'conditionFalse')
+      ? spec.condition?.open === true && hasNoteCode(note, 'conditionFalse')
       : phase !== 'cancelled';
   if (!hasRead || spec.failedValues !== undefined) return note;
   const failed = countingNeeds(spec).filter((need) => hasFailed(module.run.modules[need]!));
   // A note that a merge brings may have the warning already.
-  if (failed.length === 0 || valuesIn(note, 'failedValuesUnset') !== undefined) return note;
+  if (failed.length === 0 || hasNoteCode(note, 'failedValuesUnset')) return note;
   const reads = valueReaderOf(module, phase !== 'skipped');
   const differences = failed.filter(reads).flatMap((need) => differenceOf(module, need) ?? []);
   if (differences.length === 0) return note;
   const shown = clip(differences.join(', and '), DIFFERENCES_LENGTH_MAX);
   const warning = sentence('failedValuesUnset', { differences: shown });
-  const start = clip(note, NOTE_LENGTH_MAX - SEPARATOR_LENGTH - warning.length);
-  return note === ''
-    ? sentence('warning', { warning })
-    : sentence('withWarning', { note: start, warning });
+  return withWarning(note, warning, 'failedValuesUnset');
 }
 
 function hasFailed({ phase }: ModuleRecord): boolean {
