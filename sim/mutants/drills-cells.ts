@@ -36,6 +36,7 @@ import { cancelResent } from '../scenarios/cancel-resent.ts';
 import { publishedApart } from '../scenarios/published-apart.ts';
 import { groupApart } from '../scenarios/group-apart.ts';
 import { overtakenApart } from '../scenarios/overtaken-apart.ts';
+import { duplicateHeld } from '../scenarios/duplicate-held.ts';
 import { duplicateApart } from '../scenarios/duplicate-apart.ts';
 import { takeoverKeepsId } from '../scenarios/takeover-keeps-id.ts';
 import { modulesOf } from '../runner/stage.ts';
@@ -111,6 +112,7 @@ export const cellDrills = {
   groupApart,
   overtakenApart,
   duplicateApart,
+  duplicateHeld,
   takeoverKeepsId,
   replacedInTurn,
 };

@@ -242,6 +242,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'foreign-success-dropped', invariants: ['S48'], drill: 'publishedApart', seed: '1' },
   { mutant: 'imported-run-goes-last', invariants: ['S49'], drill: 'groupApart', seed: '1' },
   { mutant: 'overtaken-run-continues', invariants: ['S49'], drill: 'overtakenApart', seed: '1' },
+  { mutant: 'cancel-not-recorded', invariants: ['S102'], drill: 'duplicateHeld', seed: '1' },
+  { mutant: 'duplicate-not-held', invariants: ['S106'], drill: 'duplicateHeld', seed: '1' },
   { mutant: 'live-duplicate-continues', invariants: ['S50'], drill: 'duplicateApart', seed: '1' },
   { mutant: 'key-from-run-id', invariants: ['S51'], drill: 'duplicateApart', seed: '1' },
   { mutant: 'commit-mark-ignored', invariants: ['S44'], drill: 'takeoverKeepsId', seed: '1' },

@@ -52,6 +52,7 @@ import { cancelResent } from './cancel-resent.ts';
 import { publishedApart } from './published-apart.ts';
 import { groupApart } from './group-apart.ts';
 import { overtakenApart } from './overtaken-apart.ts';
+import { duplicateHeld } from './duplicate-held.ts';
 import { duplicateApart } from './duplicate-apart.ts';
 import { temporaryNodes } from './temporary-nodes.ts';
 import { takeoverKeepsId } from './takeover-keeps-id.ts';
@@ -165,6 +166,7 @@ export const scenarios: readonly Scenario[] = [
   groupApart,
   overtakenApart,
   duplicateApart,
+  duplicateHeld,
   rejectedApart,
   skippedApart,
   longApproval,

@@ -1,8 +1,8 @@
-/** Goal: of the runs that parts made of one request one goes on, whoever meets whom, and whatever was forgotten. */
+/** Duplicate runs under the released rules, which cancel one of them during the merge. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
-import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { TABLES_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { cellId, type SessionId } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
@@ -15,7 +15,7 @@ const [lateName, strangerName] = ['12345678', 'abcdefab'].map((part) => cellId(p
 
 function stranger(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: LEVEL });
+  cell.apply({ type: 'level', level: TABLES_LEVEL });
   goOn(cell, [], { name: strangerName! });
   return cell;
 }
@@ -27,7 +27,7 @@ function living({ state }: TestCell): [string[], string | undefined] {
 }
 
 /** Each has made a run of the request. */
-function twoParts(level = LEVEL, modules = mail): [TestCell, TestCell] {
+function twoParts(level = TABLES_LEVEL, modules = mail): [TestCell, TestCell] {
   const first = new TestCell();
   first.apply({ type: 'level', level });
   first.open('a');
@@ -51,7 +51,7 @@ function cutOffFrom(cell: TestCell): TestCell {
 }
 
 /** `late` still has the run that `merged` has cancelled and removed. */
-function threeParts(level = LEVEL): { late: TestCell; merged: TestCell; twinId: string } {
+function threeParts(level = TABLES_LEVEL): { late: TestCell; merged: TestCell; twinId: string } {
   const [first, merged] = twoParts(level);
   const twinId = living(first)[1]!;
   const late = cutOffFrom(first);
@@ -121,7 +121,7 @@ test('two parts that have each cancelled the run of the other one keep one of th
 
 test('cells that disagree keep one run even if the request key points to a failed one', () => {
   const modules = [module('build')];
-  const [first, second] = twoParts(LEVEL, modules);
+  const [first, second] = twoParts(TABLES_LEVEL, modules);
   disagree(first, second);
   const third = stranger();
   third.apply({ type: 'rival', cell: cellName, to: 'gone' });

@@ -230,7 +230,8 @@ test('the duplicate that has started an effectful module continues, and the key 
   const waiting = runOf(here);
   execute(there, 0);
   merge(there, here);
-  assert.deepEqual([waiting.phase, runOf(here).runId], ['cancelled', runOf(there).runId]);
+  assert.deepEqual([waiting.phase, runOf(here).runId], ['queued', runOf(there).runId]);
+  assert.equal(here.state.held.get(waiting.number), runOf(here).number);
 });
 
 test('a cancel of one duplicate applies to the other one', () => {
