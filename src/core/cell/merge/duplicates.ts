@@ -25,7 +25,7 @@ import { cancelOvertaken, placeInGroup } from './group-order.ts';
 export function settleRequest(state: CellState, changed: RunRecord, events: CellEvent[]): void {
   const runs = runsOfKey(state, changed.requestKey);
   recordCancel(state, changed);
-  for (const run of runs) if (isWanted(run)) cancelIfOver(state, run, events);
+  for (const run of runs) if (!isRunFinal(run.phase)) cancelIfOver(state, run, events);
   for (const run of runs) {
     if (!isRunFinal(run.phase)) applyPause(state, run, events);
     const holder = holderOfRun(state, run);
@@ -64,32 +64,29 @@ export function settleHeld(state: CellState, events: CellEvent[]): void {
 }
 
 function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  const others = duplicatesOf(state, run);
+  const others = mutant(state.hooks, 'live-duplicate-continues') ? [] : duplicatesOf(state, run);
   const ended = others.find(
-    (other) =>
-      endsDuplicates(other, run) ||
-      (other.phase !== 'failed' && mutant(state.hooks, 'twins-end-each-other')),
+    (other) => endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other'),
   );
-  if (ended !== undefined && !mutant(state.hooks, 'live-duplicate-continues')) {
-    // A clean-up such as a rollback would undo the work of the other run.
-    const reason = sentence('duplicate', { run: ended.shortId });
-    return cancelRun(state, run, reason, events, false, 'duplicate');
-  }
   const cancel = cancelOf(state, run);
-  if (cancel !== undefined && isAimedAt(state, cancel, run))
-    return cancelRun(state, run, cancel.reason, events, true, 'user');
   const replaced = others.find(({ cancelCode }) => cancelCode === 'replaced');
-  const reason = cancel?.reason ?? (replaced && cancelledFor(replaced));
-  if (reason === undefined) return;
-  const code = cancel === undefined ? 'replaced' : 'user';
-  cancelRun(
-    state,
-    run,
-    sentence('duplicateCancelled', { reason }),
-    events,
-    run.startedAt !== 0,
-    code,
-  );
+  const cause = cancel?.reason ?? (replaced && cancelledFor(replaced));
+  if (cause !== undefined && isWanted(run)) {
+    const isOwn = cancel !== undefined && isAimedAt(state, cancel, run);
+    const reason = isOwn ? cause : sentence('duplicateCancelled', { reason: cause });
+    const cleansUp = ended === undefined && (isOwn || run.startedAt !== 0);
+    cancelRun(state, run, reason, events, cleansUp, cancel === undefined ? 'replaced' : 'user');
+  } else if (ended !== undefined) {
+    // A clean-up such as a rollback would undo the work of the other run, or repeat its clean-up.
+    cancelRun(
+      state,
+      run,
+      sentence('duplicate', { run: ended.shortId }),
+      events,
+      false,
+      'duplicate',
+    );
+  }
 }
 
 /** The request key resolves to the run with the highest rank. */

@@ -82,9 +82,10 @@ function effectsOf({ modules }: RunRecord): number {
   return modules.reduce((sum, one) => sum + (specOf(one).effectful ? progressOf(one) : 0), 0);
 }
 
-/** Orders runs with the furthest first. */
+/** Orders runs with the furthest first, and cancelled runs last. */
 function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
   return (
+    Number(isWanted(b)) - Number(isWanted(a)) ||
     effectsOf(b) - effectsOf(a) ||
     countOf(b, 'succeeded') - countOf(a, 'succeeded') ||
     Math.sign(b.startedAt) - Math.sign(a.startedAt) ||
@@ -94,9 +95,9 @@ function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
 
 /** Computes the run for which `run` is held, which `state.held` caches. */
 export function holderOfRun(state: CellState, run: RunRecord): RunRecord | undefined {
-  if (state.level < MERGE_FACTS_LEVEL || !isWanted(run)) return undefined;
+  if (state.level < MERGE_FACTS_LEVEL || isRunFinal(run.phase)) return undefined;
   const [furthest] = runsOfKey(state, run.requestKey)
-    .filter(isWanted)
+    .filter(({ phase }) => !isRunFinal(phase))
     .sort((a, b) => byProgress(state, a, b));
   return furthest === run || mutant(state.hooks, 'duplicate-not-held') ? undefined : furthest;
 }
@@ -104,12 +105,14 @@ export function holderOfRun(state: CellState, run: RunRecord): RunRecord | undef
 /**
  * Whether a run has ended in a way that leaves nothing for a duplicate to do. A merge can overrule
  * a failure, so a failure counts only if the duplicate would repeat an effect or a rejected approval.
+ * After a cancel, a duplicate may likewise still clean up unless that would repeat an effect.
  * @param duplicate By default, one that has not started.
  */
 export function endsDuplicates(run: RunRecord, duplicate?: RunRecord): boolean {
-  if (run.phase !== 'failed') return run.phase === 'succeeded';
+  const isCalledOff = run.phase === 'cancelled' && ['user', 'replaced'].includes(run.cancelCode);
+  if (run.phase !== 'failed' && !isCalledOff) return run.phase === 'succeeded';
   if (run.modules.some(isRejected)) return true;
-  if (duplicate === undefined) return hasEffects(run);
+  if (duplicate === undefined) return run.cancelCode === 'replaced' || hasEffects(run);
   const effects = duplicate.modules.filter((module) => specOf(module).effectful);
   const reached = new Map(effects.map((module) => [moduleName(module), progressOf(module)]));
   return run.modules.some(
