@@ -22,7 +22,8 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   WAIT_ANSWERED: 'Inspect the run with `skein runs view RUN`.',
   TRIGGER_CHANGED: 'Read the trigger again, and send its current `version` as `expectedVersion`.',
   WORKER_NOT_FOUND: 'Register the worker with `POST /api/v1/workers`.',
-  WORKER_FORBIDDEN: 'Use the token that registered the worker, or choose another ID.',
+  WORKER_FORBIDDEN:
+    'Use the token that registered the worker, or choose another ID. If that token was replaced, an admin can free the ID with `skein worker remove ID`.',
   CLAIM_NOT_FOUND: 'Use the `claimId` that `POST /api/v1/claims` returned.',
   CLAIM_STALE: 'Stop working on this claim, and poll for the next one.',
   RUN_LIVE: 'Wait for the run with `skein runs wait RUN`, or cancel it.',

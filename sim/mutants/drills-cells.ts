@@ -3,6 +3,9 @@ import { cancelOnTheWay } from '../scenarios/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
 import { replacedKey } from '../scenarios/replaced-key.ts';
+import { cleanShutdown } from '../scenarios/clean-shutdown.ts';
+import { roamingLaptop } from '../scenarios/roaming-laptop.ts';
+import { secondNight } from '../scenarios/second-night.ts';
 import { eitherOfTwo } from '../scenarios/either-of-two.ts';
 import { replacedInTurn } from '../scenarios/replaced-in-turn.ts';
 import { heldUpStandby } from '../scenarios/held-up-standby.ts';
@@ -91,6 +94,9 @@ export const cellDrills = {
   replacedLongAgo,
   oneNumberTwice,
   eitherOfTwo,
+  secondNight,
+  roamingLaptop,
+  cleanShutdown,
   replacedKey,
   resumeApart,
   secretsApart,

@@ -61,6 +61,8 @@ import { lateNetwork } from './late-network.ts';
 import { oneNumberTwice } from './one-number-twice.ts';
 import { replacedLongAgo } from './replaced-long-ago.ts';
 import { replacedKey } from './replaced-key.ts';
+import { cleanShutdown } from './clean-shutdown.ts';
+import { roamingLaptop } from './roaming-laptop.ts';
 import { secondNight } from './second-night.ts';
 import { eitherOfTwo } from './either-of-two.ts';
 import { demotedNode } from './demoted-node.ts';
@@ -141,6 +143,8 @@ export const scenarios: readonly Scenario[] = [
   joinAsWorker,
   eitherOfTwo,
   secondNight,
+  roamingLaptop,
+  cleanShutdown,
   replacedKey,
   replacedInTurn,
   twoApart,

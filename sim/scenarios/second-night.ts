@@ -2,6 +2,8 @@
  * The standby of two nodes is a laptop without any setting. It takes over at home, restarts there
  * and returns. The server gets its vote back, so its effectful schedule runs during the next night.
  */
+import type { ClusterHealth } from '../../src/runtime/api.ts';
+import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { every } from '../ports/schedule.ts';
 import type { SimNode } from '../sim-node.ts';
 import { scheduledRun, TriggerClient } from '../workload/triggering.ts';
@@ -47,4 +49,13 @@ export function demandScheduledEffect(scene: Scene, when: string): void {
     const came = scene.comes(() => effectCount(scene) > before, withinMs, 500);
     scene.demand('L3', came, `the schedule does not run ${when}`);
   }
+}
+
+export function healthOn(node: SimNode): ClusterHealth {
+  const { process, runtime } = node.incarnation!;
+  let health: ClusterHealth | undefined;
+  process.run(() => {
+    health = new RuntimeNodeApi(runtime).status().health;
+  });
+  return health!;
 }

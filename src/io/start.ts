@@ -476,6 +476,7 @@ function createRuntime(
       imageEngine: realImageEngine(blobStore, stopped.signal),
       sealer: new KeyringSealer(keyring),
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
+      leftOutAt: (node) => keyring.leftOutAt(node),
       compressor: zstdCompressor(),
       notifier: realNotifier,
       sendWakePacket,

@@ -289,8 +289,11 @@ export interface NodeApi {
    * @throws SkeinError NODE_NOT_FOUND, NODE_ONLINE, REQUEST_INVALID
    */
   wakeNode?(node: string): Promise<string>;
-  /** Declares the unreachable nodes permanently lost and continues all runs without them. */
-  recoverCluster(options?: WriteOptions): Promise<void>;
+  /**
+   * Declares the unreachable nodes permanently lost and continues all runs without them.
+   * `vouchedBy` names who confirms that they are off, so that exclusive modules continue too.
+   */
+  recoverCluster(options?: WriteOptions & { readonly vouchedBy?: string }): Promise<void>;
   /** Returns the warning that applies to a write accepted now, or undefined if there is no partition. */
   partitionWarning?(): PartitionWarning | undefined;
   /**

@@ -78,6 +78,8 @@ export interface NodePorts {
   readonly sendWakePacket?: SendWakePacket;
   /** Set if the node's cluster key was replaced, and no member is known to have the new one. */
   readonly newKey?: NewKey;
+  /** Returns when a key rotation last left out the named node, in wall-clock ms. */
+  readonly leftOutAt?: (name: string) => number | undefined;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as

@@ -56,6 +56,8 @@ import type {
 import { cacheViews } from './caches/view.ts';
 import { withChangedFiles } from './client/views/changed-files.ts';
 import { withoutLeader, withGossip } from './client/views/explanations.ts';
+import { recoverAndVouch, VOUCHED_RECOVERY } from './cluster/vouched-recovery.ts';
+import { run as runFlow } from './flow.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 import { ReceiversApi } from './notifications/receivers-api.ts';
 import { deliveryProblems } from './notifications/views.ts';
@@ -817,7 +819,19 @@ export class RuntimeNodeApi implements NodeApi {
     return found.length === 1 ? found[0]!.nodeId : this.#findNode(text);
   }
 
-  recoverCluster(options: WriteOptions = {}): Promise<void> {
+  #recoverAndVouch(options: WriteOptions, by: string): Promise<void> {
+    return this.#withKey(options, async (key) => {
+      // Without a quorum, no leader could answer the query.
+      if (this.#runtime.hasQuorum && (await this.#isRepeat(options, VOUCHED_RECOVERY))) return;
+      await promise<void>(undefined, (done) =>
+        runFlow(recoverAndVouch(this.#runtime, key, by), { done }),
+      );
+    });
+  }
+
+  recoverCluster(options: WriteOptions & { readonly vouchedBy?: string } = {}): Promise<void> {
+    const { vouchedBy } = options;
+    if (vouchedBy !== undefined) return this.#recoverAndVouch(options, vouchedBy);
     return this.#withKey(options, async (key) => {
       const write = writeId(key, ['recover']);
       if (write === this.#takeoverWrite) return;

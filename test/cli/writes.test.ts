@@ -19,6 +19,7 @@ const commands = [
   ['drain', 'node undrain node1', true],
   ['vouch', 'node vouch node1', false],
   ['recoverCluster', 'cluster recover', false],
+  ['recoverCluster', 'cluster recover --vouch', false],
 ] as const;
 
 test('each write has its own key, keeps it for a retry, and warns during a partition', async (t) => {

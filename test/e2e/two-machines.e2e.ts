@@ -7,50 +7,58 @@ import { waitingFor, working } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';
 
-scenario('two machines, either dies in the middle of a run', { size: 2 }, async (cluster, step) => {
-  const { ledger } = cluster;
-  for (const round of ['first', 'second']) {
-    await step(`the ${round} one that leads is killed`, async () => {
-      const gate = join(cluster.root, round);
-      const gone = await cluster.leader();
-      const [stays] = cluster.others(gone);
-      assert.ok(stays);
-      await until(
-        'it has the log, too',
-        async () => (await stays.status()).node.phase === 'member',
-      );
-      // A standby continues the leader's runs only if it has seen that leader on one of its ticks.
-      await sleep(1000);
-      const runId = await cluster.submit(stays, {
-        ledger,
-        name: round,
-        modules: {
-          // On both, so that each has something to lose.
-          here: { run: waitingFor(gate) },
-          there: { run: waitingFor(gate) },
-          mail: { run: working(0.1), needs: ['here', 'there'], effectful: true },
-          last: { run: working(0.1), needs: ['here', 'there'] },
-        },
-      });
-      await cluster.run(runId, 'both execute it', ({ modules }) => modules.claimed === 2, stays);
-      await cluster.kill(gone);
-      await until('it goes on alone', () => stays.event('cell-succeeded'));
-      writeFileSync(gate, '');
-      const run = await cluster.run(
-        runId,
-        'all is done but what only one may do',
-        ({ modules }) => modules.succeeded === 3,
-        stays,
-      );
-      assert.equal(run.moduleList.find(({ name }) => name === 'mail')?.phase, 'ready');
-      const why = await stays.get<{ summary: string }>(
-        `/api/v1/runs/${runId}/modules/mail/explain`,
-      );
-      assert.match(why.summary, new RegExp(`${gone.name}.*skein node vouch ${gone.name}`));
+scenario(
+  'two machines, the leader dies in the middle of a run',
+  { size: 2 },
+  async (cluster, step) => {
+    const { ledger } = cluster;
+    for (const round of ['first', 'second']) {
+      await step(`the leader is killed for the ${round} time`, async () => {
+        const gate = join(cluster.root, round);
+        const gone = await cluster.leader();
+        const [stays] = cluster.others(gone);
+        assert.ok(stays);
+        await until(
+          'it has the log, too',
+          async () => (await stays.status()).node.phase === 'member',
+        );
+        // A standby continues the leader's runs only if it has seen that leader on one of its ticks.
+        await sleep(1000);
+        const runId = await cluster.submit(stays, {
+          ledger,
+          name: round,
+          modules: {
+            // On both, so that each has something to lose.
+            here: { run: waitingFor(gate) },
+            there: { run: waitingFor(gate) },
+            mail: { run: working(0.1), needs: ['here', 'there'], effectful: true },
+            last: { run: working(0.1), needs: ['here', 'there'] },
+          },
+        });
+        await cluster.run(runId, 'both execute it', ({ modules }) => modules.claimed === 2, stays);
+        await cluster.kill(gone);
+        await until('it takes over', async () => (await stays.status()).leader === stays.name);
+        writeFileSync(gate, '');
+        const run = await cluster.run(
+          runId,
+          'all is done but what only one may do',
+          ({ modules }) => modules.succeeded === 3,
+          stays,
+        );
+        assert.equal(run.moduleList.find(({ name }) => name === 'mail')?.phase, 'ready');
+        const why = await stays.get<{ summary: string }>(
+          `/api/v1/runs/${runId}/modules/mail/explain`,
+        );
+        assert.match(why.summary, new RegExp(`${gone.name}.*skein node vouch ${gone.name}`));
 
-      await cluster.launch(gone.name);
-      await cluster.ready();
-      await cluster.final(runId, stays);
-    });
-  }
-});
+        await cluster.launch(gone.name);
+        await cluster.ready();
+        await until(
+          'the vote has returned',
+          async () => (await cluster.leader()).name === gone.name,
+        );
+        await cluster.final(runId, stays);
+      });
+    }
+  },
+);

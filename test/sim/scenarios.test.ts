@@ -26,6 +26,7 @@ const FIRST_MUTANT_SEED: Readonly<Record<string, string>> = {
 const SLOW: ReadonlySet<string> = new Set([
   'idle-cluster',
   'added-while-down',
+  'clean-shutdown',
   'demoted-node',
   'gpus-apart',
   'large-results',

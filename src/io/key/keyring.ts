@@ -18,6 +18,8 @@ const outcomeSchema = z.object({
   nodeCount: z.number(),
   /** The names of the nodes that did not get the new key. */
   leftOut: z.array(z.string()),
+  /** When they were left out, in ms since the epoch. Older versions do not record it. */
+  leftOutAt: z.number().optional(),
 });
 
 export const rotationSchema = z.object({
@@ -130,6 +132,12 @@ export class Keyring {
       ?.rotation;
   }
 
+  /** Returns when a rotation last left out the named node, in ms since the epoch. */
+  leftOutAt(name: string): number | undefined {
+    return this.#state.earlier.findLast(({ rotation }) => rotation?.leftOut.includes(name))
+      ?.rotation?.leftOutAt;
+  }
+
   setKeyFile(keyFile: string): void {
     if (keyFile !== this.keyFile) this.#update({ keyFile });
   }
@@ -170,7 +178,15 @@ export class Keyring {
   }
 
   commit({ key, requestKey, nodes, leftOut }: Rotation): void {
-    const retired = { key: this.key, rotation: { requestKey, nodeCount: nodes.length, leftOut } };
+    const retired = {
+      key: this.key,
+      rotation: {
+        requestKey,
+        nodeCount: nodes.length,
+        leftOut,
+        ...(leftOut.length > 0 && { leftOutAt: Date.now() }),
+      },
+    };
     this.#update({ key, earlier: [...this.#state.earlier, retired], pending: undefined });
   }
 

@@ -138,6 +138,8 @@ export interface ClusterHealth extends Health {
   readonly asleep?: readonly string[];
   /** The names of the unreachable roaming nodes, if any. They are not in `offline`. */
   readonly away?: readonly string[];
+  /** The names of the unreachable nodes that a key rotation left out, if any. */
+  readonly leftOut?: readonly string[];
   /** How long this node waits before it continues without a quorum. Absent if it never does. */
   readonly takeoverMs?: number;
   /** Set during that wait. If `yields` is true, the node will leave earlier runs to the others. */

@@ -22,6 +22,7 @@ import { unplaceable } from '../../core/plan/explain/unplaceable.ts';
 import type { EventName } from '../../records/automation/notifications.ts';
 import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import type { Discovery } from '../cluster/discovery.ts';
+import { isRoaming } from '../cluster/roaming.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import { OWED_MS_MAX } from './limits.ts';
@@ -110,6 +111,8 @@ export class Alerts {
     for (const { nodeId, name, stopped, asleep, seenAt } of offlineNodes(state)) {
       // The outbox does not remember for ever what it has delivered, so old losses are left out.
       if (stopped || asleep || state.now - seenAt > OWED_MS_MAX) continue;
+      const isAway = isRoaming(state, nodeId, this.#discovery.node(nodeId));
+      if (isAway && !mutant(this.#context.init, 'roaming-reported')) continue;
       // A node gets a new row each time it returns.
       const key = `${nodeId} ${state.tables.nodes.rows.get(nodeId)!.at(-1)!.id}`;
       const reason = 'it stopped responding without shutting down';

@@ -14,7 +14,7 @@ import { isOnline, nameList } from './node-status.ts';
 export function NodeBanner() {
   const known = status.value;
   if (known?.health === undefined || health.value.isStale) return null;
-  const { code, offline } = known.health;
+  const { code, offline, leftOut } = known.health;
   if (code === 'cut-off') {
     const names = known.apart?.nodes.map(({ name }) => name) ?? [];
     return <HealthBanner actions={<ConfirmLoss names={nameList(names)} />} />;
@@ -29,7 +29,7 @@ export function NodeBanner() {
       />
     );
   const only =
-    code === 'node-offline' && offline.length === 1
+    code === 'node-offline' && offline.length === 1 && leftOut === undefined
       ? nodes.value.find((node) => node.nodeId === offline[0]!.nodeId && !isOnline(node))
       : undefined;
   return only ? <OfflineBanner key={only.nodeId} node={only} /> : <HealthBanner />;

@@ -2,6 +2,7 @@
 import { buildText } from '../../core/lib/build-text.ts';
 import { isNotice } from '../../core/lib/node-condition.ts';
 import type { NodeJson } from '../../io/http/views/cluster.ts';
+import { status } from '../api/cluster.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { bytes, roughly } from '../ui/format.ts';
@@ -47,7 +48,9 @@ export function NodeCard({ node, onWorkChange }: { node: NodeJson; onWorkChange:
         <Empty icon={node.asleep ? 'moon' : 'nodes'} title={text}>
           {node.asleep
             ? 'It went to sleep because it had no work, and rejoins when it wakes.'
-            : 'It rejoins automatically when it is back.'}
+            : status.value?.health?.leftOut?.includes(node.name)
+              ? 'The cluster key was rotated without it, so it must join again.'
+              : 'It rejoins automatically when it is back.'}
         </Empty>
       )}
       <Facts node={node} />

@@ -1,4 +1,5 @@
 /** Describes the health of the cluster for the sidebar and the banners. This file has no side effects. */
+import { rejoinAdvice, scheduleAdvice } from '../../core/plan/explain/health.ts';
 import type { NodeJson, StatusJson } from '../../io/http/views/cluster.ts';
 import { amount, clock } from '../ui/format.ts';
 
@@ -7,7 +8,8 @@ export type HealthStatus = Pick<
   'health' | 'asOf' | 'apart' | 'lossesTolerated' | 'standbys' | 'replication'
 >;
 type Health = NonNullable<StatusJson['health']>;
-type HealthNode = Pick<NodeJson, 'name' | 'state'>;
+type HealthNode = Pick<NodeJson, 'name' | 'state' | 'away'> &
+  Partial<Pick<NodeJson, 'self' | 'capabilities'>>;
 
 export interface HealthView {
   readonly state: 'online' | 'warning' | 'offline';
@@ -67,9 +69,16 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
     heading: health.summary,
   } as const;
   const warning = { state: 'warning', title: online, heading: health.summary } as const;
+  const isRoaming = nodes.some(({ self, capabilities }) => self && capabilities?.roaming);
+  const away = {
+    ...warning,
+    title: 'This node is away',
+    note: `${share} reachable`,
+    text: health.details.join(' '),
+  };
   switch (health.code) {
     case 'healthy':
-      return { state: 'online', title: online, heading: '', ...tolerance(status, health) };
+      return { state: 'online', title: online, heading: '', ...tolerance(status, health, nodes) };
     case 'starting':
       return {
         ...warning,
@@ -85,13 +94,15 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
         text: 'To see what can be recovered, run `skein log check` on it.',
       };
     case 'no-quorum':
+      if (isRoaming) return { ...away, isStale: true };
       return outOfContact(health, `${share} reachable`, dataFrom(status.asOf));
     case 'cut-off':
+      if (isRoaming) return away;
       return {
         ...down,
         title: 'This node is cut off',
         note: `${share} reachable`,
-        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back.`,
+        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. ${scheduleAdvice(apart)}`,
       };
     case 'taken-over': {
       const hold = `Exclusive modules that may still be running on ${listed(apart, 'or')} are on hold.`;
@@ -151,6 +162,7 @@ function outOfContact(
 function tolerance(
   { lossesTolerated, standbys, replication }: HealthStatus,
   { online, takeoverMs }: Health,
+  nodes: readonly HealthNode[],
 ): Pick<HealthView, 'note' | 'text'> {
   const note = 'Ready to run';
   if (online === 1) return { note, text: 'Add a second node to keep running if this one fails.' };
@@ -164,7 +176,8 @@ function tolerance(
       note: `Tolerates ${amount(lossesTolerated, 'failure')}`,
       text: `Runs continue if any ${lossesTolerated === 1 ? 'one node fails' : 'two nodes fail'}.${risk}`,
     };
-  if (takeoverMs === undefined || !standbys.some(({ alive }) => alive))
+  const roaming = new Set(nodes.filter((one) => one.capabilities?.roaming).map(({ name }) => name));
+  if (takeoverMs === undefined || !standbys.some(({ name, alive }) => alive && !roaming.has(name)))
     return { note, text: `If the leader fails, runs wait until it returns.${risk}` };
   const who =
     online === 2 ? 'If either node fails, the other' : 'If the leader fails, another node';
@@ -175,16 +188,16 @@ function tolerance(
 }
 
 /** Says what to do about the offline nodes. */
-export function remedy({ offline }: Health): string {
-  const isOne = offline.length === 1;
-  if (offline.every(({ stopped }) => stopped))
-    return `${isOne ? 'It was' : 'They were'} shut down, and will rejoin when started.`;
-  return `Check ${isOne ? 'its' : 'their'} power and network. ${isOne ? 'It' : 'They'} will rejoin automatically.`;
+export function remedy({ offline, leftOut = [] }: Health): string {
+  return rejoinAdvice(offline, leftOut).join(' ');
 }
 
 export function onlineNames({ offline }: Health, nodes: readonly HealthNode[]): string[] {
   return nodes
-    .filter(({ name, state }) => state !== 'dead' && !offline.some((one) => one.name === name))
+    .filter(
+      ({ name, state, away }) =>
+        state !== 'dead' && !away && !offline.some((one) => one.name === name),
+    )
     .map(({ name }) => name);
 }
 

@@ -20,6 +20,20 @@ const cases: readonly (readonly [Partial<HealthFacts>, string, RegExp?])[] = [
   [{ offline: offline('c') }, 'error: c is offline', /on a and b.*power.*skein node remove c$/],
   [{ offline: [{ name: 'c', stopped: true }] }, 'error: c is offline', /It was shut down/],
   [{ offline: offline('c', 'd', 'e', 'f', 'g') }, 'error: c, d, e and 2 more are offline'],
+  [
+    { offline: offline('c'), leftOut: ['c'] },
+    'error: c is offline',
+    /key was rotated without c.*skein join/,
+  ],
+  [
+    { quorum: false, isStalled: true, offline: offline('c') },
+    "warning: Can't reach c",
+    /No schedule fires here without c.*recover --vouch$/,
+  ],
+  [
+    { isRoaming: true, apart: { names: ['c'], yields: true } },
+    'warning: This roaming node is away from its cluster',
+  ],
   [{ quorum: false }, "warning: Can't reach the leader"],
   [
     { quorum: false, offline: offline('c'), takeover: { inMs: 6100, yields: false } },

@@ -369,3 +369,29 @@ test('every step is legal and keeps live majorities', () => {
     { numRuns: 3000 },
   );
 });
+
+test('a roaming member votes only while all members are roaming', () => {
+  const cases: readonly (readonly [string, Situation, string])[] = [
+    ['A', { live: 'AB', voters: 'A', standbys: 'B' }, 'B/A/'],
+    ['A', { live: 'AB', voters: 'A', standbys: 'B', behind: 'B' }, '-'],
+    ['BC', { live: 'ABC', voters: 'A', standbys: 'BC' }, '-'],
+    ['BC', { live: 'ABC', voters: 'ABC' }, 'A/BC/'],
+    ['BC', { live: 'ABCD', voters: 'A', standbys: 'BC' }, 'A/BD/'],
+    ['B', { live: 'AB', voters: 'A', standbys: 'B', leaving: 'A' }, '-'],
+    ['ABC', { live: 'ABC', voters: 'A', standbys: 'BC' }, 'ABC//'],
+  ];
+  for (const [roaming, situation, expected] of cases) {
+    const members = Object.fromEntries(ids(roaming).map((id) => [id, { roaming: true }]));
+    assert.equal(step({ ...situation, members }), expected, JSON.stringify(situation));
+  }
+});
+
+test('the only vote returns to the earlier leader once it has caught up', () => {
+  const pair = { live: 'AB', voters: 'A', standbys: 'B' };
+  const next = (change: Partial<Situation>): string =>
+    describe(nextMembershipStep({ ...inputOf({ ...pair, ...change }), preferred: 'B' as NodeId }));
+  assert.equal(next({}), 'B/A/');
+  assert.equal(next({ behind: 'B' }), '-');
+  assert.equal(next({ members: { B: { roaming: true } } }), '-');
+  assert.equal(next({ live: 'ABC', standbys: 'BC' }), 'ABC//');
+});

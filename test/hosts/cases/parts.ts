@@ -24,9 +24,9 @@ const eitherOfTwo: HostCase = {
   hosts: 2,
   what: 'two hosts, each killed in turn in the middle of a run: the other one executes within 20 s, and takes it back',
   async body({ cluster }) {
-    for (let round = 0; round < 2; round += 1) {
+    const leader = await cluster.leader();
+    for (const gone of [leader, ...cluster.others(leader)]) {
       await untilRedundant(cluster);
-      const gone = await cluster.leader();
       const [stays] = cluster.others(gone);
       assert.ok(stays);
       const runId = await cluster.submit(stays, layers(cluster.ledger, 3, 8, 0.5));
@@ -44,6 +44,10 @@ const eitherOfTwo: HostCase = {
       await cluster.final(runId, stays);
       await cluster.launch(gone.name);
       await cluster.ready();
+      await until(
+        'the first leader leads',
+        async () => (await cluster.leader()).name === leader.name,
+      );
     }
   },
 };

@@ -6,9 +6,11 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { hookCommand } from '../../../src/io/elastic/hook-command.ts';
 import {
+  hasBattery,
   linuxPowerSource,
   parsePmset,
   parsePowerLine,
+  pmsetHasBattery,
 } from '../../../src/io/elastic/power-source.ts';
 import { wakeAddressOf } from '../../../src/io/elastic/wake-on-lan.ts';
 
@@ -37,7 +39,14 @@ test('the power source is read from sysfs, pmset and Windows, and is never guess
     }
     const found = await linuxPowerSource(directory);
     assert.equal(typeof found === 'string' ? found : 'unknown', expected, JSON.stringify(supplies));
+    assert.equal(
+      await hasBattery('linux', directory),
+      supplies.some((one) => one !== mouse),
+    );
   }
+  assert.equal(await hasBattery('linux', join(root, 'missing')), false);
+  assert.ok(pmsetHasBattery("Now drawing from 'AC Power'\n -InternalBattery-0 (id=1)\t100%"));
+  assert.ok(!pmsetHasBattery("Now drawing from 'AC Power'\n -Back-UPS ES 700 (id=1)\t100%"));
   assert.equal(parsePmset("Now drawing from 'AC Power'\n -InternalBattery-0\t100%"), 'mains');
   assert.equal(parsePmset("Now drawing from 'Battery Power'\n"), 'battery');
   assert.deepEqual(['Online\r\n', 'Offline\r\n'].map(parsePowerLine), ['mains', 'battery']);

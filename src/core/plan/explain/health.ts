@@ -6,7 +6,7 @@ import { formatCount } from './format.ts';
 
 /**
  * Identifies the state that a health report describes.
- * - `healthy`: every node that has joined is online.
+ * - `healthy`: every node that has joined is online, asleep or away.
  * - `starting`: this node has not joined a cluster yet.
  * - `log-damaged`: this node cannot read its log.
  * - `no-quorum`: this node has lost contact with the leader.
@@ -43,6 +43,12 @@ export interface HealthFacts {
   /** What this node is waiting for after its cluster key was replaced; '' or absent if nothing. */
   readonly keyWait?: string;
   readonly quorum: boolean;
+  /** Whether this node has been without a leader for much longer than an election takes. */
+  readonly isStalled?: boolean;
+  /** Whether this node runs with `--roaming`. */
+  readonly isRoaming?: boolean;
+  /** The names of the unreachable nodes that a key rotation left out. */
+  readonly leftOut?: readonly string[];
   /** The names of the reachable nodes, including this one. */
   readonly online: readonly string[];
   readonly offline: readonly { readonly name: string; readonly stopped: boolean }[];
@@ -57,7 +63,16 @@ export interface HealthFacts {
 const NAMES_SHOWN_MAX = 3;
 
 export function healthOf(facts: HealthFacts): Health {
-  const { damage, apart, online, offline, problems, keyWait = '' } = facts;
+  const {
+    damage,
+    apart,
+    online,
+    offline,
+    problems,
+    keyWait = '',
+
+    leftOut = [],
+  } = facts;
   if (damage !== '')
     return error('log-damaged', 'The log of this node is damaged', [
       'See what can be recovered: skein log check',
@@ -69,21 +84,58 @@ export function healthOf(facts: HealthFacts): Health {
       'To continue with this key without them: skein key accept',
     ]);
   if (facts.isStarting) return warning('starting', 'This node is looking for its cluster', []);
+  if (facts.isRoaming === true && (!facts.quorum || apart?.yields === true)) return away(facts);
   if (!facts.quorum) return withoutQuorum(facts);
   if (apart !== undefined)
     return apart.yields ? cutOff(apart.names) : takenOver(facts, apart.names);
   if (offline.length > 0) return nodesOffline(facts);
   const summary = `${formatCount(online.length, 'node')} online`;
-  if (problems.length > 0) return warning('degraded', `${summary}, but ${listed(problems)}`, []);
-  return { code: 'healthy', severity: 'ok', summary, details: [] };
+  const details = rejoinAdvice([], leftOut);
+  if (problems.length > 0)
+    return warning('degraded', `${summary}, but ${listed(problems)}`, details);
+  return { code: 'healthy', severity: 'ok', summary, details };
 }
 
-function withoutQuorum({ offline, takeover }: HealthFacts): Health {
+/** Says that schedules wait for the named nodes, and how to continue without them. */
+export function scheduleAdvice(names: readonly string[]): string {
+  const missing = names.length === 0 ? 'the missing nodes' : listed(names);
+  const [they, their] = names.length === 1 ? ['it is', 'its'] : ['they are', 'their'];
+  return `No schedule fires here without ${missing}. If ${they} off, and ${their} latest work may be repeated: skein cluster recover --vouch`;
+}
+
+/** Says how the offline nodes, and those that a key rotation left out, will rejoin. */
+export function rejoinAdvice(
+  offline: HealthFacts['offline'],
+  leftOut: readonly string[],
+): string[] {
+  if (leftOut.length > 0)
+    return [
+      `The cluster key was rotated without ${listed(leftOut)}, which cannot rejoin with the old key. Run \`skein invite\` here and \`skein join\` there.`,
+    ];
+  if (offline.length === 0) return [];
+  const isOne = offline.length === 1;
+  if (offline.every(({ stopped }) => stopped))
+    return [`${isOne ? 'It was' : 'They were'} shut down, and will rejoin when started.`];
+  return [
+    `Check ${isOne ? 'its' : 'their'} power and network. ${isOne ? 'It' : 'They'} will rejoin automatically.`,
+  ];
+}
+
+function away({ quorum }: HealthFacts): Health {
+  return warning(quorum ? 'cut-off' : 'no-quorum', 'This roaming node is away from its cluster', [
+    'Schedules and earlier runs stay with the other nodes. Everything merges when it is back.',
+    'If it should be in contact, check the network and the key: skein doctor',
+    'If the other nodes are off and this one must replace them: skein cluster recover --vouch',
+  ]);
+}
+
+function withoutQuorum({ offline, takeover, isStalled }: HealthFacts): Health {
   const names = offline.map(({ name }) => name);
   const lost = `Can't reach ${names.length === 0 ? 'the leader' : listed(names, 'or')}`;
   if (takeover === undefined)
     return warning('no-quorum', lost, [
       'No new modules start until a majority of the voters has elected a leader.',
+      ...(isStalled === true ? [scheduleAdvice(names)] : []),
     ]);
   const wait = formatCount(Math.max(1, Math.ceil(takeover.inMs / 1000)), 'second');
   return takeover.yields
@@ -100,6 +152,7 @@ function cutOff(names: readonly string[]): Health {
   return error('cut-off', `This node is cut off from ${listed(names)}`, [
     `${they} may still be working. New runs start here; earlier runs wait.`,
     'Everything merges when the network is back. To check the network and the key: skein doctor',
+    scheduleAdvice(names),
     `If ${names.length === 1 ? 'it is' : 'they are'} permanently lost: skein cluster recover`,
   ]);
 }
@@ -109,6 +162,7 @@ function takenOver({ online, offline }: HealthFacts, absent: readonly string[]):
   const here = online.length === 1 ? 'This node has' : 'The remaining nodes have';
   const fencing = [
     `Exclusive modules that may still be running on ${listed(absent, 'or')} are on hold.`,
+    'If it is running, check the network and the cluster key: skein doctor',
     `Once you have checked that it is off: skein node vouch ${absent[0]}`,
   ];
   if (absent.every((name) => online.includes(name)))
@@ -124,17 +178,12 @@ function takenOver({ online, offline }: HealthFacts, absent: readonly string[]):
   ]);
 }
 
-function nodesOffline({ online, offline }: HealthFacts): Health {
+function nodesOffline({ online, offline, leftOut = [] }: HealthFacts): Health {
   const names = offline.map(({ name }) => name);
   const isOne = names.length === 1;
-  const remedy = offline.every(({ stopped }) => stopped)
-    ? `${isOne ? 'It was' : 'They were'} shut down, and will rejoin when started.`
-    : isOne
-      ? 'Check its power and network. It will rejoin automatically.'
-      : 'Check their power and network. They will rejoin automatically.';
   return error('node-offline', `${listed(names)} ${verb(names)} offline`, [
     `Runs continue on ${listed(online)}.`,
-    remedy,
+    ...rejoinAdvice(offline, leftOut),
     `If ${isOne ? 'it' : 'a node'} will not return: skein node remove ${isOne ? names[0] : 'NODE'}`,
   ]);
 }

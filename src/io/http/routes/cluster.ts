@@ -209,7 +209,8 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
     },
   );
   wakeRoute(verb, api);
-  verbs(app, '/api/v1/cluster')(
+  const clusterVerb = verbs(app, '/api/v1/cluster');
+  clusterVerb(
     'recover',
     {
       summary: 'Recover from a permanent loss of quorum',
@@ -220,6 +221,21 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
     },
     async ({ headers }) => {
       await api.recoverCluster(keyOf(headers));
+      return view.presentStatus(api.status(), httpUrl());
+    },
+  );
+  clusterVerb(
+    'vouch',
+    {
+      summary: 'Recover from a loss of quorum, and confirm that the unreachable nodes are off',
+      role: 'admin',
+      description: 'Continues all runs and schedules, including their exclusive modules.',
+      headers: keyHeader,
+      body: vouchBodySchema,
+      answer: view.statusSchema,
+    },
+    async ({ headers, body }) => {
+      await api.recoverCluster({ ...keyOf(headers), vouchedBy: body?.by ?? 'somebody' });
       return view.presentStatus(api.status(), httpUrl());
     },
   );

@@ -205,6 +205,9 @@ export const statusSchema = z
         away: z.array(z.string()).readonly().exactOptional().meta({
           description: 'Names of the unreachable roaming nodes; absent if there are none',
         }),
+        leftOut: z.array(z.string()).readonly().exactOptional().meta({
+          description: 'Names of the unreachable nodes that a key rotation left out',
+        }),
         takeoverMs: z.number().exactOptional().meta({
           description:
             'How long this node waits before it continues without a quorum; absent if it never does',

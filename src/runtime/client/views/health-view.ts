@@ -1,4 +1,5 @@
 /** Judges the health of the cluster by the nodes that have joined it. */
+import { hasExclusiveDivergedCell } from '../../../core/cell/state/remote-executions.ts';
 import { healthOf } from '../../../core/plan/explain/health.ts';
 import { formatCount } from '../../../core/plan/explain/format.ts';
 import type { ClusterHealth, ClusterStatus, NodeView } from '../../api.ts';
@@ -11,10 +12,13 @@ export function healthView(
   status: ClusterStatus,
   nodes: readonly NodeView[],
 ): ClusterHealth {
-  const { node, quorum, apart } = status;
+  const { node, quorum } = status;
+  const away = nodes.filter((one) => one.away && isOffline(runtime, one));
+  const apart = isHarmless(runtime, status.apart, away) ? undefined : status.apart;
+  const leftOut = nodes.filter((one) => lacksKey(runtime, one)).map(({ name }) => name);
   const online = nodes.filter((one) => !isOffline(runtime, one)).map(({ name }) => name);
   const offline = nodes
-    .filter((one) => isOffline(runtime, one) && !one.asleep)
+    .filter((one) => isOffline(runtime, one) && !one.asleep && !one.away)
     .map(({ nodeId, name, stopped = false }) => ({ nodeId, name, stopped }));
   const coming = quorum ? undefined : runtime.comingTakeover(offline.map(({ nodeId }) => nodeId));
   const health = healthOf({
@@ -22,6 +26,9 @@ export function healthView(
     damage: node.phase === 'damaged' ? status.advice : '',
     keyWait: runtime.context.keyWait.reason,
     quorum,
+    isStalled: node.phase === 'stalled',
+    isRoaming: runtime.context.init.roaming === true,
+    leftOut,
     online,
     offline,
     takeover: coming,
@@ -35,6 +42,8 @@ export function healthView(
     online: online.length,
     offline,
     ...(asleep.length > 0 && { asleep }),
+    ...(away.length > 0 && { away: away.map(({ name }) => name) }),
+    ...(leftOut.length > 0 && { leftOut }),
     ...(init.takeover !== 'never' && { takeoverMs: timing.stalledMs }),
     ...(coming && {
       takeover: { inSeconds: Math.max(1, Math.ceil(coming.inMs / 1000)), yields: coming.yields },
@@ -50,6 +59,27 @@ export function isOffline(runtime: NodeRuntime, { state, role, lastSeenMs }: Nod
   if (state !== 'suspect') return state === 'dead';
   const leads = runtime.host.leader !== undefined;
   return role !== 'worker' || leads || lastSeenMs > runtime.discovery.silentMs;
+}
+
+/** Whether only roaming nodes are missing from a merge, and only their own runs wait for them. */
+function isHarmless(
+  { current }: NodeRuntime,
+  apart: ClusterStatus['apart'],
+  away: readonly NodeView[],
+): boolean {
+  if (apart === undefined || current === undefined) return false;
+  if (hasExclusiveDivergedCell(current.state)) return false;
+  return apart.nodes.every(({ nodeId }) => away.some((one) => one.nodeId === nodeId));
+}
+
+/** Whether a key rotation left the node out, and it has not been seen since. */
+function lacksKey(runtime: NodeRuntime, node: NodeView): boolean {
+  const { ports, timing } = runtime.context;
+  const rotatedAt = isOffline(runtime, node) ? ports.leftOutAt?.(node.name) : undefined;
+  if (rotatedAt === undefined) return false;
+  // Without a beacon, a node counts as seen until its session expired.
+  const lateMs = runtime.discovery.node(node.nodeId) === undefined ? 2 * timing.sessionTtlMs : 0;
+  return ports.clock.wall() - node.lastSeenMs - lateMs <= rotatedAt;
 }
 
 function problemsOf({ troubles = [], merges = [], replication }: ClusterStatus): string[] {

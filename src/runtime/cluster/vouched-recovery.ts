@@ -1,0 +1,59 @@
+/** Implements `skein cluster recover --vouch`: a recovery, followed by manual fencing. */
+import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import { SkeinError } from '../../errors.ts';
+import type { WriteRequest } from '../../protocol/messages.ts';
+import { writeId } from '../client/write-ids.ts';
+import { wait, type Flow } from '../flow.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+
+type Problem = SkeinError | undefined;
+
+/** The operation that is recorded last, and so marks a request as complete. */
+export const VOUCHED_RECOVERY = ['recover', 'vouched'];
+
+/**
+ * Continues all runs and schedules, and confirms that the unreachable nodes are off.
+ * @param key The client's request key.
+ * @param by Who confirms it.
+ */
+export function* recoverAndVouch(runtime: NodeRuntime, key: string, by: string): Flow<Problem> {
+  const send = (request: WriteRequest): Flow<Problem> =>
+    wait<Problem>((done) => runtime.write(request, done));
+  // Deleting a row that does not exist only records the write ID.
+  const record = (write: string): Flow<Problem> =>
+    send({ type: 'delete', table: 'pauses', key: '', row: '', write });
+  if (runtime.replica === undefined && runtime.host.restorable === undefined && !runtime.host.busy)
+    return withoutLog();
+  const recovery = writeId(key, ['recover']);
+  const refusal = yield* wait<Problem>((done) => runtime.recoverCluster(done, recovery));
+  // After an earlier takeover there is nothing to recover, but there may be nodes to confirm.
+  if (refusal !== undefined && refusal.code !== 'REQUEST_INVALID') return refusal;
+  // A takeover has only begun. This write waits until the new cell has a leader.
+  const problem = refusal === undefined ? yield* record(recovery) : undefined;
+  if (problem !== undefined) return problem;
+  if (runtime.current === undefined) return withoutLog();
+  const nodes = absentNodes(runtime.current.state).filter((node) => !isRunning(runtime, node));
+  if (nodes.length === 0 && refusal !== undefined) return refusal;
+  for (const node of nodes) {
+    const error = yield* send({ type: 'vouch', node, by, write: writeId(key, ['vouch', node]) });
+    // The node may have joined in the meantime.
+    if (error !== undefined && error.code !== 'NODE_NOT_FOUND') return error;
+  }
+  return yield* record(writeId(key, VOUCHED_RECOVERY));
+}
+
+/** A node that is running joins by itself, and brings the results that only its log has. */
+function isRunning({ context, discovery }: NodeRuntime, node: NodeId): boolean {
+  if (mutant(context.init, 'reachable-node-vouched')) return false;
+  const known = discovery.node(node);
+  return context.isThere(node) || (known !== undefined && discovery.isFresh(known));
+}
+
+function withoutLog(): SkeinError {
+  return new SkeinError(
+    'NO_QUORUM',
+    'this node has no copy of the log; run the command on a voter',
+  );
+}
