@@ -1,0 +1,182 @@
+/** Shows the merge checkers two sides of a partition, and a faulty merge that imports nothing. */
+import test from 'node:test';
+import type { Applied, Checker } from '../../../sim/checkers/checker.ts';
+import { CancelChecker } from '../../../sim/checkers/merge/cancels.ts';
+import { Confirmations } from '../../../sim/checkers/merge/confirmations.ts';
+import { FailureChecker } from '../../../sim/checkers/merge/failures.ts';
+import { Knowledge } from '../../../sim/checkers/merge/knowledge.ts';
+import { RemovalChecker } from '../../../sim/checkers/merge/removals.ts';
+import { PartitionChecker } from '../../../sim/checkers/partitions.ts';
+import { Ledger } from '../../../sim/ledger.ts';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { Command, Outcome, Reply } from '../../../src/core/cell/spec/types.ts';
+import { succeed } from '../../../src/core/cell/successor.ts';
+import { cellId, type CellId } from '../../../src/core/lib/ids.ts';
+import { failed, module, succeeded, TestCell } from '../../core/cell/cells.ts';
+import { entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
+
+class Side extends TestCell {
+  readonly node: FakeNode;
+  readonly run: number;
+  readonly #ledger: Ledger;
+  checkers: readonly Checker[] = [];
+
+  constructor(name: string, ledger: Ledger, effectful: boolean) {
+    super(false);
+    this.#ledger = ledger;
+    this.node = Object.assign(new FakeNode(name), { state: this.state });
+    this.found();
+    this.state.level = LEVEL;
+    this.run = this.submit([module('x', [], { effectful })]);
+  }
+
+  get id(): CellId {
+    return this.state.cellId as CellId;
+  }
+
+  override apply(command: Parameters<TestCell['apply']>[0]): Reply {
+    const reply = super.apply(command);
+    this.show(command, { reply, events: this.events });
+    return reply;
+  }
+
+  /** Shows an entry to the checkers without applying it. */
+  show(command: object, more: Partial<Applied> = {}): void {
+    const { node, id: cell, index } = this;
+    for (const checker of this.checkers)
+      checker.applied?.({
+        node,
+        cell,
+        entry: entry(index, 1),
+        command: command as Command,
+        reply: { type: 'ok' },
+        events: [],
+        first: true,
+        ...more,
+      });
+  }
+
+  /** Starts the module, and ends it if there is an outcome. */
+  execute(outcome?: Outcome): void {
+    const fence = this.claim(this.run, 0, this.open(this.node.name));
+    const { runId, spec } = this.state.runs.get(this.run)!;
+    const { effectful, name } = spec.modules[0]!;
+    const record = this.#ledger.open({
+      node: this.node.id,
+      runId,
+      module: 0,
+      name,
+      fence,
+      generation: 1,
+      attempt: 1,
+      effectful,
+      limits: [],
+      startedAt: 0,
+    });
+    if (outcome === undefined) return;
+    this.#ledger.close(record, 'finished', outcome.ok, 1);
+    this.result(this.run, 0, fence, outcome);
+  }
+
+  cancel(): void {
+    this.apply({ type: 'cancel', run: this.run, reason: '' });
+  }
+
+  mergeInto(target: Side): void {
+    target.show(
+      { type: 'adopt', cell: this.id },
+      { events: [{ type: 'runAdopted', run: target.run }] },
+    );
+    this.state.closedFor = target.id;
+    this.show({ type: 'close', senior: target.id });
+    target.open('returned');
+  }
+}
+
+function partition(effectful = false): {
+  server: Side;
+  laptop: Side;
+  reports: Reports;
+  vouch: () => void;
+} {
+  const [reports, ledger, knowledge] = [new Reports(), new Ledger(), new Knowledge()];
+  const { report } = reports;
+  const conditions = new FakeWorld();
+  const confirmations = new Confirmations(knowledge, () => conditions.now());
+  const server = new Side('server', ledger, effectful);
+  const laptop = new Side('laptop', ledger, effectful);
+  server.checkers = laptop.checkers = [
+    knowledge,
+    confirmations,
+    new PartitionChecker(report, { ledger, knowledge, confirmations, conditions }),
+    new CancelChecker(report, knowledge),
+    new RemovalChecker(report, knowledge),
+    new FailureChecker(report, knowledge, ledger),
+  ];
+  succeed(laptop.state, {
+    cellId: cellId('d'.repeat(32)),
+    agreed: laptop.index++,
+    absent: [server.node.id],
+    yields: false,
+    level: LEVEL,
+  });
+  const vouch = (): void => {
+    confirmations.seenOff(server.node);
+    laptop.apply({ type: 'vouch', node: server.node.id, by: 'operator' });
+    laptop.apply({ type: 'rival', cell: server.id, to: 'gone' });
+  };
+  return { server, laptop, reports, vouch };
+}
+
+test('S102 reports a lost cancel once the merge has finished', () => {
+  const { server, laptop, reports } = partition();
+  server.cancel();
+  laptop.execute();
+  reports.none();
+  server.mergeInto(laptop);
+  reports.only('S102');
+});
+
+for (const type of ['remove', 'retire'] as const)
+  test(`S103 reports a run that is back after ${type}`, () => {
+    const { server, laptop, reports } = partition();
+    server.cancel();
+    server.apply(type === 'remove' ? { type, run: server.run } : { type, runs: [server.run] });
+    laptop.cancel();
+    reports.none();
+    server.mergeInto(laptop);
+    reports.only('S103');
+  });
+
+test('S104 reports a failure only if the other side was still running the module', () => {
+  for (const outcome of [undefined, failed()]) {
+    const { server, laptop, reports } = partition();
+    server.execute(outcome);
+    laptop.execute(failed());
+    server.mergeInto(laptop);
+    if (outcome === undefined) reports.only('S104');
+    else reports.none();
+  }
+});
+
+test('S43 excuses a repeat only while the success is on the node that was confirmed to be off', () => {
+  for (const isBack of [false, true]) {
+    const { server, laptop, reports, vouch } = partition(true);
+    server.execute(succeeded());
+    vouch();
+    if (isBack) server.mergeInto(laptop);
+    laptop.execute();
+    if (isBack) reports.only('S43');
+    else reports.none();
+  }
+});
+
+test('S42 reports a successor that has forgotten a predecessor with a leader', () => {
+  const { server, laptop, reports } = partition(true);
+  server.open('server');
+  const replica = { ...server.node.replica, cell: server.id, mayPlan: () => true };
+  Object.defineProperty(server.node, 'replica', { value: replica });
+  laptop.state.lineage.divergedCells.clear();
+  laptop.execute();
+  reports.only('S42');
+});
