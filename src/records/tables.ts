@@ -22,7 +22,12 @@ import {
   undeliveredValue,
 } from './automation/notifications.ts';
 import { TRIGGERS_MAX } from './automation/trigger-limits.ts';
-import { triggerPause, triggerProgress, triggerValue } from './automation/trigger.ts';
+import {
+  triggerPause,
+  triggerProgress,
+  triggerValue,
+  triggerWithdrawals,
+} from './automation/trigger.ts';
 
 export interface TableDefinition {
   /**
@@ -58,6 +63,11 @@ export const DRAINED_NODES_MAX = 10_000;
 const TOKENS_MAX = 1000;
 /** Number of replacements of cached results that are remembered after their runs are removed. */
 const EPOCHS_MAX = 20_000;
+
+/** The number of tombstones in each row of `removedRuns`, which makes about 50,000 in all. */
+export const RUN_TOMBSTONES_PER_ROW = 200;
+/** The length of one tombstone, in characters. */
+export const RUN_TOMBSTONE_LENGTH = 33;
 
 /** The only key in the `pauses` table. Its row exists while the queue is paused. */
 export const PAUSE_KEY = 'queue';
@@ -213,6 +223,22 @@ export const tables = {
   /** Only the reducer writes the next two, from level 6 on (`core/cell/state/requests/facts.ts`). */
   runCancels: requestFacts,
   runPauses: requestFacts,
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/state/tombstones.ts`). */
+  removedRuns: {
+    kind: 'object',
+    key: 'start of a digest',
+    value: struct({ entries: text(RUN_TOMBSTONES_PER_ROW * RUN_TOMBSTONE_LENGTH) }),
+    keysMax: 256,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows, from level 6 on (`core/cell/triggers/withdrawals.ts`). */
+  triggerWithdrawals: {
+    kind: 'object',
+    key: 'trigger id',
+    value: triggerWithdrawals,
+    keysMax: 2 * TRIGGERS_MAX,
+    isPrivate: true,
+  },
   /** Only the reducer writes these rows, from level 6 on (`core/cell/state/cache/epochs.ts`). */
   epochs: {
     kind: 'object',

@@ -77,6 +77,7 @@ export function succeed(state: CellState, succession: Succession): void {
     lineage.divergedCells.set(target, {
       ...rival,
       after: 0,
+      imports: undefined,
       exclusive: true,
       yields: succession.yields,
       over: false,

@@ -37,6 +37,17 @@ export function dueAt(next: Next, first: number, wall: number): Due {
 
 const MINUTE_MS = 60_000;
 
+/** A time that daylight saving skips fires at most this much later. */
+const SHIFT_MAX_MS = 120 * MINUTE_MS;
+
+/** Whether a schedule has a time. A shifted time is found only from before the shift. */
+export function isScheduled(next: Next, time: number): boolean {
+  if (next(time - 1) === time) return true;
+  let at = time - SHIFT_MAX_MS - 1;
+  while (at < time) at = next(at) ?? Infinity;
+  return at === time;
+}
+
 /** Returns the last time from `first` to `until`. It bisects, so years take about 25 steps. */
 function lastTime(next: Next, first: number, until: number): number {
   let [last, end, from] = [first, until, first];

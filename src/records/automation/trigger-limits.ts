@@ -25,3 +25,5 @@ export const TRIGGER_TIME_MAX = 253_402_300_799_999;
 export const JOB_TYPES_MAX = 64;
 /** Length of the `parameters` of a job, as JSON. @limit http */
 export const JOB_PARAMETERS_LENGTH_MAX = 16 * 1024;
+/** The number of pauses and other withdrawn periods that a trigger remembers for merges. */
+export const WITHDRAWALS_MAX = 128;

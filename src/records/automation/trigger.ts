@@ -25,6 +25,7 @@ import {
   TRIGGER_HISTORY_MAX,
   TRIGGER_SPEC_LENGTH_MAX,
   TRIGGER_TIME_MAX,
+  WITHDRAWALS_MAX,
 } from './trigger-limits.ts';
 import { webhookSettings } from './webhook.ts';
 
@@ -129,6 +130,23 @@ export const triggerProgress = struct({
   history: list(occasion, 2 * TRIGGER_HISTORY_MAX),
 });
 export type TriggerProgress = Infer<typeof triggerProgress>;
+
+/** A period in which a trigger was not meant to fire. It includes `until`, but not `after`. */
+const withdrawal = struct({
+  /**
+   * An `edit` of the schedule withdraws nothing by itself. The leader checks the runs that it covers,
+   * and adds each time that the schedule lacks as `unscheduled`.
+   */
+  cause: choice('pause', 'removal', 'edit', 'unscheduled'),
+  /** Identifies the period among those with its cause. */
+  id: name,
+  after: time,
+  until: time,
+});
+export type Withdrawal = Infer<typeof withdrawal>;
+
+/** A row of the table `triggerWithdrawals`. */
+export const triggerWithdrawals = struct({ periods: list(withdrawal, WITHDRAWALS_MAX) });
 
 /** The trigger that started a run. A rerun and a resumed run inherit it. */
 export const runTrigger = struct({

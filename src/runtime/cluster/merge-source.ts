@@ -13,10 +13,10 @@ import {
   type MergeHeader,
   type Sender,
   WITH_VALUES,
-} from '../../core/cell/merge/import.ts';
+} from '../../core/cell/merge/chunks.ts';
 import { originOf } from '../../core/cell/state/lineage.ts';
 import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
-import { isExclusive } from '../../core/cell/spec/policy.ts';
+import { isExclusive, modulePolicy } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
 import type { CellId, LogIndex, NodeId, RunNumber } from '../../core/lib/ids.ts';
@@ -34,6 +34,7 @@ import { MERGE_RETRY_MS, MergeAttempts } from './merge-attempts.ts';
 import { encodeRunChunk, type RunChunk } from './run-chunk.ts';
 import type { PackAccess } from '../packs/pack-store.ts';
 import { withReadableValues } from '../packs/filled.ts';
+import { tombstoneHorizon } from '../../core/cell/state/tombstones.ts';
 
 /** The first protocol level that supports importing another cell. */
 export const MERGE_LEVEL = 3;
@@ -350,10 +351,19 @@ function commonIndex({ cellId, lineage }: CellState, { id, former = [] }: CellSi
   return (there ?? here)?.agreed ?? 0;
 }
 
+/**
+ * Whether a claim could conflict with one in the merge target. The effect of a run that only this cell
+ * has cannot, because the target holds that run once it has been sent.
+ */
 function holdsExclusive({ sessions, ending }: CellState): boolean {
   if (ending.size > 0) return true;
   for (const { claims } of sessions.values())
-    for (const module of claims.values()) if (isExclusive(specOf(module))) return true;
+    for (const module of claims.values()) {
+      const { shared, group } = module.run;
+      const isContested =
+        shared || group !== null || modulePolicy(specOf(module)).limits.length > 0;
+      if (isContested && isExclusive(specOf(module))) return true;
+    }
   return false;
 }
 
@@ -381,5 +391,6 @@ function mergeHeaderOf({ state, config }: Replica): MergeHeader {
     drained: [...state.drained],
     queuePaused: state.queuePaused,
     divergedCells: [...state.lineage.divergedCells.values()],
+    tombstoneHorizon: tombstoneHorizon(state),
   };
 }

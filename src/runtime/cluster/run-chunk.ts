@@ -2,7 +2,7 @@
  * Encodes a run as a merge chunk. A large run is encoded over many event loop turns, because one
  * long turn would cost this node its leadership.
  */
-import { runChunk, senderOf } from '../../core/cell/merge/import.ts';
+import { runChunk, senderOf } from '../../core/cell/merge/chunks.ts';
 import { originsOf } from '../../core/cell/state/lineage.ts';
 import { sectionOf } from '../../core/cell/snapshot/snapshot.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';

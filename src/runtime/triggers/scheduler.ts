@@ -4,13 +4,15 @@
  * machine that slept is noticed at once. See docs/internals/triggers.md.
  */
 import type { Command } from '../../core/cell/spec/types.ts';
-import type { CellState } from '../../core/cell/state/state.ts';
+import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
 import { progressOf } from '../../core/cell/triggers/progress.ts';
-import { leavesSchedules, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { leavesSchedules, triggerRow, triggerValueOf } from '../../core/cell/triggers/rows.ts';
 import type { nextTime } from '../../core/schedule/cron.ts';
-import { dueAt, openAfter } from '../../core/schedule/due.ts';
+import { dueAt, isScheduled, openAfter } from '../../core/schedule/due.ts';
 import type { NodeContext } from '../context.ts';
+import { triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
+import { periodsOver } from '../../core/cell/triggers/withdrawals.ts';
 
 /** The most triggers that one tick plans or fires, because each takes up to a few milliseconds. */
 const TRIGGERS_PER_TICK_MAX = 50;
@@ -48,6 +50,10 @@ export class Scheduler {
   #earliest = Infinity;
   #revision = -1;
   #isYielding = false;
+  /** The monotonic time of the next search for runs whose times are no longer scheduled. */
+  #searchAt = 0;
+  /** The version of its trigger in which each run's time was last found. */
+  readonly #confirmed = new WeakMap<RunRecord, string>();
   /** How far the wall clock was ahead of the monotonic clock at the last tick. */
   #offset: number;
   /** The monotonic time at which this leader was elected or its wall clock last jumped. */
@@ -67,6 +73,7 @@ export class Scheduler {
     const state = this.#init.state();
     if (state.tables.triggers.rows.size === 0) return;
     const wall = this.#init.wall();
+    if (state.lineage.divergedCells.size > 0) this.#withdrawUnscheduled(state, wall);
     if (!this.#isClockSettled(state, wall)) return;
     if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
     const isYielding = leavesSchedules(state);
@@ -93,6 +100,29 @@ export class Scheduler {
     // Two other clocks are needed to outvote this one.
     const canBeOutvoted = state.sessions.size > 2;
     return !canBeOutvoted || now - this.#unsureSince >= 2 * context.timing.keepaliveMs + POLL_MS;
+  }
+
+  /**
+   * Withdraws the times that another cell fired from an outdated schedule. The reducer cannot find
+   * them, because it reads no time zones. Their effects wait for longer than this takes.
+   */
+  #withdrawUnscheduled(state: CellState, wall: number): void {
+    const now = this.#init.context.now();
+    if (now < this.#searchAt || state.tables.triggerWithdrawals.rows.size === 0) return;
+    this.#searchAt = now + RETRY_MS;
+    for (const run of state.runs.values()) {
+      if (!periodsOver(state, run).some(({ cause }) => cause === 'edit')) continue;
+      const { name, kind, time } = run.spec.trigger!;
+      const row = triggerIdOf(run);
+      const version = triggerRow(state, name, row)?.versions[0];
+      if (kind !== 'schedule' || !version || this.#confirmed.get(run) === version.id) continue;
+      const { schedule } = triggerValueOf(version).on;
+      const next = (after: number): number | undefined => this.#init.nextTime(schedule, after);
+      if (this.#computed(name, () => isScheduled(next, time)) === false) {
+        const occasion = { name, row, version: version.id, kind, occasion: String(time), spec: '' };
+        this.#init.propose({ type: 'fire', wall, ...occasion, withdraws: true }, () => undefined);
+      } else this.#confirmed.set(run, version.id);
+    }
   }
 
   #scan(state: CellState, wall: number): void {

@@ -5,7 +5,7 @@ import {
   runChunk,
   senderOf,
   tablesChunk,
-} from '../../../src/core/cell/merge/import.ts';
+} from '../../../src/core/cell/merge/chunks.ts';
 import { originOf, originsOf } from '../../../src/core/cell/state/lineage.ts';
 import { TABLES_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { PART_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
@@ -16,6 +16,7 @@ import { cellId, nodeId, type CellId } from '../../../src/core/lib/ids.ts';
 import type { EncodedValue } from '../../../src/core/lib/encoded-value.ts';
 import { encodeSnapshotValue } from '../../../src/protocol/snapshot-value-codec.ts';
 import { hooks, TestCell } from './cells.ts';
+import { tombstoneHorizon } from '../../../src/core/cell/state/tombstones.ts';
 
 export const successor = cellId('ffeeddccbbaa99887766554433221100');
 
@@ -61,6 +62,7 @@ export function household(absent: readonly string[], from?: CellState): EncodedV
       isKept: from!.runs.has(run),
     })),
     requestHorizon: from?.requestHorizon ?? 0,
+    tombstoneHorizon: from === undefined ? 0 : tombstoneHorizon(from),
     nodeNames: [],
     drained: [...(from?.drained ?? [])],
     queuePaused: from?.queuePaused ?? null,

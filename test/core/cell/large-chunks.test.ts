@@ -1,7 +1,7 @@
 /** Goal: from level 5 on a merge chunk may be larger than any submit, and the parts of such chunks stay bounded. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { runChunk, senderOf } from '../../../src/core/cell/merge/import.ts';
+import { runChunk, senderOf } from '../../../src/core/cell/merge/chunks.ts';
 import { originsOf } from '../../../src/core/cell/state/lineage.ts';
 import {
   MERGE_CHUNK_BYTES_MAX,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runChunk, senderOf, WITH_VALUES } from '../../../src/core/cell/merge/import.ts';
+import { runChunk, senderOf, WITH_VALUES } from '../../../src/core/cell/merge/chunks.ts';
 import { draftPack } from '../../../src/core/cell/packs/drafts.ts';
 import { sectionOf } from '../../../src/core/cell/snapshot/snapshot.ts';
 import { PACKS_LEVEL } from '../../../src/core/cell/spec/level.ts';

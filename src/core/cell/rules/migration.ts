@@ -22,6 +22,7 @@ import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
 import { settleHeld, settleRequest } from '../merge/duplicates.ts';
 import { deriveFacts } from '../merge/released/facts.ts';
+import { migrateRemovedRuns } from '../merge/released/removed-runs.ts';
 
 export function raiseLevel(state: CellState, level: number): CellEvent[] {
   const before = state.level;
@@ -32,6 +33,7 @@ export function raiseLevel(state: CellState, level: number): CellEvent[] {
 
 function migrateToFacts(state: CellState): CellEvent[] {
   const events: CellEvent[] = [];
+  migrateRemovedRuns(state);
   for (const run of state.runs.values()) {
     if (run.pauses !== null || cancelledFor(run) !== undefined)
       deriveFacts(state, editRun(state, run));

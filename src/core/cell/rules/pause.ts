@@ -146,3 +146,17 @@ export function undrainDeparted(state: CellState, node: NodeId): CellEvent[] {
     return remove(state, { table: 'drains', key: node, row: '' }).events;
   return state.drained.delete(node) ? [{ type: 'nodeDrain', node, on: false }] : [];
 }
+
+/** Pauses a live run, unless it is paused or a user has already lifted a pause with this cause. */
+export function pauseOnce(
+  state: CellState,
+  run: RunRecord,
+  cause: string,
+  reason: string,
+  events: CellEvent[],
+): void {
+  if (isRunFinal(run.phase) || run.paused !== null) return;
+  const write = `${cause} ${run.requestKey}`;
+  const command = { type: 'runPause', now: 0, run: run.number, on: true, reason, write } as const;
+  events.push(...runPause(state, command).events);
+}

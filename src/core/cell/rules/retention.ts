@@ -9,12 +9,16 @@ import {
 } from '../spec/limits.ts';
 import { producedBlobRefs } from '../state/blob-refs.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
-import { forgetOrigin } from '../state/lineage.ts';
-import { rememberIfDuplicate } from './duplicate-runs.ts';
+import { forgetOrigin, originsOf } from '../state/lineage.ts';
+import { rememberIfDuplicate } from '../merge/released/duplicate-runs.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { unindexRun } from '../state/requests/duplicates.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { addTombstones, type Tombstone } from '../state/tombstones.ts';
+import { endsDuplicates } from '../state/requests/duplicates.ts';
 
 /**
  * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,
@@ -73,11 +77,30 @@ export function removeRun(state: CellState, number: RunNumber): Applied {
   return { reply: ok, events: [forgetRun(state, run, true)] };
 }
 
-function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
+/** @param asked Whether a user deleted the run. */
+export function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
   const blobs = asked ? [...producedBlobRefs(run)] : [];
-  rememberIfDuplicate(state, run);
+  if (state.level < MERGE_FACTS_LEVEL) rememberIfDuplicate(state, run);
+  else if (!mutant(state.hooks, 'removal-forgotten'))
+    addTombstones(state, [tombstoneOf(state, run, originsOf(state, run.number), asked)]);
   dropRecord(state, run);
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
+}
+
+export function tombstoneOf(
+  state: CellState,
+  run: RunRecord,
+  origins: Tombstone['origins'],
+  isDeleted: boolean,
+): Tombstone {
+  const at = Math.max(run.submittedAt, run.finishedAt || state.now);
+  return {
+    requestKey: run.requestKey,
+    origins,
+    at,
+    isDeleted,
+    endsDuplicates: endsDuplicates(run),
+  };
 }
 
 /**

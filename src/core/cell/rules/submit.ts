@@ -37,6 +37,7 @@ import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { indexRun, runsOfKey } from '../state/requests/duplicates.ts';
 import { hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from '../merge/duplicates.ts';
+import { noteReusedKey } from '../state/tombstones.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -186,6 +187,7 @@ export function submit(
   state.liveModules += run.modules.length;
   state.established = true;
   rememberKey(state, requestKey, run.number);
+  noteReusedKey(state, run);
   touchPipeline(state, run.spec.name);
   const events: CellEvent[] = [
     { type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now },

@@ -149,9 +149,11 @@ const views: Partial<Record<TableName, View>> = {
   },
 };
 
+const LEVEL_6_TABLES = ['epochs', 'runCancels', 'runPauses', 'removedRuns', 'triggerWithdrawals'];
+
 /** No command writes the tables that nodes of level 5 do not know. */
 function isWritable(name: string): name is TableName {
-  return isTableName(name) && !['epochs', 'runCancels', 'runPauses'].includes(name);
+  return isTableName(name) && !LEVEL_6_TABLES.includes(name);
 }
 
 function isValidKey(name: TableName, key: string): boolean {

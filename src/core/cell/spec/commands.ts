@@ -386,7 +386,16 @@ export function commandShape(parts: CommandParts) {
     /** Adds, edits, pauses, resumes or removes a trigger. */
     trigger: struct({ now: time, wall, ...triggerWriteFields, write, expectedVersion }),
     /** Starts the run for one occasion of a trigger, or records why there is none. */
-    fire: struct({ now: time, wall, ...fireFields, missed: added(5, missedTimes), legacyKeys, by }),
+    fire: struct({
+      now: time,
+      wall,
+      ...fireFields,
+      missed: added(5, missedTimes),
+      legacyKeys,
+      by,
+      /** Withdraws the scheduled time instead, because this version's schedule lacks it. */
+      withdraws: added(6, flag),
+    }),
     /** Makes a trigger forget files that a node has found to be deleted. */
     forgetFiles: struct({ now: time, ...forgetFilesFields, write }),
     /** Records why a node cannot watch the directory of a trigger. */

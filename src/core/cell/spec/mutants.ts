@@ -184,6 +184,26 @@ export const cellMutants = [
       'A node that continues from its previous log does not wait for the cell that imported its runs.',
   },
   {
+    name: 'removal-forgotten',
+    rule: 'merges: import',
+    breaks: 'A removed run leaves no tombstone.',
+  },
+  {
+    name: 'removed-run-stays',
+    rule: 'merges: import',
+    breaks: 'A merge target keeps its copy of a run that the source has removed.',
+  },
+  {
+    name: 'removed-success-forgotten',
+    rule: 'merges: import',
+    breaks: 'A run continues although its duplicate succeeded and was removed.',
+  },
+  {
+    name: 'stale-run-continues',
+    rule: 'merges: import',
+    breaks: 'A run from before the oldest tombstone is not paused by a merge.',
+  },
+  {
     name: 'rivals-left-behind',
     rule: 'merges: diverged cells',
     breaks:
@@ -395,6 +415,16 @@ export const policyMutants = [
 
 /** The mutants of triggers. See docs/internals/triggers.md. */
 export const triggerMutants = [
+  {
+    name: 'withdrawn-time-runs',
+    rule: 'triggers',
+    breaks: 'A run continues although the other side had removed its trigger.',
+  },
+  {
+    name: 'merge-holds-schedules',
+    rule: 'triggers',
+    breaks: 'An interrupted merge holds the scheduled runs of its target.',
+  },
   {
     name: 'removed-trigger-returns',
     rule: 'triggers',

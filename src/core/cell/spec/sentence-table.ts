@@ -157,6 +157,16 @@ export const reasons = {
     shown: 'duplicate of a run on the other side of a partition',
   },
   duplicateCancelled: { stored: 'its duplicate was cancelled: {reason}' },
+  timeWithdrawn: {
+    stored: 'its trigger had been paused, rescheduled or removed on the other side of a partition',
+  },
+  triggerPausedElsewhere: {
+    stored: 'its trigger had been paused on the other side of a partition',
+  },
+  mayBeRemoved: {
+    stored:
+      'it may have finished long ago on the other side of a partition; check, then resume or cancel it',
+  },
   removedElsewhere: {
     stored: 'it ended where the rest of the cluster was, and was removed there',
     shown: 'it finished on the other side of a partition and was removed there',

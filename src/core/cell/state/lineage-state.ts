@@ -52,6 +52,18 @@ export interface DivergedCell {
    * little longer.
    */
   readonly over: boolean;
+  /** Narrows the runs above `after` to those that a merge brought. It exists from level 6 on. */
+  readonly imports?: Imports | undefined;
+}
+
+/** The imported work that a diverged cell may have too. */
+export interface Imports {
+  /** The merge sources that count: the diverged cell itself, and those that were waiting for it. */
+  readonly sources: Set<CellId>;
+  /** The live runs that these sources have sent. */
+  readonly runs: Set<RunNumber>;
+  /** The IDs of the triggers that they have added to this cell, and may still fire themselves. */
+  readonly triggers: Set<string>;
 }
 
 export interface Lineage {

@@ -9,7 +9,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import type { CellState } from './state.ts';
-import type { Origin, DivergedCell } from './lineage-state.ts';
+import type { Origin, DivergedCell, Imports } from './lineage-state.ts';
 
 /** The lowest number in a triggered run's origin. It is the first whose short ID has eight digits. */
 export const TRIGGER_ORIGIN_MIN = 2 ** 35;
@@ -158,6 +158,14 @@ export function namesOf({ cellId, lineage }: CellState): ReadonlySet<CellId> {
   return names;
 }
 
+/** Whether a run still belongs to the merge source that sent it, because that has not closed. */
+export function isInTransit({ lineage }: CellState, number: RunNumber): boolean {
+  for (const { cell, yields, over, after, imports } of lineage.divergedCells.values())
+    if (yields && !over && number > after && imports?.sources.has(cell) && imports.runs.has(number))
+      return true;
+  return false;
+}
+
 // ── Encoded form ──────────────────────────────────────────────────────────────────────────────
 
 /**
@@ -195,9 +203,11 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
 }
 
 export function encodeDivergedCell(rival: DivergedCell): EncodedValue {
-  const { cell, after, since, absent, vouched, exclusive, yields, over } = rival;
+  const { cell, after, since, absent, vouched, exclusive, yields, over, imports } = rival;
   const words = [...vouched].map(([node, why]) => [node, why]);
-  return [cell, after, since, absent, words, exclusive, yields, over];
+  const fields = [cell, after, since, absent, words, exclusive, yields, over];
+  if (imports === undefined) return fields;
+  return [...fields, [...imports.sources], [...imports.runs], [...imports.triggers]];
 }
 
 export function readLineage(state: CellState, plain: readonly EncodedValue[]): void {
@@ -236,9 +246,18 @@ export function readDivergedCell(reader: EncodedReader): DivergedCell {
     exclusive: reader.flag(),
     yields: reader.flag(),
     over: reader.flag(),
+    ...(reader.remaining > 0 && { imports: readImports(reader) }),
   };
   reader.end();
   return rival;
+}
+
+function readImports(reader: EncodedReader): Imports {
+  return {
+    sources: new Set(reader.list() as readonly CellId[]),
+    runs: new Set(reader.list() as readonly RunNumber[]),
+    triggers: new Set(reader.list() as readonly string[]),
+  };
 }
 
 function readers(list: readonly EncodedValue[], what: string): EncodedReader[] {

@@ -3,6 +3,8 @@ import { mutant } from '../../lib/mutants.ts';
 import { specOf } from './accessors.ts';
 import { isExclusive } from '../spec/policy.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
+import type { DivergedCell } from './lineage-state.ts';
+import { triggerIdOf } from './trigger-runs.ts';
 
 /**
  * The key of an extra permit that effectful modules hold if another cell also has their run. A spec
@@ -26,10 +28,16 @@ export function hasExclusiveDivergedCell({ lineage, hooks }: CellState): boolean
  */
 export function yieldProblem(state: CellState, run: RunRecord): string {
   if (!run.shared) return '';
-  for (const { yields, cell, after } of state.lineage.divergedCells.values())
-    if (yields && run.number > after && !mutant(state.hooks, 'yield-ignored'))
-      return `the run is left to cell ${cell.slice(0, 8)}`;
+  for (const diverged of state.lineage.divergedCells.values())
+    if (diverged.yields && mayHave(state, diverged, run) && !mutant(state.hooks, 'yield-ignored'))
+      return `the run is left to cell ${diverged.cell.slice(0, 8)}`;
   return '';
+}
+
+function mayHave({ hooks }: CellState, { after, imports }: DivergedCell, run: RunRecord): boolean {
+  if (run.number <= after) return false;
+  if (imports === undefined || mutant(hooks, 'merge-holds-schedules')) return true;
+  return imports.runs.has(run.number) || imports.triggers.has(triggerIdOf(run));
 }
 
 /**

@@ -4,6 +4,7 @@ import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isRunFinal, type CellState, type RunRecord } from './state.ts';
+import { isInTransit } from './lineage.ts';
 
 /** HTTP clients cannot put a slash into a request key, so these keys are never theirs. */
 const PREFIX = 'trigger/';
@@ -39,7 +40,7 @@ export function queuedBehind(state: CellState, run: RunRecord): RunRecord | unde
   if (state.held.has(run.number)) return undefined;
   const known = lastAhead.get(run);
   const blocks = ({ phase, number }: RunRecord): boolean =>
-    !isRunFinal(phase) && !state.held.has(number);
+    !isRunFinal(phase) && !state.held.has(number) && !isInTransit(state, number);
   if (known !== undefined && blocks(known) && state.runs.get(known.number) === known) return known;
   const id = triggerIdOf(run);
   if (id === '' || mutant(state.hooks, 'trigger-queue-ignored')) return undefined;

@@ -23,7 +23,7 @@ import { sentence } from '../spec/sentences.ts';
 import type { Command } from '../spec/types.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import type { Origin } from '../state/lineage-state.ts';
-import { numberOf, setOrigins, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
+import { isInTransit, numberOf, setOrigins, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { clip } from '../state/mutate.ts';
 import { answerForKey } from '../state/requests.ts';
 import { newRun } from '../state/run-record.ts';
@@ -36,6 +36,7 @@ import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { REPEATS_LEVEL } from '../cache/bypass.ts';
+import { endPauses, withdrawTime } from './withdrawals.ts';
 
 const isSeenFile = fitOf(seenFile);
 
@@ -106,6 +107,7 @@ function firedEntry(
 function fireScheduled(state: CellState, row: Row, command: Fire): Applied {
   const { wall, missed } = command;
   const time = timeOf(command);
+  if (command.withdraws === true) return withdrawTime(state, row.id, time);
   const { firedUpTo } = progressOf(state, row.id);
   const doneUpTo = isTrusted(firedUpTo, wall) ? firedUpTo : 0;
   if (time <= doneUpTo) return only(ok);
@@ -190,8 +192,9 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
   const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
   const live = liveRunsOf(state, row.id);
-  if (overlap === 'skip' && live.length > 0 && !mutant(state.hooks, 'overlap-ignored'))
-    return skip(state, command, 'overlap', { run: live[0]!.runId });
+  const earlier = live.find((run) => !isInTransit(state, run.number));
+  if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
+    return skip(state, command, 'overlap', { run: earlier.runId });
   const current = live.filter((run) => cancelledFor(run) === undefined);
   const staying = overlap === 'replace' ? live.length - current.length : live.length;
   const runsMax = (kind === 'webhook' && on.webhook?.runsMax) || LIVE_RUNS_PER_TRIGGER_MAX;
@@ -236,6 +239,8 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'refused', { detail: reply.message });
   }
   record(state, row.id, { ...entryOf(command), run: run.runId });
+  // A pause that was ended by a clock far ahead must not cover the times that fire after it.
+  if (kind === 'schedule') endPauses(state, row.id, timeOf(command) - 1);
   if (overlap === 'replace')
     for (const other of current.toReversed())
       if (!isRunFinal(other.phase) && cancelledFor(other) === undefined)

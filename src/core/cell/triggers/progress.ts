@@ -1,36 +1,24 @@
 /**
  * Keeps the progress of triggers. Progress is not a write: copies are combined instead of one
- * winning, and `combine` is commutative, associative and idempotent. A trigger's progress is one row
- * whose ID is the trigger's. A merge leaves the two copies as conflicting versions of that row, and
- * `settleProgress` combines them within the same log entry.
+ * winning, and `combine` is commutative, associative and idempotent. See `tables/combined.ts`.
  */
 import { TRIGGER_HISTORY_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { Occasion, TriggerProgress } from '../../../records/automation/trigger.ts';
-import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { CellState } from '../state/state.ts';
-import type { Version } from '../tables/table.ts';
-import { decodeValue, encodeValue } from '../tables/values.ts';
+import { copiesAt, storeCombined } from '../tables/combined.ts';
 import { settleSeenFiles } from './seen-files.ts';
 import { settleWatchers } from './watchers.ts';
+import { triggerIds } from './rows.ts';
 
 /** Progress that is further ahead of the wall clock than this was made by a wrong clock. */
 const TRUSTED_AHEAD_MS = 86_400_000;
 
 const none: TriggerProgress = { firedUpTo: 0, history: [] };
-const decoded = new WeakMap<Version, TriggerProgress>();
-
-function valueOf(version: Version): TriggerProgress {
-  let value = decoded.get(version);
-  if (value === undefined)
-    decoded.set(version, (value = decodeValue('triggerProgress', version.value)!));
-  return value;
-}
 
 /** Returns a trigger's progress. The object stays the same until the progress changes. */
-export function progressOf({ tables }: CellState, id: string): TriggerProgress {
-  const version = tables.triggerProgress.rows.get(id)?.[0]?.versions[0];
-  return version === undefined ? none : valueOf(version);
+export function progressOf(state: CellState, id: string): TriggerProgress {
+  return copiesAt(state, 'triggerProgress', id)[0] ?? none;
 }
 
 /** Whether a recorded time can be believed when the wall clock shows `wall`. */
@@ -50,25 +38,20 @@ export function record(state: CellState, id: string, occasion: Occasion): void {
 }
 
 function store(state: CellState, id: string, progress: TriggerProgress): void {
-  const value = encodeValue('triggerProgress', progress);
-  const version = { id: new Hasher().text(value).hex(), count: 1, value, replaced: [] };
-  decoded.set(version, progress);
-  state.tables.triggerProgress.rows.set(id, [{ id, at: 0, versions: [version] }]);
-  state.sharedRevision = state.appliedIndex;
+  storeCombined(state, 'triggerProgress', id, progress);
 }
 
 /** Combines the copies that a merge has left, and drops what belongs to removed triggers. */
 export function settleProgress(state: CellState): void {
-  const { triggers, triggerPauses, triggerProgress } = state.tables;
-  const ids = new Set([...triggers.rows.values()].flat().map(({ id }) => id));
+  const { triggerPauses, triggerProgress } = state.tables;
+  const ids = triggerIds(state);
   for (const { rows } of [triggerPauses, triggerProgress])
     for (const id of rows.keys()) if (!ids.has(id)) rows.delete(id);
   settleSeenFiles(state, ids);
   settleWatchers(state, ids);
-  for (const [id, rows] of triggerProgress.rows) {
-    const copies = rows.flatMap(({ versions }) => versions);
-    if (copies.length === 1) continue;
-    const values = copies.map(valueOf);
+  for (const id of triggerProgress.rows.keys()) {
+    const values = copiesAt(state, 'triggerProgress', id);
+    if (values.length === 1) continue;
     const isDropped = mutant(state.hooks, 'trigger-progress-not-merged');
     store(state, id, isDropped ? values[0]! : values.reduce(combine));
   }

@@ -20,6 +20,10 @@ export function triggerRow({ tables }: CellState, name: string, id: string): Row
   return tables.triggers.rows.get(name)?.find((row) => row.id === id);
 }
 
+export function triggerIds({ tables }: CellState): Set<string> {
+  return new Set([...tables.triggers.rows.values()].flat().map(({ id }) => id));
+}
+
 export function isTriggerPaused({ tables }: CellState, id: string): boolean {
   return tables.triggerPauses.rows.has(id);
 }

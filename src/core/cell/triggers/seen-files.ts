@@ -4,34 +4,22 @@
  * progress, the copies of a row are combined after a merge, here by union.
  */
 import type { SeenFile } from '../../../records/automation/files.ts';
-import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { ok, type Applied } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
-import type { Version } from '../tables/table.ts';
-import { decodeValue, encodeValue } from '../tables/values.ts';
+import { copiesAt, storeCombined } from '../tables/combined.ts';
 
 const DIGEST_LENGTH = 16;
 const ENTRY_LENGTH = DIGEST_LENGTH + ':12345678,'.length;
 const PREFIXES = Array.from({ length: 256 }, (_, at) => at.toString(16).padStart(2, '0'));
 
-const decoded = new WeakMap<Version, string>();
-
-function textOf(version: Version): string {
-  let text = decoded.get(version);
-  if (text === undefined)
-    decoded.set(version, (text = decodeValue('triggerFiles', version.value)!.entries));
-  return text;
-}
-
 function keyOf(trigger: string, digest: string): string {
   return `${trigger}/${digest.slice(0, 2)}`;
 }
 
-function textAt({ tables }: CellState, key: string): string {
-  const version = tables.triggerFiles.rows.get(key)?.[0]?.versions[0];
-  return version === undefined ? '' : textOf(version);
+function textAt(state: CellState, key: string): string {
+  return copiesAt(state, 'triggerFiles', key)[0]?.entries ?? '';
 }
 
 function entriesOf(text: string): string[] {
@@ -48,10 +36,7 @@ function store(state: CellState, key: string, entries: readonly string[]): void 
     .join('');
   state.sharedRevision = state.appliedIndex;
   if (text === '') return void rows.delete(key);
-  const value = encodeValue('triggerFiles', { entries: text });
-  const version = { id: new Hasher().text(value).hex(), count: 1, value, replaced: [] };
-  decoded.set(version, text);
-  rows.set(key, [{ id: key, at: 0, versions: [version] }]);
+  storeCombined(state, 'triggerFiles', key, { entries: text });
 }
 
 export function hasSeen(state: CellState, trigger: string, digest: string): boolean {
@@ -95,12 +80,12 @@ export function forgetFiles(
  */
 export function settleSeenFiles(state: CellState, triggers: ReadonlySet<string>): void {
   const { rows } = state.tables.triggerFiles;
-  for (const [key, all] of rows) {
-    const copies = all.flatMap(({ versions }) => versions);
+  for (const key of rows.keys()) {
+    const copies = copiesAt(state, 'triggerFiles', key);
     if (!triggers.has(key.slice(0, key.indexOf('/')))) rows.delete(key);
     else if (copies.length > 1) {
       const kept = mutant(state.hooks, 'seen-files-not-merged') ? copies.slice(0, 1) : copies;
-      store(state, key, entriesOf(kept.map(textOf).join('')));
+      store(state, key, entriesOf(kept.map(({ entries }) => entries).join('')));
     }
   }
 }

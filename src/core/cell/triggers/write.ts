@@ -16,6 +16,7 @@ import { advance, settleProgress } from './progress.ts';
 import { isTriggerPaused, triggerRow, TRIGGERS_LEVEL, triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { fileTriggers } from './watchers.ts';
+import { endPauses, withdrawFrom } from './withdrawals.ts';
 
 type Write = Extract<Command, { type: 'trigger' }>;
 
@@ -41,14 +42,19 @@ function perform(state: CellState, command: Write): Reply {
       if (decodeValue('triggerPauses', value) === undefined)
         return refuse('REQUEST_INVALID', 'the pause is not valid');
       const pause = { table: '', key: id, row: '', value, write: writeOf(state, command) };
-      return putRow(triggerPauses, tables.triggerPauses, pause, state.now);
+      const reply = putRow(triggerPauses, tables.triggerPauses, pause, state.now);
+      const row = triggerPauses.rows.get(id)?.[0];
+      if (row !== undefined) withdrawFrom(state, id, wall, 'pause', row.id);
+      return reply;
     }
     case 'resume':
       if (isTriggerPaused(state, id)) advance(state, id, wall, wall);
       deleteRows(triggerPauses, id);
+      endPauses(state, id, wall);
       return ok;
     case 'remove':
       deleteRows(triggers, name, id);
+      withdrawFrom(state, id, wall, 'removal', String(wall));
       if (mutant(state.hooks, 'removed-trigger-returns')) triggers.tombstones.clear();
       settleProgress(state);
       return ok;
@@ -98,6 +104,7 @@ function put(state: CellState, command: Write): Reply {
   const isNew = JSON.stringify(old?.on.schedule) !== JSON.stringify(value.on.schedule);
   if (isNew && !(old && mutant(state.hooks, 'edit-fires-the-past')))
     advance(state, after.id, wall, wall);
+  if (isNew && old !== undefined) withdrawFrom(state, after.id, wall, 'edit');
   return ok;
 }
 

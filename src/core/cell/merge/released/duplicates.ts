@@ -7,7 +7,7 @@ import { cancelRun } from '../../rules/finish.ts';
 import { mergeRunPauses } from './pauses.ts';
 import { answeredRun, rememberRunOf } from '../../state/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
-import { isCancelledAsDuplicate } from '../../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate } from './duplicate-runs.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 

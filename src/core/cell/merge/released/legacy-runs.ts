@@ -13,7 +13,7 @@ import { answeredRun, rememberRunOf } from '../../state/requests.ts';
 import { insertRun } from '../../snapshot/restore.ts';
 import { dropRecord } from '../../rules/retention.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../../state/state.ts';
-import { isCancelledAsDuplicate, isPreferred } from '../../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate, isPreferred } from './duplicate-runs.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { pairs, noteModuleRanTwice, takeResults } from './shared-run.ts';

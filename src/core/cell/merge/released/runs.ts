@@ -21,7 +21,7 @@ import { insertRun } from '../../snapshot/restore.ts';
 import { dropRecord } from '../../rules/retention.ts';
 import { dropSource } from '../../state/stored-specs.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
-import { isCancelledAsDuplicate, isPreferred, lostTo } from '../../rules/duplicate-runs.ts';
+import { isCancelledAsDuplicate, isPreferred, lostTo } from './duplicate-runs.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import {
   failIfValuesDropped,

@@ -4,14 +4,14 @@
  * removed run has ended (`import.ts`). A removed duplicate therefore leaves a marker among the
  * request keys.
  */
-import { mutant } from '../../lib/mutants.ts';
-import { cancelledFor, findRun } from '../state/accessors.ts';
-import { originsOf, isSameOrigin } from '../state/lineage.ts';
-import type { Origin } from '../state/lineage-state.ts';
-import { forgetKeys, requestEntry, type ForeignRequest } from '../state/requests.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
-import { beginsAs, valuesIn } from '../spec/sentences.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { cancelledFor, findRun } from '../../state/accessors.ts';
+import { originsOf, isSameOrigin } from '../../state/lineage.ts';
+import type { Origin } from '../../state/lineage-state.ts';
+import { forgetKeys, requestEntry, type ForeignRequest } from '../../state/requests.ts';
+import type { CellState, RunRecord } from '../../state/state.ts';
+import { TABLES_LEVEL } from '../../spec/level.ts';
+import { beginsAs, valuesIn } from '../../spec/sentences.ts';
 
 const DUPLICATES_LEVEL = 4;
 

@@ -1,0 +1,37 @@
+/**
+ * Rows whose copies are combined instead of one winning. The row's ID is its key, and a version's ID
+ * is the hash of its value. A merge therefore leaves differing copies as conflicting versions, which
+ * the table's owner combines within the same log entry.
+ */
+import type { TableName } from '../../../records/tables.ts';
+import { Hasher } from '../../lib/hash.ts';
+import type { CellState } from '../state/state.ts';
+import type { Version } from './table.ts';
+import { decodeValue, encodeValue, type ValueOf } from './values.ts';
+
+const decoded = new WeakMap<Version, unknown>();
+
+/** Returns the values of a row. There are several only during a merge. */
+export function copiesAt<Name extends TableName>(
+  { tables }: CellState,
+  table: Name,
+  key: string,
+): ValueOf<Name>[] {
+  return (tables[table].rows.get(key)?.[0]?.versions ?? []).map((version) => {
+    if (!decoded.has(version)) decoded.set(version, decodeValue(table, version.value));
+    return decoded.get(version) as ValueOf<Name>;
+  });
+}
+
+export function storeCombined<Name extends TableName>(
+  state: CellState,
+  table: Name,
+  key: string,
+  combined: ValueOf<Name>,
+): void {
+  const value = encodeValue(table, combined);
+  const version = { id: new Hasher().text(value).hex(), count: 1, value, replaced: [] };
+  decoded.set(version, combined);
+  state.tables[table].rows.set(key, [{ id: key, at: 0, versions: [version] }]);
+  state.sharedRevision = state.appliedIndex;
+}
