@@ -184,7 +184,8 @@ test('a rerun is neither cancelled nor paused with its original', () => {
     type: 'rerun',
     run: runOf(cell, id).number,
     requestKey: 'again',
-    all: true,
+    failedOnly: false,
+    modules: [],
   });
   assert.ok(reply.type === 'run');
   does(cell, reply.runId, 'start 0');

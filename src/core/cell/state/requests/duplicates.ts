@@ -9,6 +9,7 @@ import { REQUEST_KEYS_MAX } from '../../spec/limits.ts';
 import { isRejected } from '../../waits/status.ts';
 import { cancelledFor, hasEffects, moduleName, specOf } from '../accessors.ts';
 import {
+  isFinal,
   countOf,
   isRunFinal,
   type CellState,
@@ -78,6 +79,10 @@ function progressOf({ phase, fence, acceptedFence }: ModuleRecord): number {
   return phase === 'succeeded' ? 2 : Math.sign(fence + acceptedFence);
 }
 
+function isInProgress({ phase, fence, countedFence, past }: ModuleRecord): boolean {
+  return !isFinal(phase) && fence !== countedFence && past.every((one) => one.fence !== fence);
+}
+
 function effectsOf({ modules }: RunRecord): number {
   return modules.reduce((sum, one) => sum + (specOf(one).effectful ? progressOf(one) : 0), 0);
 }
@@ -114,7 +119,10 @@ export function endsDuplicates(run: RunRecord, duplicate?: RunRecord): boolean {
   if (run.modules.some(isRejected)) return true;
   if (duplicate === undefined) return run.cancelCode === 'replaced' || hasEffects(run);
   const effects = duplicate.modules.filter((module) => specOf(module).effectful);
-  const reached = new Map(effects.map((module) => [moduleName(module), progressOf(module)]));
+  // An effect that is in progress need not start again.
+  const reached = new Map(
+    effects.map((one) => [moduleName(one), isInProgress(one) ? 2 : progressOf(one)]),
+  );
   return run.modules.some(
     (module) =>
       reached.has(specOf(module).name) &&
