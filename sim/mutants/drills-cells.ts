@@ -13,6 +13,8 @@ import { largeRun } from '../scenarios/large-run.ts';
 import { joinBrokenOff } from '../scenarios/join-broken-off.ts';
 import { joinWithEmptyLog } from '../scenarios/join-with-empty-log.ts';
 import { lateNetwork } from '../scenarios/late-network.ts';
+import { retentionApart } from '../scenarios/retention-apart.ts';
+import { workerLosesPower } from '../scenarios/worker-loses-power.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
@@ -90,6 +92,8 @@ export const cellDrills = {
   cellsMeet,
   largeRun,
   lateNetwork,
+  retentionApart,
+  workerLosesPower,
   heldUpStandby,
   replacedLongAgo,
   oneNumberTwice,

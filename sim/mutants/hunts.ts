@@ -117,6 +117,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'damage-forgotten', invariants: ['S37'], drill: 'damagedBesideEmpty', seed: '1' },
   { mutant: 'reads-go-back', invariants: ['S23'], drill: 'leftOutReader', seed: '1' },
   { mutant: 'known-cell-forgotten', invariants: ['L5'], drill: 'backFirst', seed: '1' },
+  { mutant: 'known-cell-late', invariants: ['L5'], drill: 'workerLosesPower', seed: '1' },
+  { mutant: 'diverged-files-expire', invariants: ['S24'], drill: 'retentionApart', seed: '1' },
   { mutant: 'no-self-fence', invariants: ['S20'], drill: 'silentWorker', seed: '1' },
   { mutant: 'late-start', invariants: ['S20'], drill: 'lateAssign', seed: '1' },
   { mutant: 'disk-watchdog-off', invariants: ['L1'], drill: 'hungLeader', seed: '1' },

@@ -58,6 +58,8 @@ import { temporaryNodes } from './temporary-nodes.ts';
 import { takeoverKeepsId } from './takeover-keeps-id.ts';
 import { heldUpStandby } from './held-up-standby.ts';
 import { lateNetwork } from './late-network.ts';
+import { retentionApart } from './retention-apart.ts';
+import { workerLosesPower } from './worker-loses-power.ts';
 import { oneNumberTwice } from './one-number-twice.ts';
 import { replacedLongAgo } from './replaced-long-ago.ts';
 import { replacedKey } from './replaced-key.ts';
@@ -129,6 +131,8 @@ export const scenarios: readonly Scenario[] = [
   heldUpStandby,
   replacedLongAgo,
   lateNetwork,
+  retentionApart,
+  workerLosesPower,
   workGoesAlong,
   doneApart,
   partMeetsStrangers,

@@ -207,6 +207,12 @@ export const runtimeMutants = [
     breaks: 'A node without a log forgets its cell at every restart.',
   },
   {
+    name: 'known-cell-late',
+    rule: 'merges: known cell',
+    breaks:
+      'A node waits for the log before it records its cell, although the cell needs no member.',
+  },
+  {
     name: 'new-key-trusted',
     rule: 'merges: replaced key',
     breaks: 'A node with a new cluster key leads or takes over before it has met a member.',

@@ -8,6 +8,7 @@ import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
 import { triggerBlobs } from './trigger-blobs.ts';
@@ -75,17 +76,33 @@ export function answerNeeds(
     );
   }
   const index = indexOf(state);
+  const divergedAt = lastDivergence(state);
   const needs: Json[] = [];
   for (const [position, cid] of argument.entries()) {
     const need = index.needOf(cid as Cid);
     if (need === undefined) continue;
     const { live, finishedAt, tree, removed } = need;
-    const endedAt =
-      finishedAt === 0 ? 0 : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
+    const endedAt = index.hasRunFrom(cid as Cid, divergedAt)
+      ? clock.now + DIVERGED_AHEAD_MS
+      : finishedAt === 0
+        ? 0
+        : Math.max(finishedAt, clock.now - clock.ageOf(finishedAt));
     needs.push([position, live, endedAt, tree, ...(removed ? [true] : [])]);
   }
   const { now, leaptMs } = clock;
   return { cell: state.cellId, founded: state.createdAt, now, leaptMs, needs };
+}
+
+/** A run that may be unfinished elsewhere is reported to end this far in the future. */
+const DIVERGED_AHEAD_MS = 60_000;
+
+/**
+ * Returns when the latest diverged cell split off. An earlier run may still be unfinished there and
+ * count on this side's files, so their retention has not begun. They can still be evicted for space.
+ */
+function lastDivergence({ lineage, hooks }: CellState): number {
+  if (mutant(hooks, 'diverged-files-expire')) return -Infinity;
+  return Math.max(...Array.from(lineage.divergedCells.values(), ({ since }) => since));
 }
 
 /**
@@ -153,6 +170,13 @@ class NeedsIndex {
     for (const { cid, tree } of blobs)
       this.#removed.set(cid, tree || this.#removed.get(cid) === true);
     trimOldest(this.#removed, REMOVED_MAX);
+  }
+
+  /** Whether a run that was submitted no later than `time` refers to the blob. */
+  hasRunFrom(cid: Cid, time: number): boolean {
+    for (const number of this.#byCid.get(cid) ?? [])
+      if (this.#state.runs.get(number)!.submittedAt <= time) return true;
+    return false;
   }
 
   needOf(cid: Cid): Need | undefined {

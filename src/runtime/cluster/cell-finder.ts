@@ -208,6 +208,7 @@ export class CellFinder {
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
     this.#transit.contacts(this.#cell, contacts);
+    this.#known.contacts(this.#cell, contacts);
     // Pass this node's own entry to the transport too, because an unfamiliar address in it may
     // reveal a clone of this node.
     for (const { node, addresses } of contacts)

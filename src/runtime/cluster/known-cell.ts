@@ -6,6 +6,7 @@
 import type { CellId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Disk } from '../../ports/disk.ts';
+import type { Contact } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import { readSmall, writeSmall } from '../storage/small-file.ts';
 
@@ -15,6 +16,8 @@ export const KNOWN_CELL_FILE = 'works-for';
  * receive the log.
  */
 const SETTLED_MS = 5000;
+/** A cell with five voters and two standbys gives its log to no further node. */
+const FULL_MEMBERS = 7;
 
 export class KnownCell {
   readonly #context: NodeContext;
@@ -23,6 +26,8 @@ export class KnownCell {
   #cell: CellId | '' = '';
   #since = 0;
   #writing = false;
+  /** The last cell that was seen to need no further member. */
+  #full: CellId | '' = '';
 
   constructor(context: NodeContext) {
     this.#context = context;
@@ -45,6 +50,15 @@ export class KnownCell {
         );
     }
     return this.#stored !== '';
+  }
+
+  /** Handles the leader's member list. A node that will get no log records its cell at once. */
+  contacts(cell: CellId | '', members: readonly Contact[]): void {
+    const { self, init } = this.#context;
+    if (this.#full === cell || members.length < FULL_MEMBERS) return;
+    if (members.some(({ node }) => node === self) || mutant(init, 'known-cell-late')) return;
+    this.#full = this.#cell = cell;
+    this.#since = -Infinity;
   }
 
   /**

@@ -322,6 +322,11 @@ export const cellMutants = [
     breaks: 'A cached result is reused for the same module with different inputs.',
   },
   {
+    name: 'diverged-files-expire',
+    rule: 'claims: files',
+    breaks: 'The files of a finished run expire although it may be unfinished in a diverged cell.',
+  },
+  {
     name: 'cached-files-unconfirmed',
     rule: 'claims: cache',
     breaks:
