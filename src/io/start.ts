@@ -171,7 +171,8 @@ async function assemble(
   opened.push(() => runtime.stop());
   const api = new RuntimeNodeApi(runtime);
   const { self, keys: channel } = transport;
-  const rotator = new KeyRotator({ key, keyring, self, channel, api, observer });
+  const demandCell = (): Promise<unknown> => new Promise((done) => runtime.demandCell(done));
+  const rotator = new KeyRotator({ key, keyring, self, channel, api, demandCell, observer });
   opened.push(() => rotator.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
   const watches = new Watches(runtime, api.triggers, blobs, join(dataDir.path, 'watches'));

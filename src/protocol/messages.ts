@@ -508,6 +508,8 @@ const cellSighting = struct({
   former: added(3, list(formerCell, BEACON_FORMER_CELLS_MAX)),
   /** The protocol level of the cell. Absent below level 5. */
   level: added(5, count),
+  /** Whether this node is cut off, and serves the clients of nodes without a log. */
+  cutOff: added(6, flag),
 });
 
 /** A node condition (`core/lib/node-condition.ts`) and the node that it applies to. */

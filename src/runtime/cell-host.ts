@@ -24,12 +24,14 @@ import { Links } from './member/links.ts';
 import { RaftBatcher } from './member/raft-batcher.ts';
 import { ReplayHandover } from './member/replay-handover.ts';
 import { Replica } from './member/replica.ts';
-import { makeSuccessor } from './member/takeover.ts';
+import { makeSuccessor, wholeState } from './member/takeover.ts';
 import { restoreImage } from './member/snapshot-image.ts';
 import { SnapshotReceiver, SnapshotSender } from './member/snapshot-transfer.ts';
 import { newestConfig } from './storage/inspect.ts';
 import type { PreviousLog } from './storage/previous-log.ts';
 import type { Damage, Recovered } from './storage/recover.ts';
+import type { LastKnown } from './cluster/cut-off.ts';
+import { inTurns } from './turns.ts';
 
 const QUIET_POLL_MS = 10;
 
@@ -361,7 +363,8 @@ export class CellHost {
       yields,
       level: this.#context.level,
     };
-    yield* makeSuccessor(this.#context, log, recovered, self, () => succession);
+    const inherited = this.#inherited(replica, recovered);
+    yield* makeSuccessor(this.#context, log, inherited, self, () => succession);
     yield* this.#disk.joinCell(cellId);
     log.stop();
     yield* this.#untilQuiet(log);
@@ -374,6 +377,57 @@ export class CellHost {
       before,
       `no leader${unreachable}; this node is taking over and ${takeoverText(yields)}`,
     );
+  }
+
+  /**
+   * Blanks the entries that this node could not commit as the leader. Their senders got no reply:
+   * those that still wait send them again, and the others may have turned to the majority.
+   */
+  #inherited(replica: Replica, recovered: Recovered): Recovered {
+    if (mutant(this.#context.init, 'uncommitted-entries-inherited')) return recovered;
+    const last = replica.acknowledgeableIndex;
+    const entries = recovered.entries.map((entry): Entry =>
+      entry.index <= last
+        ? entry
+        : { index: entry.index, term: entry.term, kind: 'noop', data: new Uint8Array(0) },
+    );
+    return { ...recovered, entries };
+  }
+
+  /** The other nodes that could lead this node's cell. */
+  get possibleLeaders(): NodeId[] {
+    const replica = this.#replica;
+    const nodes = replica === undefined ? [] : nodesThatCouldLead(replica.config, replica.state);
+    return [...nodes].filter((node) => node !== this.#context.self);
+  }
+
+  /**
+   * Computes the state that a takeover would start from, without changing anything.
+   * @param done Receives undefined if the log is damaged.
+   */
+  readLastKnown(done: (known: LastKnown | undefined) => void): void {
+    const replay = (log: Recovered, config: Config | undefined, agreed: LogIndex): void => {
+      if (log.damage !== undefined || config === undefined) return done(undefined);
+      inTurns(
+        this.#context,
+        (slice) => wholeState(this.#context, log, slice),
+        (state) => {
+          // A successor is open, even if it continues a log that has closed.
+          state.closedFor = '';
+          state.lineage.mergingInto = '';
+          done({ state, config, agreed });
+        },
+      );
+    };
+    const { restorable: previous, replica } = this;
+    if (previous !== undefined) {
+      const log = this.#disk.readPreviousLog();
+      return replay(log, newestConfig(log), previous.agreed);
+    }
+    if (replica === undefined) return done(undefined);
+    const { state, config, appliedIndex, commitMark } = replica;
+    if (appliedIndex >= replica.acknowledgeableIndex) done({ state, config, agreed: appliedIndex });
+    else replay(this.#inherited(replica, this.#disk.readLog()), config, commitMark.index);
   }
 
   /**

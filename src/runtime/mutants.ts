@@ -29,6 +29,36 @@ export const runtimeMutants = [
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',
   },
   {
+    name: 'minority-founds-at-once',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A minority founds a cell although no client wants to write.',
+  },
+  {
+    name: 'write-founds-no-cell',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A cut-off node keeps waiting although a client wants to write.',
+  },
+  {
+    name: 'abandoned-request-carried',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A request is carried into a new cell after its client has hung up.',
+  },
+  {
+    name: 'unanswered-run-accepted-again',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A minority accepts an effectful run that it had already sent to the majority.',
+  },
+  {
+    name: 'uncommitted-entries-inherited',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A former leader takes requests that it could not commit into its new cell.',
+  },
+  {
+    name: 'minority-reports-others',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A minority reports the nodes of the majority as offline.',
+  },
+  {
     name: 'secrets-not-given',
     rule: 'secrets',
     breaks: 'A module is started without the secrets that it names.',

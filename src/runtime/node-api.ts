@@ -125,7 +125,7 @@ export class RuntimeNodeApi implements NodeApi {
   async submit(spec: RunSpec | EncodedSpec, options: SubmitOptions = {}): Promise<SubmitAnswer> {
     const requestKey = options.requestKey ?? this.#newKey();
     const answer = await promise<{ runId: RunId; duplicate: boolean }>(options.signal, (done) =>
-      this.#runtime.submit(spec, requestKey, done, options.by),
+      this.#runtime.submit(spec, requestKey, done, options.by, abandonment(options)),
     );
     return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
   }
@@ -171,6 +171,7 @@ export class RuntimeNodeApi implements NodeApi {
             ...(noCache === true && { noCache }),
           },
           done,
+          abandonment(options),
         ),
       ),
     );
@@ -202,7 +203,9 @@ export class RuntimeNodeApi implements NodeApi {
           { runId: summary.runId },
         );
       const write = writeId(key, ['remove'], found.runId);
-      await this.#ofRun(found, (number) => this.#write({ type: 'removeRun', run: number, write }));
+      await this.#ofRun(found, (number) =>
+        this.#write({ type: 'removeRun', run: number, write }, options),
+      );
       return summary;
     });
   }
@@ -225,12 +228,15 @@ export class RuntimeNodeApi implements NodeApi {
       const write = writeId(key, ['cancel'], found.runId);
       let late: SkeinError | undefined;
       await this.#ofRun(found, (number) =>
-        this.#write({
-          type: 'cancel',
-          run: number,
-          reason: reason.slice(0, TEXT_LENGTH_MAX),
-          write,
-        }),
+        this.#write(
+          {
+            type: 'cancel',
+            run: number,
+            reason: reason.slice(0, TEXT_LENGTH_MAX),
+            write,
+          },
+          options,
+        ),
       ).catch((error: unknown) => {
         if (!isSkeinError(error, 'RUN_FINAL')) throw error;
         late = error;
@@ -261,7 +267,7 @@ export class RuntimeNodeApi implements NodeApi {
       const changed = earlier.includes(runId) || (await recorded()) === null;
       const write = writeId(key, operation, runId);
       await this.#ofRun(found, (number) =>
-        this.#write({ type: 'answer', run: number, ...given, write }),
+        this.#write({ type: 'answer', run: number, ...given, write }, options),
       );
       const first = await recorded();
       if (first !== null) return { runId, shortId, ...first, changed };
@@ -295,7 +301,7 @@ export class RuntimeNodeApi implements NodeApi {
       if (found.final) throw alreadyFinal(found.summary);
       const write = writeId(key, [operation], found.runId);
       await this.#ofRun(found, (number) =>
-        this.#write({ type: 'pauseRun', run: number, on, reason, write }),
+        this.#write({ type: 'pauseRun', run: number, on, reason, write }, options),
       );
       const changed = (found.summary.paused !== null) !== on;
       return this.#warned({ ...(await this.summary(found.runId, STRONG)), changed });
@@ -322,7 +328,10 @@ export class RuntimeNodeApi implements NodeApi {
     return this.#withKey(options, async (key) => {
       const before = await this.queue();
       const changed = (before.paused !== null) !== on || (await this.#isRepeat(options, operation));
-      await this.#write({ type: 'pauseQueue', on, reason, write: writeId(key, operation) });
+      await this.#write(
+        { type: 'pauseQueue', on, reason, write: writeId(key, operation) },
+        options,
+      );
       return this.#warned({ ...(await this.queue()), changed });
     });
   }
@@ -383,7 +392,7 @@ export class RuntimeNodeApi implements NodeApi {
       // The value is part of the write ID, so that a write with a reused key and a different value
       // is not ignored.
       const operation = [type, table, key, row, type === 'put' ? request.value : ''];
-      await this.#write({ ...request, write: writeId(requestKey, operation) }).catch(
+      await this.#write({ ...request, write: writeId(requestKey, operation) }, options).catch(
         (error: unknown) => {
           throw isSkeinError(error, 'VERSION_MISMATCH') ? tablesUnavailable() : error;
         },
@@ -477,7 +486,7 @@ export class RuntimeNodeApi implements NodeApi {
     const ask = (consistency: 'local' | 'strong'): Promise<Json> =>
       this.#read(query, argument, { consistency, ...(signal === undefined ? {} : { signal }) });
     try {
-      if (this.status().quorum) return { json: await ask('strong'), led: true };
+      if (this.#runtime.hasQuorum) return { json: await ask('strong'), led: true };
     } catch (error) {
       if (!isSkeinError(error, 'NO_LEADER') && !isSkeinError(error, 'NO_QUORUM')) throw error;
     }
@@ -531,9 +540,9 @@ export class RuntimeNodeApi implements NodeApi {
    */
   async #resolve(run: string, options: ReadOptions = {}): Promise<Resolved> {
     for (;;) {
-      const { cell } = this.#runtime;
+      const cell = this.#runtime.numbering;
       const found = (await this.#read('resolve', run, options)) as unknown as Resolved;
-      if (this.#runtime.cell === cell) return { ...found, runId: found.summary.runId, cell };
+      if (this.#runtime.numbering === cell) return { ...found, runId: found.summary.runId, cell };
     }
   }
 
@@ -543,7 +552,7 @@ export class RuntimeNodeApi implements NodeApi {
    */
   async #ofRun<T>(found: Resolved, ask: (number: Resolved['number']) => Promise<T>): Promise<T> {
     for (let place = found; ; place = await this.#resolve(found.runId, { consistency: 'strong' })) {
-      if (place.cell !== this.#runtime.cell) continue;
+      if (place.cell !== this.#runtime.numbering) continue;
       try {
         return await ask(place.number);
       } catch (error) {
@@ -552,8 +561,8 @@ export class RuntimeNodeApi implements NodeApi {
     }
   }
 
-  #write(request: WriteRequest): Promise<void> {
-    return promise<void>(undefined, (done) => this.#runtime.write(request, done));
+  #write(request: WriteRequest, { isAbandoned }: WriteOptions): Promise<void> {
+    return promise<void>(undefined, (done) => this.#runtime.write(request, done, isAbandoned));
   }
 
   /**
@@ -760,7 +769,7 @@ export class RuntimeNodeApi implements NodeApi {
     return this.#withKey(options, (key) => {
       const id = this.#findNode(node);
       const write = writeId(key, [on ? 'drain' : 'undrain', id]);
-      return this.#write({ type: 'drain', node: id, on, write });
+      return this.#write({ type: 'drain', node: id, on, write }, options);
     });
   }
 
@@ -773,7 +782,7 @@ export class RuntimeNodeApi implements NodeApi {
     return this.#withKey(options, async (key) => {
       if (await this.#isRepeat(options, operation)) return;
       const write = writeId(key, operation);
-      await this.#write({ type: 'vouch', node: this.#findAbsentNode(node), by, write });
+      await this.#write({ type: 'vouch', node: this.#findAbsentNode(node), by, write }, options);
     });
   }
 
@@ -790,7 +799,7 @@ export class RuntimeNodeApi implements NodeApi {
       if (!offline.some(({ nodeId }) => nodeId === id))
         throw new SkeinError('NODE_ONLINE', `${this.#runtime.context.nameOf(id)} is online`);
       const write = writeId(key, operation);
-      await this.#write({ type: 'delete', table: 'nodes', key: id, row: '', write }).catch(
+      await this.#write({ type: 'delete', table: 'nodes', key: id, row: '', write }, options).catch(
         (error: unknown) => {
           throw isSkeinError(error, 'VERSION_MISMATCH') ? tablesUnavailable() : error;
         },
@@ -808,10 +817,12 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   #findAbsentNode(text: string): NodeId {
-    const state = this.#runtime.replica?.state;
-    const absent = (state === undefined ? [] : absentNodes(state)).map((nodeId) => ({
+    const { cutOff, replica } = this.#runtime;
+    const state = (cutOff.known ?? replica)?.state;
+    const ids = new Set([...cutOff.absent, ...(state === undefined ? [] : absentNodes(state))]);
+    const absent = [...ids].map((nodeId) => ({
       nodeId,
-      name: state!.nodeNames.get(nodeId) ?? nodeId,
+      name: state?.nodeNames.get(nodeId) ?? nodeId,
     }));
     const found = absent.filter(
       ({ nodeId, name }) => name === text || nodeId === text || nodeId.endsWith(text),
@@ -835,17 +846,14 @@ export class RuntimeNodeApi implements NodeApi {
     return this.#withKey(options, async (key) => {
       const write = writeId(key, ['recover']);
       if (write === this.#takeoverWrite) return;
-      const takesOver = this.#runtime.phase === 'stalled';
+      const takesOver = this.#runtime.phase === 'stalled' && !this.#runtime.isCutOff;
       await promise<void>(undefined, (done) => this.#runtime.recoverCluster(done, write));
       if (!takesOver) return;
       this.#takeoverWrite = write;
       // Record the write ID, so that other nodes recognize a retry. A takeover is not a log
-      // command, so use a harmless delete of a nonexistent row. If that write fails, a retry
+      // command, so use a write that changes nothing else. If that write fails, a retry
       // through another node is rejected and changes nothing.
-      this.#runtime.write(
-        { type: 'delete', table: 'pauses', key: '', row: '', write },
-        () => undefined,
-      );
+      this.#runtime.demandCell(() => undefined, write);
     });
   }
 
@@ -889,8 +897,8 @@ export class RuntimeNodeApi implements NodeApi {
   }
 
   status(): ClusterStatus {
-    const { context, current: replica, phase: logPhase, isReplaced } = this.#runtime;
-    const phase = isReplaced && logPhase === 'member' ? 'worker' : logPhase;
+    const { context, current: replica, shown, isCutOff } = this.#runtime;
+    const phase = this.#phase();
     const nodes = this.nodes();
     const nameOf = (id: NodeId): string =>
       nodes.find((node) => node.nodeId === id)?.name ?? id.slice(-8);
@@ -902,10 +910,10 @@ export class RuntimeNodeApi implements NodeApi {
       alive: alive(id),
     });
     const { cell, leaderReport: told, asOf, hasQuorum: quorum } = this.#runtime;
-    const config = replica?.config;
+    const config = shown?.config;
     const voters = (config?.voters.map(nodeOfMember) ?? told.voters(cell)).map(member);
     const standbys = (config?.standbys.map(nodeOfMember) ?? told.standbys(cell)).map(member);
-    const leaderId = this.#runtime.leaderHint().node;
+    const leaderId = isCutOff ? '' : this.#runtime.leaderHint().node;
     const replication = this.#replication();
     const live = voters.filter((voter) => voter.alive).length;
     const spare = quorum ? Math.max(0, live - majorityOf(voters.length)) : 0;
@@ -916,7 +924,7 @@ export class RuntimeNodeApi implements NodeApi {
       state === 'dead' ? [] : own.map((trouble): NodeTrouble => ({ nodeId, name, ...trouble })),
     );
     const undelivered = this.#runtime.notifications.stalls.withOwnProblems(
-      replica === undefined ? told.undelivered(cell) : deliveryProblems(replica.state),
+      shown === undefined ? told.undelivered(cell) : deliveryProblems(shown.state),
     );
     const status: ClusterStatus = {
       clusterName: context.init.clusterName,
@@ -928,10 +936,11 @@ export class RuntimeNodeApi implements NodeApi {
       leaderId,
       voters,
       standbys,
-      quorum,
+      quorum: quorum || isCutOff,
+      ...(isCutOff && { cutOff: true }),
       lossesTolerated: spare,
       ...this.#safety(voters, standbys, nodes, replication),
-      ...this.#apart(),
+      ...(isCutOff ? this.#cutOffFrom([...voters, ...standbys]) : this.#apart()),
       ...(merges.length === 0 ? {} : { merges }),
       commitIndex: replica?.raft.commitIndex ?? 0,
       appliedIndex: replica?.appliedIndex ?? 0,
@@ -941,18 +950,32 @@ export class RuntimeNodeApi implements NodeApi {
         used: usable.reduce((sum, node) => sum + node.slotsUsed, 0),
       },
       runs:
-        replica === undefined
+        shown === undefined
           ? told.runs(cell)
           : {
-              live: replica.state.runs.size - replica.state.finished.size,
-              finished: replica.state.finished.size,
+              live: shown.state.runs.size - shown.state.finished.size,
+              finished: shown.state.finished.size,
             },
-      queuePaused: replica?.state.queuePaused ?? null,
+      queuePaused: shown?.state.queuePaused ?? null,
       ...(troubles.length === 0 ? {} : { troubles }),
       ...(undelivered.length === 0 ? {} : { undelivered }),
       ...(replication && { replication }),
     };
     return { ...status, health: healthView(this.#runtime, status, nodes) };
+  }
+
+  #phase(): ClusterStatus['node']['phase'] {
+    const { phase, isReplaced, isCutOff, cutOff } = this.#runtime;
+    if (isCutOff && phase !== 'damaged') return cutOff.known === undefined ? 'worker' : 'member';
+    return isReplaced && phase === 'member' ? 'worker' : phase;
+  }
+
+  #cutOffFrom(members: ClusterStatus['voters']): Pick<ClusterStatus, 'apart'> {
+    const { cutOff, context } = this.#runtime;
+    const lost = members.filter(({ alive }) => !alive).map(({ nodeId }) => nodeId);
+    const absent = cutOff.known === undefined ? lost : cutOff.absent;
+    const nodes = absent.map((nodeId) => ({ nodeId, name: context.nameOf(nodeId) }));
+    return { apart: { nodes, yields: true } };
   }
 
   #replication(): Replication | undefined {
@@ -988,6 +1011,8 @@ export class RuntimeNodeApi implements NodeApi {
       return { advice: 'unknown until the cluster key is confirmed', safer: '' };
     if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
     if (phase === 'damaged') return { advice: host.damageText, safer: '' };
+    if (this.#runtime.isCutOff)
+      return { advice: 'none while this node is cut off from the other voters', safer: '' };
     const alive = (seats: ClusterStatus['voters']): number =>
       seats.filter((seat) => seat.alive).length;
     const online = nodes.filter((node) => !isOffline(this.#runtime, node));
@@ -1030,6 +1055,10 @@ function alreadyFinal({ shortId, runId, phase }: RunSummary): SkeinError {
     `run ${shortId} has already ${phase === 'cancelled' ? 'been cancelled' : phase}`,
     { runId },
   );
+}
+
+function abandonment({ signal, isAbandoned }: SubmitOptions): () => boolean {
+  return () => signal?.aborted === true || isAbandoned?.() === true;
 }
 
 function abortError(signal: AbortSignal): Error {

@@ -34,7 +34,7 @@ import { Discovery } from './cluster/discovery.ts';
 import type { Leaders } from './client/views/activity.ts';
 import { memberEvents } from './client/events/cluster-events.ts';
 import { EventFeed } from './client/events/event-feed.ts';
-import { Gateway, type GatewayDone } from './client/gateway.ts';
+import { Gateway, type GatewayDone, type IsAbandoned } from './client/gateway.ts';
 import { ClusterImages } from './images/cluster-images.ts';
 import { Inbox } from './inbox.ts';
 import type { NodeRuntimeInit } from './init.ts';
@@ -67,6 +67,8 @@ import { HttpWorkers } from './http-workers/http-workers.ts';
 import { Elastic } from './elastic/elastic.ts';
 import { otherMembers } from './member/other-members.ts';
 import { PackStore } from './packs/pack-store.ts';
+import { CutOff } from './cluster/cut-off.ts';
+import type { CellState } from '../core/cell/state/state.ts';
 
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
@@ -117,6 +119,9 @@ export class NodeRuntime {
   readonly #suspend: SuspendWatch;
   readonly #room: DiskSpaceWatch;
   readonly #finder: CellFinder;
+  readonly cutOff: CutOff;
+  /** The state that events are presented from while this node is cut off with an unapplied log. */
+  #cutOffFeedState: CellState | undefined;
   readonly mergeSource: MergeSource;
   readonly resealer: Resealer = new Resealer(this);
   readonly #secretConflicts: ConflictWatch;
@@ -143,6 +148,7 @@ export class NodeRuntime {
       read: (query, argument, strong, done) => this.read(query, argument, strong, done),
     });
     this.#finder = new CellFinder(this.context, () => this);
+    this.cutOff = this.#newCutOff();
     this.discovery = this.#newDiscovery();
     this.blobs = new Blobs(this.context, init.ports.blobs, init.blobBytesPerSecond ?? 0);
     this.#packs = new PackStore(this.context, this.blobs);
@@ -185,16 +191,22 @@ export class NodeRuntime {
       votersOf: (cell) => this.discovery.votersOf(cell),
       replica: () => this.replica,
     });
-    const watchServer = new WatchServer(this.context, this.feed, () => this.replica?.state);
+    const watchServer = new WatchServer(
+      this.context,
+      this.feed,
+      () => this.#cutOffFeedState ?? this.replica?.state,
+    );
     this.#watchServer = watchServer;
     this.watches = new WatchClient(this.context, {
-      target: () => this.#finder.target(),
-      local: () =>
-        this.current === undefined ? undefined : { feed: this.feed, state: this.current.state },
+      target: () => ({ cell: this.cell, node: this.#finder.standIn || this.#finder.target().node }),
+      local: () => {
+        const state = this.#cutOffFeedState ?? this.current?.state;
+        return state && { feed: this.feed, state };
+      },
     });
     this.followers = new RunFollowers(this.context, {
       watches: this.watches,
-      cell: () => this.cell,
+      cell: () => this.numbering,
       numberOf: (runId, done) =>
         this.read('resolve', runId, true, (_error, found) =>
           done((found as { readonly number: RunNumber } | undefined)?.number),
@@ -253,6 +265,15 @@ export class NodeRuntime {
         finder.beaconReceived(beacon);
       },
       confirmed: (beacon) => this.history.note(beacon.node, this.context.now(), beacon),
+    });
+  }
+
+  #newCutOff(): CutOff {
+    return new CutOff(this.context, {
+      discovery: () => this.discovery,
+      cell: () => this.cell,
+      readLastKnown: (done) => this.host.readLastKnown(done),
+      changed: () => this.#cutOffChanged(),
     });
   }
 
@@ -331,6 +352,7 @@ export class NodeRuntime {
       floor,
       queryContext: () =>
         queryContext(this.context, this.replica, this.host.leader, this.#progress, this.#leaders),
+      cutOff: this.cutOff,
       packs: () => this.#packs,
       gateway: () => this.#gateway,
       replica: () => this.replica,
@@ -348,6 +370,16 @@ export class NodeRuntime {
       hint: () => finder.leaderHint(),
       hinted: (hint) => finder.hinted(hint),
       stalled: () => this.phase === 'stalled',
+      standIn: () => finder.standIn,
+      demandCell: () => this.cutOff.demand(),
+      isUndivided: () => {
+        // A node without a log knows only whether there has ever been a takeover.
+        const others =
+          this.current?.state.lineage.divergedCells.size ?? finder.sighting()?.former?.length;
+        return this.hasQuorum && (others ?? 0) === 0;
+      },
+      leavesTo: (cell, key) =>
+        finder.yieldsTo(cell) && this.shown?.state.requests.has(key) !== true,
       answer: (query, argument, strong, done) => this.#reads.answer(query, argument, strong, done),
       floor,
     });
@@ -474,6 +506,21 @@ export class NodeRuntime {
     return leftOut ? undefined : replica;
   }
 
+  /** The state and the configuration that this node shows to its clients. */
+  get shown(): Pick<Replica, 'state' | 'config'> | undefined {
+    return this.cutOff.known ?? this.current;
+  }
+
+  /** Whether this node has no leader but serves clients, whose first write founds a cell. */
+  get isCutOff(): boolean {
+    return this.#finder.standIn !== '';
+  }
+
+  /** Identifies the state that run numbers refer to. When it changes, they are looked up again. */
+  get numbering(): string {
+    return this.isCutOff ? `${this.cell} cut off` : this.cell;
+  }
+
   /**
    * Whether this node is a member only in its outdated log: a leader has responded recently, and
    * lists it neither as a voter nor as a standby.
@@ -511,7 +558,7 @@ export class NodeRuntime {
     if (Number.isFinite(silentMs)) return Math.round((clock.wall() - silentMs) / 1000) * 1000;
     // The node has had no contact since it started, so use the last timestamp in its log. If it
     // has not applied any entry yet, the data is at least as old as this process.
-    const loggedAt = this.replica?.state.now;
+    const loggedAt = (this.cutOff.known ?? this.replica)?.state.now;
     if (loggedAt !== 0) return loggedAt;
     return Math.round((clock.wall() - (clock.now() - this.context.startedAt)) / 1000) * 1000;
   }
@@ -561,21 +608,28 @@ export class NodeRuntime {
       readonly duplicate: boolean;
     }>,
     by?: Actor,
+    isAbandoned?: IsAbandoned,
   ): void {
     gatherSubmitted(this.context, this.blobs, spec, (error) => {
-      if (error === undefined) this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done, by);
+      if (error === undefined)
+        this.#gateway.submit(spec, requestKey, WRITE_TIMEOUT_MS, done, by, isAbandoned);
       else done(error);
     });
   }
 
   /** Sends a request that is safe to repeat, and passes on its reply. */
-  request(request: ClientRequest, done: GatewayDone<Reply>): void {
-    this.#gateway.request(request, WRITE_TIMEOUT_MS, done);
+  request(request: ClientRequest, done: GatewayDone<Reply>, isAbandoned?: IsAbandoned): void {
+    this.#gateway.request(request, WRITE_TIMEOUT_MS, done, isAbandoned);
   }
 
   /** Performs a write that creates no run, such as a cancel, pause or drain. */
-  write(request: WriteRequest, done: GatewayDone<void>): void {
-    this.#gateway.write(request, WRITE_TIMEOUT_MS, done);
+  write(request: WriteRequest, done: GatewayDone<void>, isAbandoned?: IsAbandoned): void {
+    this.#gateway.write(request, WRITE_TIMEOUT_MS, done, isAbandoned);
+  }
+
+  /** Commits a write that changes nothing. Like any write, it makes a cut-off side found a cell. */
+  demandCell(done: GatewayDone<void>, write = this.context.newWriteId()): void {
+    this.write({ type: 'delete', table: 'pauses', key: '', row: '', write }, done);
   }
 
   /**
@@ -586,7 +640,7 @@ export class NodeRuntime {
     // Also check for a live leader, because `phase` can still be `stalled` just after an election.
     // A takeover would then cost the working cell a voter.
     const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
-    if (!isStalled) return this.write({ type: 'insist', write }, done);
+    if (!isStalled || this.isCutOff) return this.write({ type: 'insist', write }, done);
     if (this.host.restorable !== undefined) {
       this.#finder.restore(false);
       return done(undefined);
@@ -606,8 +660,9 @@ export class NodeRuntime {
       readonly run: RunNumber;
       readonly duplicate: boolean;
     }>,
+    isAbandoned?: IsAbandoned,
   ): void {
-    this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done);
+    this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done, isAbandoned);
   }
 
   /** Answers a query from the local replica if possible, or from the leader if `strong` is set. */
@@ -635,6 +690,19 @@ export class NodeRuntime {
     this.logs.peerDown(peer);
     this.watches.peerDown(peer);
     this.#watchServer.peerDown(peer);
+  }
+
+  #cutOffChanged(): void {
+    const { known } = this.cutOff;
+    const before = this.#cutOffFeedState;
+    const isApplied = this.replica?.caughtUp === true && this.host.restorable === undefined;
+    // Events are numbered as of the last committed entry, so that a subscriber misses none of the
+    // entries that replace the later ones.
+    this.#cutOffFeedState =
+      known === undefined || isApplied ? undefined : { ...known.state, appliedIndex: known.agreed };
+    const state = this.#cutOffFeedState ?? (before && this.replica?.state);
+    if (state !== undefined) this.feed.reset(state);
+    this.discovery.publishIfChanged();
   }
 
   #applied(index: LogIndex, events: readonly CellEvent[]): void {
@@ -699,7 +767,7 @@ export class NodeRuntime {
     if (node === '') return 'an unknown node';
     return (
       this.discovery.node(node)?.beacon.name ??
-      this.replica?.state.nodeNames.get(node) ??
+      (this.cutOff.known ?? this.replica)?.state.nodeNames.get(node) ??
       node.slice(-8)
     );
   }

@@ -47,6 +47,10 @@ class Fixture {
       hint: () => this.hint,
       hinted: (hint) => (this.node = hint.node === '' ? this.node : hint.node),
       stalled: () => this.stalled,
+      standIn: () => '',
+      demandCell: () => undefined,
+      isUndivided: () => true,
+      leavesTo: () => false,
       answer: (_query, _argument, _strong, done) =>
         done(this.answer === undefined ? undefined : { index: this.index, value: this.answer }),
       floor: this.floor,

@@ -73,6 +73,10 @@ test('a node without requests, results and watches has no timer for them', () =>
     hint: () => ({ cell: '', node: '', addresses: [] }),
     hinted: () => undefined,
     stalled: () => false,
+    standIn: () => '',
+    demandCell: () => undefined,
+    isUndivided: () => true,
+    leavesTo: () => false,
     answer: (_query, _argument, _strong, done) => done(undefined),
     floor: new ReadFloor(false),
   });

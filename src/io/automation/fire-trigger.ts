@@ -28,7 +28,7 @@ export async function fireTrigger(
   triggers: TriggerApi,
   blobs: NodeBlobs,
   first: TriggerView,
-  request: Pick<FireRequest, 'occasion' | 'by'>,
+  request: Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'>,
   changes: Changes & Pick<RunSpec, 'job'> = {},
 ): Promise<FireAnswer> {
   for (let trigger = first, retries = 0; ; retries++) {

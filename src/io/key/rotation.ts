@@ -30,6 +30,8 @@ export interface RotationResult {
 
 export interface KeyRotatorInit extends RotationMemberInit {
   readonly api: Pick<NodeApi, 'nodes' | 'status'>;
+  /** Makes a cut-off node found a cell, as any other write does. */
+  readonly demandCell?: () => Promise<unknown>;
 }
 
 interface Target {
@@ -79,6 +81,7 @@ export class KeyRotator {
   async #rotate(force: boolean, requestKey: string): Promise<RotationResult> {
     const { self, keyring } = this.#init;
     const from = fingerprintOf(keyring.key);
+    if (force && this.#init.api.status().cutOff === true) await this.#init.demandCell?.();
     const known = this.#knownNodes();
     const { targets, leftOut } = this.#select(await this.#askAll(known, { type: 'state' }), force);
     const key = formatKey(randomBytes(CLUSTER_KEY_BYTES));

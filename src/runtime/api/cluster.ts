@@ -189,8 +189,13 @@ export interface ClusterStatus {
     readonly name: string;
     readonly alive: boolean;
   }[];
-  /** Whether the node is in contact with a leader that has a quorum, so runs can be accepted. */
+  /** Whether runs can be accepted: the node has a leader with a quorum, or `cutOff` is set. */
   readonly quorum: boolean;
+  /**
+   * Set while the node waits for the other side of a partition without a leader. It answers reads
+   * from its last known state, and the first write makes it continue alone.
+   */
+  readonly cutOff?: true;
   /** How many more voters can fail before quorum is lost. */
   readonly lossesTolerated: number;
   /** A human-readable description of which nodes can fail without losing quorum. */

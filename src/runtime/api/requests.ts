@@ -3,7 +3,7 @@ import type { NodeId, RunId } from '../../core/lib/ids.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 
 /** Options for a write that creates a run. */
-export interface SubmitOptions {
+export interface SubmitOptions extends Pick<WriteOptions, 'isAbandoned'> {
   readonly requestKey?: string;
   readonly signal?: AbortSignal;
   /**
@@ -22,6 +22,12 @@ export interface WriteOptions {
    * `data.requestKey`
    */
   readonly requestKey?: string;
+  /**
+   * Returns whether the client has hung up. It may then repeat the write elsewhere, so this node
+   * no longer applies it on its own side of a partition.
+   * @default the client waits for the answer
+   */
+  readonly isAbandoned?: (() => boolean) | undefined;
 }
 
 /**

@@ -68,7 +68,7 @@ export interface PutTriggerOptions extends WriteOptions {
   readonly expectedVersion?: string;
 }
 
-export interface FireRequest extends Pick<SubmitOptions, 'by'> {
+export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly trigger: { readonly name: string; readonly id: string };
   /** The version of the trigger that the caller acted on. */
   readonly version: string;

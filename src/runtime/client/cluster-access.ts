@@ -12,6 +12,7 @@ import type { Change } from '../../records/access.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 import { accessUnavailable, type AuditFilter, type Token } from './access-queries.ts';
 import { writeId } from './write-ids.ts';
+import type { IsAbandoned } from './gateway.ts';
 
 /** While the cluster cannot record changes, a node keeps at most this many in memory. */
 const PENDING_MAX = 1000;
@@ -40,19 +41,26 @@ export class ClusterAccess {
    * Creates a token. The write ID, and with it the row ID, depends only on the digest. A resent
    * request therefore makes the same row in every cell, and cannot restore a revoked token.
    */
-  async createToken(name: string, value: ValueOf<'tokens'>): Promise<Token> {
+  async createToken(
+    name: string,
+    value: ValueOf<'tokens'>,
+    isAbandoned?: IsAbandoned,
+  ): Promise<Token> {
     const taken = new SkeinError('REQUEST_INVALID', `a token named ${name} already exists`, {
       status: 409,
       hint: `Choose another name, or first run \`skein token revoke ${name}\`.`,
     });
-    await this.#write({
-      type: 'put',
-      table: 'tokens',
-      key: name,
-      row: '',
-      value: encodeValue('tokens', value),
-      write: writeId(value.sha256, ['createToken']),
-    }).catch((error: unknown) => {
+    await this.#write(
+      {
+        type: 'put',
+        table: 'tokens',
+        key: name,
+        row: '',
+        value: encodeValue('tokens', value),
+        write: writeId(value.sha256, ['createToken']),
+      },
+      isAbandoned,
+    ).catch((error: unknown) => {
       throw isSkeinError(error, 'REQUEST_INVALID') ? taken : error;
     });
     const [token] = await this.tokens('strong', value.sha256);
@@ -67,11 +75,19 @@ export class ClusterAccess {
    * Revokes all tokens with a name, or only the one with the ID `id`.
    * @param requestKey Repeating a request with the same key succeeds and changes nothing.
    */
-  async revokeToken(name: string, id: string, requestKey: string): Promise<void> {
+  async revokeToken(
+    name: string,
+    id: string,
+    requestKey: string,
+    isAbandoned?: IsAbandoned,
+  ): Promise<void> {
     const write = writeId(requestKey, ['revokeToken', name, id]);
     const tokens = await this.tokens('strong');
     if (tokens.some((token) => token.name === name && (id === '' || token.id === id)))
-      return this.#write({ type: 'delete', table: 'tokens', key: name, row: id, write });
+      return this.#write(
+        { type: 'delete', table: 'tokens', key: name, row: id, write },
+        isAbandoned,
+      );
     if ((await this.#read<string>('acceptedWrites', write, true)).length > 0) return;
     throw new SkeinError(
       'REQUEST_INVALID',
@@ -125,12 +141,16 @@ export class ClusterAccess {
     );
   }
 
-  #write(request: WriteRequest): Promise<void> {
+  #write(request: WriteRequest, isAbandoned?: IsAbandoned): Promise<void> {
     return new Promise((resolve, reject) =>
-      this.#runtime.write(request, (error) => {
-        if (error === undefined) resolve();
-        else reject(error.code === 'VERSION_MISMATCH' ? accessUnavailable() : error);
-      }),
+      this.#runtime.write(
+        request,
+        (error) => {
+          if (error === undefined) resolve();
+          else reject(error.code === 'VERSION_MISMATCH' ? accessUnavailable() : error);
+        },
+        isAbandoned,
+      ),
     );
   }
 }

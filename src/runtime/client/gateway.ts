@@ -1,10 +1,11 @@
 /**
  * Routes client requests from any node to the leader. A write is retried with the same request key
  * or write ID until it is answered or times out. After a timeout its outcome is unknown, and the
- * error says so.
+ * error says so. On a side that is cut off, a member stands in for the leader: it answers reads, and
+ * founds a cell when it gets a write.
  */
 import { LEVEL } from '../../core/cell/spec/level.ts';
-import type { CellId, NodeId } from '../../core/lib/ids.ts';
+import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
@@ -32,6 +33,9 @@ import {
 } from './request-handler.ts';
 import { RequestTimer } from './request-timer.ts';
 import { specBytesAt } from './spec-bytes.ts';
+import { isClientQuery, isClientWrite } from './request-origin.ts';
+import { mayHaveEffects, UnansweredRuns } from './unanswered-runs.ts';
+import type { WriteOptions } from '../api/requests.ts';
 
 /** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
@@ -50,9 +54,17 @@ export interface GatewayHooks extends RequestHandlerHooks {
    * NO_QUORUM.
    */
   stalled(): boolean;
+  /** Returns the cut-off member that stands in for the leader, or ''. */
+  standIn(): NodeId | '';
+  /** Whether this node has a leader, and no other cell may be continuing the same runs. */
+  isUndivided(): boolean;
+  /** Whether this side lacks the run of a request key, and leaves the runs of `cell` to others. */
+  leavesTo(cell: CellId, requestKey: string): boolean;
   /** The oldest state that reads through this node may return. */
   readonly floor: ReadFloor;
 }
+
+export type IsAbandoned = WriteOptions['isAbandoned'];
 
 export type GatewayDone<T> = (error: SkeinError | undefined, value?: T) => void;
 
@@ -65,6 +77,8 @@ type Progress = 'finished' | 'waiting' | 'again';
 interface Attempt {
   /** Sends the request. Returns false if it cannot be sent now. */
   send(id: number, node: NodeId, cell: CellId): boolean;
+  /** Whether the request may go to a member that stands in for the leader. */
+  readonly isFromClient: boolean;
   /** Handles a response. */
   answered(from: NodeId, message: WorkMessage): Progress;
   fail(error: SkeinError): void;
@@ -81,6 +95,7 @@ export class Gateway {
   /** Local reads in progress, by requester and ID, so that a retry does not restart a long read. */
   readonly #answering = new Set<string>();
   readonly #retries: Routine;
+  readonly #unanswered = new UnansweredRuns();
   /** Handles the requests that other nodes forward to this one. */
   readonly desk: RequestHandler;
   #id: number;
@@ -103,6 +118,7 @@ export class Gateway {
     timeoutMs: number,
     done: GatewayDone<Extract<Reply, { type: 'run' }>>,
     by?: Actor,
+    isAbandoned?: IsAbandoned,
   ): void {
     const write = (bytes: Uint8Array): void => {
       if (bytes.length > RUN_BYTES_MAX) {
@@ -114,7 +130,8 @@ export class Gateway {
         );
         return;
       }
-      this.#write({ type: 'submit', requestKey, ...(by && { by }) }, bytes, timeoutMs, runOf(done));
+      const request: ClientRequest = { type: 'submit', requestKey, ...(by && { by }) };
+      this.#write(request, bytes, timeoutMs, runOf(done), isAbandoned);
     };
     if ('bytes' in spec) return write(spec.bytes);
     inTurns(
@@ -135,26 +152,38 @@ export class Gateway {
     request: Omit<Extract<ClientRequest, { type: 'rerun' }>, 'type'>,
     timeoutMs: number,
     done: GatewayDone<Extract<Reply, { type: 'run' }>>,
+    isAbandoned?: IsAbandoned,
   ): void {
-    this.#write({ type: 'rerun', ...request }, new Uint8Array(0), timeoutMs, runOf(done));
+    const rerun: ClientRequest = { type: 'rerun', ...request };
+    this.#write(rerun, new Uint8Array(0), timeoutMs, runOf(done), isAbandoned);
   }
 
   /**
    * Sends a write. It is given a write ID if it has none, so that it is applied once however often
    * it is resent.
    */
-  write(request: WriteRequest, timeoutMs: number, done: GatewayDone<void>): void {
+  write(
+    request: WriteRequest,
+    timeoutMs: number,
+    done: GatewayDone<void>,
+    isAbandoned?: IsAbandoned,
+  ): void {
     // Audit entries have their own IDs, and must not push the IDs of other writes out of the state.
     const identified =
       request.type === 'audit'
         ? request
         : { ...request, write: request.write ?? this.#context.newWriteId() };
-    this.#write(identified, new Uint8Array(0), timeoutMs, (error) => done(error));
+    this.#write(identified, new Uint8Array(0), timeoutMs, (error) => done(error), isAbandoned);
   }
 
   /** Sends a request that is safe to repeat, and passes on its reply. */
-  request(request: ClientRequest, timeoutMs: number, done: GatewayDone<Reply>): void {
-    this.#write(request, new Uint8Array(0), timeoutMs, done);
+  request(
+    request: ClientRequest,
+    timeoutMs: number,
+    done: GatewayDone<Reply>,
+    isAbandoned?: IsAbandoned,
+  ): void {
+    this.#write(request, new Uint8Array(0), timeoutMs, done, isAbandoned);
   }
 
   #write(
@@ -162,23 +191,30 @@ export class Gateway {
     bytes: Uint8Array,
     timeoutMs: number,
     done: GatewayDone<Reply>,
+    isAbandoned: IsAbandoned,
   ): void {
+    const key = 'requestKey' in request ? request.requestKey : '';
     const finish = (reply: Reply): void => {
+      this.#unanswered.answered(key);
       if (reply.type === 'error') done(new SkeinError(reply.code as ErrorCode, reply.message));
       else done(undefined, reply);
     };
-    const { cell: first } = this.#hooks.target();
+    const obstacle = this.#obstacles(request, bytes, isAbandoned);
     const timer = new RequestTimer(this.#context, timeoutMs, bytes.length);
     this.#begin({
       timer,
+      isFromClient: isClientWrite(request),
       send: (id, node, cell) => {
-        if (
-          'run' in request &&
-          cell !== first &&
-          !mutant(this.#context.init, 'number-outlives-cell')
-        ) {
-          this.#context.defer(() => void (this.#attempts.delete(id) && done(otherCell())));
+        const error = obstacle(cell);
+        if (error !== undefined) {
+          this.#context.defer(() => void (this.#attempts.delete(id) && done(error)));
           return true;
+        }
+        if (node !== this.#hooks.standIn()) {
+          if (key !== '') this.#unanswered.sent(key, cell);
+        } else if (node === this.#context.self) {
+          this.#hooks.demandCell();
+          return false;
         }
         if (node === this.#context.self) {
           this.desk.perform(request, bytes, false, (reply) => {
@@ -224,6 +260,31 @@ export class Gateway {
     });
   }
 
+  /** Returns a function that says why a write must not be sent to a cell now, if there is a reason. */
+  #obstacles(
+    request: ClientRequest,
+    bytes: Uint8Array,
+    isAbandoned: IsAbandoned,
+  ): (cell: CellId) => SkeinError | undefined {
+    const [hooks, { init }] = [this.#hooks, this.#context];
+    const { cell: first } = hooks.target();
+    // A stand-in takes run numbers from entries that the cell may never commit.
+    const wasCutOff = hooks.standIn() !== '';
+    return (cell) => {
+      const isNewCell = first !== '' && cell !== first;
+      if (isAbandoned?.() === true && (isNewCell || !hooks.isUndivided()))
+        if (!mutant(init, 'abandoned-request-carried')) return abandoned();
+      const isRenumbered = cell !== first || (wasCutOff && hooks.standIn() === '');
+      if ('run' in request && isRenumbered && !mutant(init, 'number-outlives-cell'))
+        return otherCell();
+      if (!('requestKey' in request) || mutant(init, 'unanswered-run-accepted-again'))
+        return undefined;
+      const earlier = this.#unanswered.cellOf(request.requestKey);
+      const isLeft = earlier !== undefined && hooks.leavesTo(earlier, request.requestKey);
+      return isLeft && mayHaveEffects(request, bytes) ? acceptedElsewhere() : undefined;
+    };
+  }
+
   /**
    * Sends a read to the leader, either for strong consistency or because this node has no
    * sufficiently recent state.
@@ -231,18 +292,24 @@ export class Gateway {
   read(
     query: string,
     argument: Json,
-    strong: boolean,
+    wantsStrong: boolean,
     timeoutMs: number,
     done: GatewayDone<Json>,
   ): void {
     const { floor } = this.#hooks;
     const assembler = new Assembler(ANSWER_BYTES_MAX);
     let asked: CellId | '' = '';
+    // A stand-in has the newest state on this side, but cannot confirm that it is current.
+    let asksStandIn = false;
+    const isOld = (index: LogIndex): boolean => !asksStandIn && index < floor.of(asked);
     const timer = new RequestTimer(this.#context, timeoutMs);
     this.#begin({
       timer,
+      isFromClient: isClientQuery(query),
       send: (id, node, cell) => {
         asked = cell;
+        asksStandIn = node === this.#hooks.standIn();
+        const strong = wantsStrong && !asksStandIn;
         if (node !== this.#context.self)
           return this.#context.sendWork(node, { type: 'read', id, cell, strong, query, argument });
         const key = `${node} ${id}`;
@@ -250,7 +317,7 @@ export class Gateway {
         this.#answering.add(key);
         this.#hooks.answer(query, argument, strong, (answer) => {
           this.#answering.delete(key);
-          if (answer === undefined || answer.index < floor.of(cell)) this.#again(id);
+          if (answer === undefined || isOld(answer.index)) this.#again(id);
           else if (!this.#attempts.delete(id)) return;
           else {
             floor.raise(cell, answer.index);
@@ -265,7 +332,7 @@ export class Gateway {
         // Reject a response that is older than a state this node has already returned, as it can be
         // if it comes from a deposed leader. Only the first part is checked, because newer reads
         // may finish while a long response is arriving.
-        const isStale = message.part === 0 && message.index < floor.of(asked);
+        const isStale = message.part === 0 && isOld(message.index);
         if (message.code === 'NO_LEADER' || isStale) return 'again';
         floor.raise(asked, message.index);
         if (message.code !== '') {
@@ -310,8 +377,14 @@ export class Gateway {
     this.#try(id, whole);
   }
 
+  #targetOf({ isFromClient }: Attempt): ReturnType<GatewayHooks['target']> {
+    const target = this.#hooks.target();
+    const standIn = this.#hooks.standIn();
+    return standIn === '' ? target : { cell: target.cell, node: isFromClient ? standIn : '' };
+  }
+
   #try(id: number, attempt: Attempt): void {
-    const { cell, node } = this.#hooks.target();
+    const { cell, node } = this.#targetOf(attempt);
     attempt.node = '';
     attempt.timer.attempted();
     // Wait until the leader is connected, because its protocol level determines which requests it
@@ -334,7 +407,7 @@ export class Gateway {
     const { keyWait, startedAt, timing } = this.#context;
     const isStuck = keyWait.isWaiting && this.#context.now() - startedAt > timing.stalledMs;
     for (const [id, attempt] of this.#attempts) {
-      const isPending = attempt.node !== '' && attempt.node === this.#hooks.target().node;
+      const isPending = attempt.node !== '' && attempt.node === this.#targetOf(attempt).node;
       if (isStuck || attempt.timer.hasExpired(isPending)) {
         this.#attempts.delete(id);
         attempt.timer.cancel();
@@ -405,6 +478,18 @@ function otherCell(): SkeinError {
   return new SkeinError(
     'CELL_CLOSED',
     'this node joined another cell during the request; try again',
+  );
+}
+
+function abandoned(): SkeinError {
+  return new SkeinError('NO_LEADER', 'the client hung up before a leader answered its request');
+}
+
+function acceptedElsewhere(): SkeinError {
+  return new SkeinError(
+    'NO_QUORUM',
+    'the run was sent to the leader just before this node was cut off, so its effectful modules may be running on the other side',
+    { hint: 'Wait until the network is back, or use a new request key to run it here regardless.' },
   );
 }
 

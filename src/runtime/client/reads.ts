@@ -18,13 +18,17 @@ import type { PackAccess } from '../packs/pack-store.ts';
 import { withPacks } from '../packs/filled.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { LoadedPacks } from '../../core/cell/state/packs/contents.ts';
+import type { CutOff } from '../cluster/cut-off.ts';
 
 const READ_TIMEOUT_MS = 10_000;
+
+type Source = Pick<Replica, 'state' | 'appliedIndex'>;
 
 export interface ReadsInit {
   readonly context: NodeContext;
   readonly floor: ReadFloor;
   readonly queryContext: QueryContext;
+  readonly cutOff: Pick<CutOff, 'known' | 'workers'>;
   packs(): PackAccess;
   gateway(): Gateway;
   replica(): Replica | undefined;
@@ -48,8 +52,9 @@ export class Reads {
    * reads go to the leader.
    */
   read(query: string, argument: Json, strong: boolean, done: GatewayDone<Json>): void {
-    const { context, floor } = this.#init;
-    const copy = strong || context.stopped ? undefined : this.#init.current();
+    const { context, floor, cutOff } = this.#init;
+    const copy =
+      strong || context.stopped || cutOff.known !== undefined ? undefined : this.#init.current();
     const isOld = copy?.caughtUp === false && this.#init.hasLeader();
     const replica = isOld ? undefined : copy;
     if (replica !== undefined && replica.appliedIndex >= floor.of(replica.cell)) {
@@ -71,24 +76,39 @@ export class Reads {
     strong: boolean,
     done: (answer: ReadAnswer | undefined) => void,
   ): void {
+    const { known, workers } = this.#init.cutOff;
+    if (known !== undefined && !strong) {
+      // The state may include uncommitted entries, so its index must not raise any read floor.
+      const source: Source = { state: known.state, appliedIndex: 0 };
+      const later: typeof done = (answer) => this.#init.context.defer(() => done(answer));
+      if (query === WORKER_QUERY) this.#callWorkers(workers, source, argument, later);
+      else this.#answerFrom(source, query, argument, later);
+      return;
+    }
     const replica = this.#init.replica();
     if (replica === undefined || replica.state.cellId === '') {
       done(undefined);
       return;
     }
-    if (!strong) {
+    // The sender of a worker's call may still take this node for a stand-in.
+    if (!strong && query !== WORKER_QUERY) {
       this.#answerFrom(replica, query, argument, done);
       return;
     }
     replica.readIndex((index) => {
       if (index === undefined) done(undefined);
-      else if (query === WORKER_QUERY) this.#callWorkers(replica, argument, done);
+      else if (query === WORKER_QUERY)
+        this.#callWorkers(this.#init.workers(), replica, argument, done);
       else this.#answerFrom(replica, query, argument, done);
     });
   }
 
-  #callWorkers(replica: Replica, call: Json, done: (answer: ReadAnswer | undefined) => void): void {
-    const workers = this.#init.workers();
+  #callWorkers(
+    workers: ReturnType<ReadsInit['workers']>,
+    replica: Source,
+    call: Json,
+    done: (answer: ReadAnswer | undefined) => void,
+  ): void {
     if (workers === undefined) return done(undefined);
     workers.call(call, (value) =>
       done(value === undefined ? undefined : { index: replica.appliedIndex, value }),
@@ -97,7 +117,7 @@ export class Reads {
 
   /** Answers a query from the replica, over as many event loop turns as needed. */
   #answerFrom(
-    replica: Replica,
+    replica: Source,
     query: string,
     argument: Json,
     done: (answer: ReadAnswer) => void,

@@ -23,12 +23,15 @@ import { specBytesAt } from './spec-bytes.ts';
 import { storedRunAt } from '../../core/cell/triggers/stored-run.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { REPEATS_LEVEL } from '../../core/cell/cache/bypass.ts';
+import { isClientWrite } from './request-origin.ts';
 
 const encoder = new TextEncoder();
 
 export interface RequestHandlerHooks {
   leader(): Leader | undefined;
   hint(): LeaderHint;
+  /** Founds a cell if this node is cut off. */
+  demandCell(): void;
   /**
    * Answers a read from the local state. A strong read first confirms that the state is current,
    * using Raft's ReadIndex protocol.
@@ -67,6 +70,7 @@ export class RequestHandler {
 
   /** Receives one slice of a forwarded write, and performs the write after the last slice. */
   forwarded(from: NodeId, message: Extract<WorkMessage, { type: 'forward' }>): void {
+    if (isClientWrite(message.request)) this.#hooks.demandCell();
     if (this.#large.isImported(message) && message.part > 0) return;
     const taken = this.#large.isImported(message)
       ? ok

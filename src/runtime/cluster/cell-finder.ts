@@ -19,6 +19,7 @@ import { KnownCell } from './known-cell.ts';
 import { MERGE_LEVEL, type MergeSource } from './merge-source.ts';
 import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
+import type { CutOff, DueTakeover } from './cut-off.ts';
 
 /**
  * How long a member waits before it abandons its cell for another visible cell. This applies only
@@ -42,6 +43,7 @@ export interface CellFinderParts {
   readonly worker: Worker;
   readonly discovery: Discovery;
   readonly mergeSource: MergeSource;
+  readonly cutOff: CutOff;
 }
 
 export class CellFinder {
@@ -68,6 +70,12 @@ export class CellFinder {
   #closing = false;
   #closedSince: number | undefined;
   #stopping = false;
+  /** The cut-off member that serves this node's clients, because this node has no log. */
+  #cutOffMember: NodeId | '' = '';
+  /** The generation of this node's cell, according to its beacons. */
+  #generation = 0;
+  /** The cell that this node, which has no log, has left for a successor that yields to it. */
+  #yieldedTo: CellId | '' = '';
   /** Peers with an incompatible version, and when each was last seen. */
   readonly #foreign = new Map<NodeId, number>();
   readonly #known: KnownCell;
@@ -111,6 +119,21 @@ export class CellFinder {
     return this.#context.now() - this.#leaderSeenAt;
   }
 
+  /** The cut-off member that serves this node's clients, which may be this node; otherwise ''. */
+  get standIn(): NodeId | '' {
+    return this.#parts().cutOff.known === undefined ? this.#cutOffMember : this.#context.self;
+  }
+
+  /** Whether this side of a partition leaves the runs of `cell` to the other side. */
+  yieldsTo(cell: CellId): boolean {
+    if (this.standIn !== '') return true;
+    if (cell === this.#cell) return false;
+    const state = this.#parts().host.replica?.state;
+    if (state?.cellId !== this.#cell) return cell === this.#yieldedTo;
+    const diverged = state.lineage.divergedCells.get(cell);
+    return diverged?.yields === true && !diverged.over;
+  }
+
   /** Starts the clock of the search. Call this when the transport starts. */
   start(): void {
     this.#seekingSince = this.#context.now();
@@ -122,6 +145,7 @@ export class CellFinder {
   /** Announces that the node is stopping. It no longer joins or creates cells. */
   stop(): void {
     this.#stopping = true;
+    this.#endCutOff();
     this.#parts().discovery.publishIfChanged();
   }
 
@@ -159,6 +183,12 @@ export class CellFinder {
    * advertises the cell but not its leader.
    */
   sighting(): CellSighting | null {
+    const sighting = this.#sighting();
+    const isCutOff = sighting !== null && this.standIn === this.#context.self;
+    return isCutOff ? { ...sighting, cutOff: true } : sighting;
+  }
+
+  #sighting(): CellSighting | null {
     const { host, discovery } = this.#parts();
     if (this.#cell === '') return null;
     const replica = host.replica;
@@ -207,6 +237,7 @@ export class CellFinder {
   /** Handles the member list in the leader's keepalive reply. */
   contacts(contacts: readonly Contact[]): void {
     this.#leaderSeenAt = this.#context.now();
+    this.#endCutOff();
     this.#transit.contacts(this.#cell, contacts);
     this.#known.contacts(this.#cell, contacts);
     // Pass this node's own entry to the transport too, because an unfamiliar address in it may
@@ -216,6 +247,7 @@ export class CellFinder {
   }
 
   followLeader(): void {
+    if (this.#parts().host.hasLiveLeader()) this.#endCutOff();
     const { cell, node } = this.target();
     // A node that leads forgets its predecessor, so that it does not name it once it is deposed.
     if (node === this.#context.self) this.#hint = { cell, node, addresses: [] };
@@ -238,7 +270,8 @@ export class CellFinder {
     else if (cell.id !== this.#cell && cell.leader !== '') this.#maybeClose(cell);
   }
 
-  #hintedBy({ id, leader, leaderAddresses }: CellSighting): void {
+  #hintedBy({ id, leader, leaderAddresses, generation = 0 }: CellSighting): void {
+    this.#generation = generation;
     this.hinted({ cell: id, node: leader, addresses: leaderAddresses });
   }
 
@@ -250,6 +283,8 @@ export class CellFinder {
     this.#otherSeenSince = undefined;
     this.#closing = false;
     this.#hasHeardLeader = false;
+    this.#yieldedTo = '';
+    this.#endCutOff();
     this.followLeader();
   }
 
@@ -401,9 +436,36 @@ export class CellFinder {
     if (worker.sessionId !== 0 && host.cell === '') this.#known.worksFor(this.#cell);
     if (this.#cell === '') this.#seek(now);
     else if (this.#isLeftBehind(now)) this.#goOver(host.replica?.state.closedFor ?? '');
-    else if (host.restorable !== undefined) this.#transit.tick(this.#cell, this.#silentMs(now));
-    else if (this.#isOnItsOwn(now)) this.#goOn();
-    else this.#maybeAbandon(now);
+    else this.#checkLeader(this.#cell, now);
+  }
+
+  /** Takes over, waits or switches cells if the leader has been silent for too long. */
+  #checkLeader(cell: CellId, now: number): void {
+    const { host, cutOff } = this.#parts();
+    if (host.busy && cutOff.isWaiting) return;
+    const takeover = this.#dueTakeover(cell, now);
+    if (takeover !== undefined) return cutOff.consider(takeover);
+    cutOff.end();
+    if (host.restorable !== undefined) return;
+    const needsMember = !host.holdsRuns && this.leaderSilentMs > this.#context.timing.sessionTtlMs;
+    this.#cutOffMember = needsMember ? cutOff.visibleMember() : '';
+    this.#maybeAbandon(now);
+  }
+
+  #dueTakeover(cell: CellId, now: number): DueTakeover | undefined {
+    const { host, cutOff } = this.#parts();
+    // A node that is cut off stays so across a pause, or it would turn its clients away again.
+    if (!cutOff.isWaiting && this.#silentMs(now) <= this.#context.timing.stalledMs)
+      return undefined;
+    if (host.restorable !== undefined) return this.#transit.dueTakeover(cell);
+    if (!this.#isOnItsOwn()) return undefined;
+    const yields = this.#wouldYield();
+    return { yields, awaited: host.possibleLeaders, perform: () => host.takeOver(yields) };
+  }
+
+  #endCutOff(): void {
+    this.#cutOffMember = '';
+    this.#parts().cutOff.end();
   }
 
   /**
@@ -423,18 +485,15 @@ export class CellFinder {
   }
 
   /**
-   * Whether this node should take over: there has been no leader for a long time, and the reachable
-   * voters cannot elect one. If the others are alive behind a partition, both sides continue and
-   * merge later.
+   * Whether this node may take over, because the reachable voters cannot elect a leader. If the
+   * others are alive behind a partition, both sides continue and merge later.
    */
-  #isOnItsOwn(now: number): boolean {
+  #isOnItsOwn(): boolean {
     const { host, discovery } = this.#parts();
     const { replica } = host;
-    const { stalledMs } = this.#context.timing;
     if (this.#context.init.takeover === 'never' || replica === undefined || host.busy) return false;
     if (mutant(this.#context.init, 'nobody-goes-on')) return false;
     const { state, config } = replica;
-    if (this.#silentMs(now) <= stalledMs) return false;
     // A disk that was removed from the configuration may still hold the last copy of the cell's
     // runs.
     if (!host.isMember && !host.holdsRuns) return false;
@@ -465,15 +524,12 @@ export class CellFinder {
   }
 
   /**
-   * Performs a takeover. By default, the new cell continues unfinished runs only if this node is
-   * the standby of a two-node cell and has seen the leader since startup. A freshly started node
-   * may have been replaced long ago.
+   * By default, a new cell continues unfinished runs only if this node is the standby of a two-node
+   * cell and has seen the leader since startup. A freshly started node may have been replaced long
+   * ago, and a roaming node is usually the one that has left.
    */
-  #goOn(): void {
-    this.#parts().host.takeOver(this.#wouldYield());
-  }
-
   #wouldYield(): boolean {
+    if (this.#context.init.roaming === true) return true;
     const wasThere =
       this.#hasHeardLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
     const isSecond = this.#parts().host.isSecondOfTwo && wasThere;
@@ -574,7 +630,9 @@ export class CellFinder {
     // The other cell took over from this one, so keep the running executions and report them to the
     // new cell.
     if (replica === undefined && other.former?.some(({ id }) => id === this.#cell) === true) {
-      this.tookOver(other.id, this.#cell);
+      const before = this.#cell;
+      this.tookOver(other.id, before);
+      if ((other.generation ?? 0) === this.#generation) this.#yieldedTo = before;
       this.#hintedBy(other);
     } else this.#goOver(other.id);
   }

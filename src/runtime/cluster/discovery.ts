@@ -245,7 +245,7 @@ export class Discovery {
   #said(): string {
     const { cell, stopping, troubles } = this.#hooks.self();
     const known = troubles.map(({ node, code }) => `${node} ${code}`).join(' ');
-    return `${cell?.id} ${cell?.leader} ${cell?.term} ${cell?.established} ${cell?.level} ${stopping} ${known}`;
+    return `${cell?.id} ${cell?.leader} ${cell?.term} ${cell?.established} ${cell?.level} ${cell?.cutOff} ${stopping} ${known}`;
   }
 
   greet(peer: NodeId): void {

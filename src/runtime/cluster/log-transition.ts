@@ -11,6 +11,7 @@ import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Discovery } from './discovery.ts';
 import { MERGE_LEVEL } from './merge-source.ts';
+import type { DueTakeover } from './cut-off.ts';
 
 /**
  * A node deletes its previous log if the new cell's leader responds for this long but does not add
@@ -95,15 +96,14 @@ export class LogTransition {
   }
 
   /**
-   * Continues from the previous log if the target cell is gone.
-   * @param silentMs The time since the last contact with a leader.
+   * Returns the takeover from the previous log, if the target cell is gone. Call this only after a
+   * long time without a leader.
    */
-  tick(cell: CellId, silentMs: number): void {
+  dueTakeover(cell: CellId): DueTakeover | undefined {
     const { host, discovery } = this.#parts();
-    const { init, timing } = this.#context;
+    const { init } = this.#context;
     const { previous } = host;
-    if (previous === undefined || silentMs <= timing.stalledMs) return;
-    if (discovery.leaderOf(cell) !== undefined) return;
+    if (previous === undefined || discovery.leaderOf(cell) !== undefined) return undefined;
     const nodes = this.#targetNodes(previous);
     // The merge target may itself have been replaced by a takeover or merge. If another cell is
     // visible, restore the previous log and merge into that cell, which is the only way to be sure
@@ -112,15 +112,15 @@ export class LogTransition {
     const canMerge = other?.established === true;
     // Do not restore if no node of the merge target is known. The new cell would have no node to
     // wait for, so it would start effectful modules that may still be running there.
-    if (!canMerge && (init.takeover === 'never' || nodes.length === 0)) return;
+    if (!canMerge && (init.takeover === 'never' || nodes.length === 0)) return undefined;
     const isSecondOfTwo =
       this.#isFresh && nodes.length === 1 && previous.target !== previous.cell && !canMerge;
     // Never outrank the cell that the target's nodes have joined. All of them would have to move
     // again, which would leave other workers in this node's position, without end.
     const isSuperseded =
       canMerge && discovery.votersOf(other.id).some((node) => nodes.includes(node));
-    const yields = init.takeover !== 'always' && !isSecondOfTwo;
-    this.restore(yields, yields || isSuperseded);
+    const yields = init.roaming === true || (init.takeover !== 'always' && !isSecondOfTwo);
+    return { yields, awaited: nodes, perform: () => this.restore(yields, yields || isSuperseded) };
   }
 
   restore(yields: boolean, ranksLower = yields): void {

@@ -51,9 +51,11 @@ interface Named {
   readonly worker: WorkerValue;
 }
 
+export type DeskReplica = Pick<Replica, 'state' | 'propose' | 'stamp' | 'logNow'>;
+
 export interface ClaimCallsInit {
   readonly context: NodeContext;
-  readonly replica: Replica;
+  readonly replica: DeskReplica;
   readonly presence: Presence;
   /** Proposes a result. `done` receives undefined if it was not recorded. */
   record(item: ResultItem, done: (verdict: ResultVerdict | undefined) => void): void;

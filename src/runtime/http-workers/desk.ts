@@ -24,10 +24,15 @@ import {
 } from '../../records/http-workers.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
-import type { Replica } from '../member/replica.ts';
 import type { WorkerView } from './api.ts';
 import { readCall, type Call, type CallOf, type Replies } from './calls.ts';
-import { ClaimCalls, claimOf, ownerProblem, type ClaimCallsInit } from './claim-calls.ts';
+import {
+  ClaimCalls,
+  claimOf,
+  ownerProblem,
+  type ClaimCallsInit,
+  type DeskReplica,
+} from './claim-calls.ts';
 import { Polls } from './polls.ts';
 import { Presence } from './presence.ts';
 import { workerView } from './views.ts';
@@ -39,7 +44,7 @@ type Answer<Op extends Call['op'] = Call['op']> = Replies[Op] | SkeinError | und
 
 export interface WorkerDeskInit extends Pick<ClaimCallsInit, 'record' | 'couldKeep'> {
   readonly context: NodeContext;
-  readonly replica: Replica;
+  readonly replica: DeskReplica;
   planSoon(): void;
 }
 
@@ -60,7 +65,7 @@ export class WorkerDesk {
   readonly presence: Presence;
   readonly polls: Polls;
   readonly #context: NodeContext;
-  readonly #replica: Replica;
+  readonly #replica: DeskReplica;
   readonly #claims: ClaimCalls;
   /** The modules that were running on a worker when their run was imported from another cell. */
   readonly #carried = new Set<ModuleRecord>();

@@ -11,7 +11,7 @@ import {
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { Planner } from '../../core/plan/planner.ts';
 import type { NodeContext } from '../context.ts';
-import type { Replica } from '../member/replica.ts';
+import type { DeskReplica } from './claim-calls.ts';
 import type { CallOf } from './calls.ts';
 import { claimIdOf } from './claim-id.ts';
 import { POLLS_WAITING_MAX } from './limits.ts';
@@ -37,7 +37,7 @@ interface OpenPoll {
 
 export interface PollsInit {
   readonly context: NodeContext;
-  readonly replica: Replica;
+  readonly replica: DeskReplica;
   readonly presence: Presence;
   planSoon(): void;
   release(modules: readonly ModuleRecord[], reason: 'lost' | 'released'): void;

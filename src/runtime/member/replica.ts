@@ -106,6 +106,8 @@ export class Replica {
       }
     | undefined;
   #lastRole: Role = 'follower';
+  /** The last term in which this process was the leader. */
+  #ledTerm: Term | undefined;
   /** The last entry of the log at startup. */
   readonly #foundAt: { readonly index: LogIndex; readonly term: Term };
   #caughtUp = false;
@@ -191,6 +193,16 @@ export class Replica {
     for (let index = this.appliedIndex + 1; index <= this.raft.lastIndex; index += 1)
       if (establishesCell(this.raft.entry(index)!)) return true;
     return false;
+  }
+
+  /**
+   * The last entry that may have been acknowledged on the strength of this log. Later entries are
+   * those that this node appended as the leader and could not commit.
+   */
+  get acknowledgeableIndex(): LogIndex {
+    let index = this.raft.lastIndex;
+    while (index > this.raft.commitIndex && this.raft.termAt(index) === this.#ledTerm) index -= 1;
+    return index;
   }
 
   get config(): Config {
@@ -581,6 +593,7 @@ export class Replica {
 
   #roleChanged(role: Role, term: Term, leader: MemberId | ''): void {
     if (role === 'leader' && this.#lastRole !== 'leader') this.#logClock.elected(this.state.now);
+    if (role === 'leader') this.#ledTerm = term;
     const lost = this.#lastRole === 'leader' && role !== 'leader';
     this.#lastRole = role;
     if (lost) this.#failAll();

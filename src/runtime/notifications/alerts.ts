@@ -30,6 +30,7 @@ import { unfitWorkersReason } from '../../core/plan/explain/workers.ts';
 import { allSleepers } from '../../core/cell/tables/sleepers.ts';
 import { fits } from '../../core/cell/spec/matching.ts';
 import { WAKES_MAX } from '../../core/elastic/wake.ts';
+import { yieldsToPredecessor } from './yielding.ts';
 
 type Alert = Omit<Extract<Command, { type: 'alert' }>, 'type' | 'now'>;
 
@@ -69,9 +70,12 @@ export class Alerts {
     this.#dueAt = now + this.#context.timing.stalledMs / CHECKS;
     const before = this.#seen;
     this.#seen = new Map();
-    if (this.#isWanted('offline')) this.#count(before, 'offline', this.#offline());
+    // A minority cannot judge the nodes that it does not see. `StallWatch` reports its isolation.
+    const seesAll =
+      !yieldsToPredecessor(state) || mutant(this.#context.init, 'minority-reports-others');
+    if (seesAll && this.#isWanted('offline')) this.#count(before, 'offline', this.#offline());
     if (this.#isWanted('disk-full')) this.#count(before, 'disk-full', this.#fullDisks());
-    if (state.liveModules > 0) this.#count(before, 'unplaceable', this.#unplaceable());
+    if (seesAll && state.liveModules > 0) this.#count(before, 'unplaceable', this.#unplaceable());
   }
 
   #isWanted(event: EventName, run?: RunRecord): boolean {

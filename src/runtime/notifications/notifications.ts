@@ -16,6 +16,8 @@ interface Node {
   readonly phase: string;
   readonly cell: string;
   readonly hasQuorum: boolean;
+  readonly isCutOff: boolean;
+  readonly shown: Pick<Replica, 'state'> | undefined;
 }
 
 export class Notifications {
@@ -26,7 +28,8 @@ export class Notifications {
   constructor(node: Node) {
     this.#node = node;
     this.stalls = new StallWatch(node.context, {
-      state: () => node.replica?.state,
+      state: () => (node.shown ?? node.replica)?.state,
+      isCutOff: () => node.isCutOff,
       lacksLeader: () => node.cell !== '' && !node.hasQuorum && node.phase !== 'stopping',
     });
   }

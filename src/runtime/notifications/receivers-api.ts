@@ -48,15 +48,18 @@ export class ReceiversApi implements NotificationsApi {
       url,
     );
     const value = { sealed, display, format, on, pipeline, by: clip(by, AUDIT_TEXT_LENGTH_MAX) };
-    await this.#write({
-      type: 'put',
-      table: 'receivers',
-      key: name,
-      row: '',
-      value: encodeValue('receivers', value),
-      // The write ID is stored in plain text, so it must not be derived from the address.
-      write: this.#writeId(options, ['addReceiver', name, display, format, pipeline, ...on]),
-    });
+    await this.#write(
+      {
+        type: 'put',
+        table: 'receivers',
+        key: name,
+        row: '',
+        value: encodeValue('receivers', value),
+        // The write ID is stored in plain text, so it must not be derived from the address.
+        write: this.#writeId(options, ['addReceiver', name, display, format, pipeline, ...on]),
+      },
+      options,
+    );
     const added = (await this.list()).find((one) => one.name === name);
     if (added !== undefined) return added;
     throw new SkeinError(
@@ -71,7 +74,10 @@ export class ReceiversApi implements NotificationsApi {
   async remove(name: string, options: WriteOptions = {}): Promise<void> {
     const write = this.#writeId(options, ['removeReceiver', name]);
     if ((await this.list()).some((one) => one.name === name))
-      return this.#write({ type: 'delete', table: 'receivers', key: name, row: '', write });
+      return this.#write(
+        { type: 'delete', table: 'receivers', key: name, row: '', write },
+        options,
+      );
     const problems = await this.#read<StoredRow<ValueOf<'undelivered'>>>('rows', {
       table: 'undelivered',
     });
@@ -126,9 +132,13 @@ export class ReceiversApi implements NotificationsApi {
     );
   }
 
-  #write(request: WriteRequest): Promise<void> {
+  #write(request: WriteRequest, { isAbandoned }: WriteOptions = {}): Promise<void> {
     return new Promise((resolve, reject) =>
-      this.#runtime.write(request, (error) => (error === undefined ? resolve() : reject(error))),
+      this.#runtime.write(
+        request,
+        (error) => (error === undefined ? resolve() : reject(error)),
+        isAbandoned,
+      ),
     );
   }
 }

@@ -13,6 +13,7 @@ import type { DeliveryProblem } from '../api.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, clusterTarget, retryDelayMs, type Failure } from './attempt.ts';
 import { DELIVERY_ATTEMPTS_MAX } from './limits.ts';
+import { yieldsToPredecessor } from './yielding.ts';
 
 /** How long a stall must last, in multiples of `stalledMs`. A takeover ends most stalls sooner. */
 const DELAY = 2;
@@ -22,6 +23,7 @@ export interface StallHooks {
   state(): CellState | undefined;
   /** Whether this node belongs to a cell, is not stopping, and has no contact with a leader. */
   lacksLeader(): boolean;
+  isCutOff(): boolean;
 }
 
 interface Recipient {
@@ -76,13 +78,10 @@ export class StallWatch {
 
   /** Returns why the cluster is stalled, or ''. */
   #reason(state: CellState | undefined): string {
-    if (this.#hooks.lacksLeader()) return 'no leader is reachable, so no module can start';
-    // A minority elects its own leader, but leaves the existing runs to the missing majority.
-    const yields = state?.lineage.former.some(({ id }) => {
-      const predecessor = state.lineage.divergedCells.get(id);
-      return predecessor?.yields === true && !predecessor.over;
-    });
-    return yields === true
+    const isCutOff = this.#hooks.isCutOff();
+    if (this.#hooks.lacksLeader() && !isCutOff)
+      return 'no leader is reachable, so no module can start';
+    return isCutOff || (state !== undefined && yieldsToPredecessor(state))
       ? 'most voters are unreachable, so the existing runs are suspended on this side'
       : '';
   }

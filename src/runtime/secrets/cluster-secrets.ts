@@ -8,6 +8,7 @@ import type { SecretsHost } from './host.ts';
 import { secretsUnavailable, type SecretView } from './list-secrets.ts';
 import { readSecret, type OpenedSecret } from './open-secret.ts';
 import { sealText } from './sealed-text.ts';
+import type { IsAbandoned } from '../client/gateway.ts';
 
 export class ClusterSecrets {
   readonly #host: SecretsHost;
@@ -32,7 +33,13 @@ export class ClusterSecrets {
    * secrets that a merge left under the name.
    * @param requestKey Repeating a request with the same key succeeds and changes nothing.
    */
-  async set(name: string, value: string, by: string, requestKey: string): Promise<void> {
+  async set(
+    name: string,
+    value: string,
+    by: string,
+    requestKey: string,
+    isAbandoned?: IsAbandoned,
+  ): Promise<void> {
     const { sealer, clock } = this.#host.context.ports;
     const write = writeId(requestKey, ['setSecret', name]);
     const [first, ...others] = await this.#read<SecretView>('secrets', name, true);
@@ -40,7 +47,10 @@ export class ClusterSecrets {
     const place = { table: 'secrets', key: name } as const;
     const fields = { sealed: sealText(sealer, place, value), by, at: Math.round(clock.wall()) };
     const row = others.length === 0 ? '' : first!.id;
-    await this.#write({ type: 'put', ...place, row, value: encodeValue('secrets', fields), write });
+    await this.#write(
+      { type: 'put', ...place, row, value: encodeValue('secrets', fields), write },
+      isAbandoned,
+    );
     if (!isRepeated) {
       for (const { id } of others) await this.#write({ type: 'delete', ...place, row: id });
       return;
@@ -60,11 +70,19 @@ export class ClusterSecrets {
    * Removes all secrets with a name, or only the one with the ID `id`.
    * @param requestKey Repeating a request with the same key succeeds and changes nothing.
    */
-  async remove(name: string, id: string, requestKey: string): Promise<void> {
+  async remove(
+    name: string,
+    id: string,
+    requestKey: string,
+    isAbandoned?: IsAbandoned,
+  ): Promise<void> {
     const write = writeId(requestKey, ['removeSecret', name, id]);
     const found = await this.#read<SecretView>('secrets', name, true);
     if (found.some((secret) => id === '' || secret.id === id))
-      return this.#write({ type: 'delete', table: 'secrets', key: name, row: id, write });
+      return this.#write(
+        { type: 'delete', table: 'secrets', key: name, row: id, write },
+        isAbandoned,
+      );
     if (await this.#wasAccepted(write)) return;
     throw new SkeinError(
       'SECRET_UNAVAILABLE',
@@ -88,14 +106,18 @@ export class ClusterSecrets {
     );
   }
 
-  #write(request: WriteRequest): Promise<void> {
+  #write(request: WriteRequest, isAbandoned?: IsAbandoned): Promise<void> {
     return new Promise((resolve, reject) =>
-      this.#host.write(request, (error) => {
-        if (error === undefined) return resolve();
-        if (error.code !== 'LIMIT_EXCEEDED') return reject(error);
-        const hint = 'Remove a secret with `skein secret rm NAME`.';
-        reject(new SkeinError(error.code, error.message, { hint, status: 409 }));
-      }),
+      this.#host.write(
+        request,
+        (error) => {
+          if (error === undefined) return resolve();
+          if (error.code !== 'LIMIT_EXCEEDED') return reject(error);
+          const hint = 'Remove a secret with `skein secret rm NAME`.';
+          reject(new SkeinError(error.code, error.message, { hint, status: 409 }));
+        },
+        isAbandoned,
+      ),
     );
   }
 }

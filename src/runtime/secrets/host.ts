@@ -3,6 +3,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { LeaderHint, WriteRequest } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
+import type { IsAbandoned } from '../client/gateway.ts';
 
 /** The parts of `NodeRuntime` that secrets need. */
 export interface SecretsHost {
@@ -17,5 +18,9 @@ export interface SecretsHost {
     strong: boolean,
     done: (error: SkeinError | undefined, value?: Json) => void,
   ): void;
-  write(request: WriteRequest, done: (error: SkeinError | undefined) => void): void;
+  write(
+    request: WriteRequest,
+    done: (error: SkeinError | undefined) => void,
+    isAbandoned?: IsAbandoned,
+  ): void;
 }

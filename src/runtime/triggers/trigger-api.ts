@@ -54,6 +54,7 @@ export class RuntimeTriggerApi implements TriggerApi {
     const condition = expectedVersion !== undefined && { expectedVersion };
     await this.#request(
       { type: 'trigger', action: 'put', name, row, value, write, ...condition },
+      options,
       definition.spec,
     );
     return this.get(row || name);
@@ -88,7 +89,7 @@ export class RuntimeTriggerApi implements TriggerApi {
   ): Promise<TriggerView> {
     const { name, id: row } = await this.get(trigger);
     const write = this.#writeId(options, [action, row]);
-    await this.#request({ type: 'trigger', action, name, row, value, write });
+    await this.#request({ type: 'trigger', action, name, row, value, write }, options);
     return this.get(row);
   }
 
@@ -98,7 +99,10 @@ export class RuntimeTriggerApi implements TriggerApi {
     const found = await this.#read<TriggerView>('trigger', trigger, {});
     if (found.length === 0 && (await this.#read('acceptedWrites', write, {})).length > 0) return;
     const { name, id: row } = onlyOne(trigger, found);
-    await this.#request({ type: 'trigger', action: 'remove', name, row, value: '', write });
+    await this.#request(
+      { type: 'trigger', action: 'remove', name, row, value: '', write },
+      options,
+    );
   }
 
   async fire(request: FireRequest): Promise<FireAnswer> {
@@ -119,7 +123,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       }),
       ...(by && { by }),
     };
-    const reply = await this.#request(fire, spec);
+    const reply = await this.#request(fire, request, spec);
     if (reply.type === 'run')
       return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
     if (reply.type !== 'skipped')
@@ -142,13 +146,18 @@ export class RuntimeTriggerApi implements TriggerApi {
 
   #request(
     request: Extract<ClientRequest, { type: 'trigger' | 'fire' }>,
+    { isAbandoned }: WriteOptions,
     spec?: RunSpec,
   ): Promise<Reply> {
     return new Promise((resolve, reject) =>
-      this.#runtime.request(request, (error, reply) => {
-        if (error === undefined) resolve(reply!);
-        else reject(error.code === 'VERSION_MISMATCH' ? unsupported(spec) : error);
-      }),
+      this.#runtime.request(
+        request,
+        (error, reply) => {
+          if (error === undefined) resolve(reply!);
+          else reject(error.code === 'VERSION_MISMATCH' ? unsupported(spec) : error);
+        },
+        isAbandoned,
+      ),
     );
   }
 

@@ -10,7 +10,7 @@ import type { NodeApi, WriteOptions } from '../../../runtime/api.ts';
 import type { AnswerRequest } from '../../../runtime/waits/api.ts';
 import { callerOf } from '../auth/guard.ts';
 import { verbs } from '../server/route.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 import { warningShape } from '../views/common.ts';
 
 const value = z.string().max(ANSWER_VALUE_LENGTH_MAX);
@@ -67,7 +67,7 @@ export function answerRoutes(app: FastifyInstance, api: NodeApi): void {
       { ...common, summary: summaries[verb], action: `runs.${verb}`, body: commentBodySchema },
       ({ params: { run, module }, headers, body, request }) => {
         const values = { comment: body?.comment ?? '' };
-        return send(request, run, { verb, name: module, values }, keyOf(headers));
+        return send(request, run, { verb, name: module, values }, writeOf(headers, request));
       },
     );
   verbs(app, '/api/v1/runs/:run/events/:event')(
@@ -78,7 +78,7 @@ export function answerRoutes(app: FastifyInstance, api: NodeApi): void {
         request,
         run,
         { verb: 'signal', name: event, values: body?.values ?? {} },
-        keyOf(headers),
+        writeOf(headers, request),
       ),
   );
 }

@@ -13,7 +13,7 @@ import type { NodeApi, NotificationsApi, ReceiverView } from '../../../runtime/a
 import { callerOf } from '../auth/guard.ts';
 import { checked } from '../server/problem.ts';
 import { route, verbs } from '../server/route.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 import { count, time, timeText, warningShape } from '../views/common.ts';
 
 const DEFAULT_EVENTS: readonly EventName[] = eventNames.filter((name) => name !== 'success');
@@ -114,7 +114,7 @@ export function receiverRoutes(app: FastifyInstance, api: NodeApi): void {
         );
       const on = eventNames.filter((name) => (body.on ?? DEFAULT_EVENTS).includes(name));
       const receiver = { ...body, format: address.format, on, by: callerOf(request).name };
-      const added = await notificationsOf(api).add(receiver, keyOf(headers));
+      const added = await notificationsOf(api).add(receiver, writeOf(headers, request));
       return withWarning(api, presentReceiver(added));
     },
   );
@@ -131,9 +131,9 @@ export function receiverRoutes(app: FastifyInstance, api: NodeApi): void {
       headers: keyHeader,
       answer: removedSchema,
     },
-    async ({ params, headers }): Promise<ReceiverRemovedJson> => {
+    async ({ params, headers, request }): Promise<ReceiverRemovedJson> => {
       const name = checked(pipelineSchema, params.receiver, 'The receiver name');
-      await notificationsOf(api).remove(name, keyOf(headers));
+      await notificationsOf(api).remove(name, writeOf(headers, request));
       return withWarning(api, { name });
     },
   );

@@ -11,7 +11,7 @@ import { triggersBySecret, triggersUsing } from '../../automation/secret-users.t
 import { checkSecretName, checkSecretValue } from '../../key/secret-checks.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
-import { keyHeader, keyOf } from '../server/writes.ts';
+import { keyHeader, writeOf } from '../server/writes.ts';
 import { count, time, timeText, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
 
@@ -104,8 +104,8 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
     async ({ params: { secret: name }, body, headers, request }): Promise<SecretChangedJson> => {
       checkSecretName(name);
       checkSecretValue(body.value);
-      const { requestKey = randomUUID() } = keyOf(headers);
-      await secrets().set(name, body.value, callerOf(request).name, requestKey);
+      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
+      await secrets().set(name, body.value, callerOf(request).name, requestKey, isAbandoned);
       return changed(name);
     },
   );
@@ -122,14 +122,15 @@ export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
       headers: keyHeader,
       answer: changedSchema,
     },
-    async ({ params: { secret: name }, query, headers }): Promise<SecretChangedJson> => {
+    async ({ params: { secret: name }, query, headers, request }): Promise<SecretChangedJson> => {
       checkSecretName(name);
       // With an ID, another secret of that name usually remains, and the triggers can then use it.
       const isLast =
         query.id === undefined ||
         (await secrets().list()).every((one) => one.name !== name || one.id === query.id);
       const usedBy = isLast && api.triggers ? await triggersUsing(api.triggers, name) : [];
-      await secrets().remove(name, query.id ?? '', keyOf(headers).requestKey ?? randomUUID());
+      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
+      await secrets().remove(name, query.id ?? '', requestKey, isAbandoned);
       return { ...changed(name), ...(usedBy.length > 0 && { usedBy }) };
     },
   );

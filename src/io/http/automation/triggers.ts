@@ -19,7 +19,7 @@ import { textOfRun } from '../routes/run-origin.ts';
 import { accepted } from '../routes/runs.ts';
 import { route, verbs } from '../server/route.ts';
 import { reasonBodySchema, runSpecSchema } from '../server/schemas.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 import { json, values, warningShape } from '../views/common.ts';
 import { acceptedSchema } from '../views/runs.ts';
 import {
@@ -159,7 +159,7 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
         by: callerOf(request).name,
       };
       const options = {
-        ...keyOf(headers),
+        ...writeOf(headers, request),
         ...(id !== undefined && { id }),
         ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
       };
@@ -178,8 +178,8 @@ export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): vo
       headers: keyHeader,
       answer: removedSchema,
     },
-    async ({ params: { trigger }, headers }): Promise<TriggerRemovedJson> => {
-      await triggersOf(api).remove(trigger, keyOf(headers));
+    async ({ params: { trigger }, headers, request }): Promise<TriggerRemovedJson> => {
+      await triggersOf(api).remove(trigger, writeOf(headers, request));
       return withWarning(api, { name: trigger });
     },
   );
@@ -246,12 +246,19 @@ function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRou
       body: reasonBodySchema,
     },
     async ({ params, headers, body, request }) => {
-      const pause = { ...keyOf(headers), reason: body?.reason ?? '', by: callerOf(request).name };
+      const pause = {
+        ...writeOf(headers, request),
+        reason: body?.reason ?? '',
+        by: callerOf(request).name,
+      };
       return written(api, await triggersOf(api).pause(params.trigger, pause));
     },
   );
-  verb('resume', { ...writing, summary: 'Resume a paused trigger' }, async ({ params, headers }) =>
-    written(api, await triggersOf(api).resume(params.trigger, keyOf(headers))),
+  verb(
+    'resume',
+    { ...writing, summary: 'Resume a paused trigger' },
+    async ({ params, headers, request }) =>
+      written(api, await triggersOf(api).resume(params.trigger, writeOf(headers, request))),
   );
   verb(
     'run',
@@ -269,14 +276,14 @@ function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRou
     async ({ params, headers, body, request }, reply) => {
       const triggers = triggersOf(api);
       const trigger = await triggers.get(params.trigger);
-      const { requestKey = randomUUID() } = keyOf(headers);
+      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;
       const answer = await fireTrigger(
         triggers,
         blobs,
         trigger,
-        { occasion, by },
+        { occasion, by, isAbandoned },
         { ...body, plainParams: plainParamsOf(request), fetch },
       );
       if (answer.outcome === 'skipped')

@@ -8,7 +8,7 @@ import * as limits from '../../../records/limits.ts';
 import type { NodeApi, RunSummary, RunTable } from '../../../runtime/api.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
-import { keyHeader, keyOf } from '../server/writes.ts';
+import { keyHeader, writeOf } from '../server/writes.ts';
 import { count, json } from '../views/common.ts';
 import { STRONG, type CompatInit } from './context.ts';
 import { EXECUTION_JOBS_MAX, EXECUTION_WAIT_MS } from './limits.ts';
@@ -77,7 +77,7 @@ export function executionRoutes(app: FastifyInstance, init: CompatInit): void {
     },
     async ({ body, headers, request }) => {
       const deadline = AbortSignal.timeout(EXECUTION_WAIT_MS);
-      const options = { ...keyOf(headers), by: callerOf(request).actor };
+      const options = { ...writeOf(headers, request), by: callerOf(request).actor };
       const { runId } = await api.submit(await compileExecution(init, body), options);
       return {
         success: true,

@@ -12,7 +12,7 @@ import type { ResultReply } from '../../../runtime/http-workers/api.ts';
 import { fireTrigger, triggersOf } from '../../automation/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
 import { route } from '../server/route.ts';
-import { keyHeader, keyOf } from '../server/writes.ts';
+import { keyHeader, writeOf } from '../server/writes.ts';
 import { count } from '../views/common.ts';
 import { callerApi } from '../workers/caller-api.ts';
 import { describeClaim } from '../workers/claim.ts';
@@ -62,7 +62,7 @@ export function jobRoutes(app: FastifyInstance, init: CompatInit): void {
       status: 201,
     },
     async ({ body, headers, request }): Promise<JobJson> => {
-      const options = { ...keyOf(headers), by: callerOf(request).actor };
+      const options = { ...writeOf(headers, request), by: callerOf(request).actor };
       const runId = await submitJob(init, body, options);
       // An agent may have taken the job already, but scripts expect the state that it was created in.
       const submittedAt = await submitTimeOf(init, runId);
@@ -157,12 +157,12 @@ async function submitJob(
     });
     return (await init.api.submit({ ...(await builder.compile(scenario)), job }, options)).runId;
   }
-  const { requestKey = randomUUID(), by } = options;
+  const { requestKey = randomUUID(), by, isAbandoned } = options;
   const answer = await fireTrigger(
     triggersOf(init.api),
     init.blobs,
     trigger,
-    { occasion: { kind: 'manual', id: requestKey }, ...(by && { by }) },
+    { occasion: { kind: 'manual', id: requestKey }, isAbandoned, ...(by && { by }) },
     {
       params: parameters,
       job,

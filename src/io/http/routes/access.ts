@@ -13,7 +13,7 @@ import { callerOf } from '../auth/guard.ts';
 import { PAGE_LIMIT_DEFAULT } from '../limits.ts';
 import { checked } from '../server/problem.ts';
 import { route } from '../server/route.ts';
-import { keyHeader, keyOf } from '../server/writes.ts';
+import { keyHeader, writeOf } from '../server/writes.ts';
 import { count, time, timeText, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
 
@@ -160,10 +160,11 @@ function tokenRoutes(app: FastifyInstance, api: NodeApi, access: () => ClusterAc
       answer: createdSchema,
       status: 201,
     },
-    async ({ body, request }): Promise<TokenCreatedJson> => {
+    async ({ headers, body, request }): Promise<TokenCreatedJson> => {
       const token = newClusterToken();
       const { name, role, sha256 = digestOf(token) } = body;
-      const made = await access().createToken(name, { role, sha256, by: callerOf(request).name });
+      const value = { role, sha256, by: callerOf(request).name };
+      const made = await access().createToken(name, value, writeOf(headers, request).isAbandoned);
       return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
     },
   );
@@ -181,9 +182,10 @@ function tokenRoutes(app: FastifyInstance, api: NodeApi, access: () => ClusterAc
       headers: keyHeader,
       answer: revokedSchema,
     },
-    async ({ params, query: { id = '' }, headers }): Promise<TokenRevokedJson> => {
+    async ({ params, query: { id = '' }, headers, request }): Promise<TokenRevokedJson> => {
       const name = checked(nameSchema, params.token, 'The token name');
-      await access().revokeToken(name, id, keyOf(headers).requestKey ?? randomUUID());
+      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
+      await access().revokeToken(name, id, requestKey, isAbandoned);
       return { name, ...unreachableWarning(api, describeUnrevoked) };
     },
   );

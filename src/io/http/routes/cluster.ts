@@ -6,7 +6,7 @@ import { route, verbs } from '../server/route.ts';
 import { readyQuerySchema, vouchBodySchema } from '../server/schemas.ts';
 import * as view from '../views/cluster.ts';
 import { warningShape } from '../views/common.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
@@ -162,7 +162,7 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       headers: keyHeader,
       answer: drainedSchema,
     },
-    ({ params: { node }, headers }) => drain(node, true, keyOf(headers)),
+    ({ params: { node }, headers, request }) => drain(node, true, writeOf(headers, request)),
   );
   verb(
     'undrain',
@@ -172,7 +172,7 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       headers: keyHeader,
       answer: drainedSchema,
     },
-    ({ params: { node }, headers }) => drain(node, false, keyOf(headers)),
+    ({ params: { node }, headers, request }) => drain(node, false, writeOf(headers, request)),
   );
   verb(
     'vouch',
@@ -184,8 +184,8 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       body: vouchBodySchema,
       answer: view.statusSchema,
     },
-    async ({ params: { node }, headers, body }) => {
-      await api.vouch(node, body?.by ?? 'somebody', keyOf(headers));
+    async ({ params: { node }, headers, body, request }) => {
+      await api.vouch(node, body?.by ?? 'somebody', writeOf(headers, request));
       return view.presentStatus(api.status(), httpUrl());
     },
   );
@@ -199,12 +199,12 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       headers: keyHeader,
       answer: view.statusSchema,
     },
-    async ({ params: { node }, headers }) => {
+    async ({ params: { node }, headers, request }) => {
       if (api.removeNode === undefined)
         throw new SkeinError('REQUEST_INVALID', 'this node does not support removing nodes', {
           status: 501,
         });
-      await api.removeNode(node, keyOf(headers));
+      await api.removeNode(node, writeOf(headers, request));
       return view.presentStatus(api.status(), httpUrl());
     },
   );
@@ -219,8 +219,8 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       headers: keyHeader,
       answer: view.statusSchema,
     },
-    async ({ headers }) => {
-      await api.recoverCluster(keyOf(headers));
+    async ({ headers, request }) => {
+      await api.recoverCluster(writeOf(headers, request));
       return view.presentStatus(api.status(), httpUrl());
     },
   );
@@ -303,7 +303,7 @@ function readiness(cluster: ClusterStatus): Check[] {
     (one) => one.nodeId === nodeId && one.code === 'key-unconfirmed',
   );
   const state = waitsForKey ? 'waiting for a member with the same cluster key' : phase;
-  return [
+  const checks: Check[] = [
     {
       name: 'joined',
       ok: phase === 'member' || phase === 'worker',
@@ -322,6 +322,9 @@ function readiness(cluster: ClusterStatus): Check[] {
       message: cluster.leaderId === '' ? 'no leader is known' : `${cluster.leader} is the leader`,
     },
   ];
+  if (cluster.cutOff !== true) return checks;
+  const message = 'the node is cut off, and continues alone when a client writes';
+  return checks.map((check) => (check.name === 'joined' ? check : { ...check, ok: true, message }));
 }
 
 /**

@@ -11,7 +11,7 @@ import {
 } from '../views/queue.ts';
 import { route, verbs } from '../server/route.ts';
 import { reasonBodySchema, runQuerySchema } from '../server/schemas.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 
 export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
   route(
@@ -51,13 +51,16 @@ export function queueRoutes(app: FastifyInstance, api: NodeApi): void {
       body: reasonBodySchema,
       answer: queuePausedSchema,
     },
-    async ({ headers, body }) =>
-      withWarning(api, presentQueuePaused(await api.pauseQueue(body?.reason, keyOf(headers)))),
+    async ({ headers, body, request }) =>
+      withWarning(
+        api,
+        presentQueuePaused(await api.pauseQueue(body?.reason, writeOf(headers, request))),
+      ),
   );
   verb(
     'resume',
     { summary: 'Resume scheduling', role: 'admin', headers: keyHeader, answer: queuePausedSchema },
-    async ({ headers }) =>
-      withWarning(api, presentQueuePaused(await api.resumeQueue(keyOf(headers)))),
+    async ({ headers, request }) =>
+      withWarning(api, presentQueuePaused(await api.resumeQueue(writeOf(headers, request)))),
   );
 }

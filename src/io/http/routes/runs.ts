@@ -29,7 +29,7 @@ import * as eventView from '../views/events.ts';
 import { runResultsSchema } from '../views/results.ts';
 import * as runView from '../views/runs.ts';
 import { warningShape } from '../views/common.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 import { orPlainNumbers } from '../../../pipeline/params/plain-numbers.ts';
 import { plainParamsOf } from '../server/json-body.ts';
 
@@ -94,8 +94,8 @@ export function runRoutes(app: FastifyInstance, init: RunRoutesInit): void {
       headers: keyHeader,
       answer: removedSchema,
     },
-    async ({ params: { run }, headers }) => {
-      const removed = await api.remove(run, keyOf(headers));
+    async ({ params: { run }, headers, request }) => {
+      const removed = await api.remove(run, writeOf(headers, request));
       return 'phase' in removed ? runView.presentSummary(removed) : removed;
     },
   );
@@ -119,8 +119,11 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
       body: reasonBodySchema,
       answer: cancelledSchema,
     },
-    async ({ params: { run }, headers, body }) =>
-      withWarning(api, runView.presentSummary(await api.cancel(run, body?.reason, keyOf(headers)))),
+    async ({ params: { run }, headers, body, request }) =>
+      withWarning(
+        api,
+        runView.presentSummary(await api.cancel(run, body?.reason, writeOf(headers, request))),
+      ),
   );
   verb(
     'pause',
@@ -132,8 +135,11 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
       body: reasonBodySchema,
       answer: queue.runPausedSchema,
     },
-    async ({ params: { run }, headers, body }) =>
-      withWarning(api, queue.presentRunPaused(await api.pause(run, body?.reason, keyOf(headers)))),
+    async ({ params: { run }, headers, body, request }) =>
+      withWarning(
+        api,
+        queue.presentRunPaused(await api.pause(run, body?.reason, writeOf(headers, request))),
+      ),
   );
   verb(
     'resume',
@@ -143,8 +149,8 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
       headers: keyHeader,
       answer: queue.runPausedSchema,
     },
-    async ({ params: { run }, headers }) =>
-      withWarning(api, queue.presentRunPaused(await api.resume(run, keyOf(headers)))),
+    async ({ params: { run }, headers, request }) =>
+      withWarning(api, queue.presentRunPaused(await api.resume(run, writeOf(headers, request)))),
   );
   verb(
     'rerun',
@@ -160,7 +166,7 @@ function runVerbs(app: FastifyInstance, { api, again }: RunRoutesInit): void {
     },
     async ({ params: { run }, headers, body, request }, reply) => {
       const { params, ...options } = body ?? {};
-      const write = { ...keyOf(headers), by: callerOf(request).actor };
+      const write = { ...writeOf(headers, request), by: callerOf(request).actor };
       if (params === undefined)
         return accepted(reply, await api.rerun(run, { ...options, ...write }));
       if (options.failedOnly === true || (options.modules ?? []).length > 0)

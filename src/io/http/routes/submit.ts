@@ -19,7 +19,7 @@ import { accepted } from './runs.ts';
 import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../server/schemas.ts';
 import { acceptedSchema } from '../views/runs.ts';
 import { SubmissionBodies } from '../server/submission-bodies.ts';
-import { keyHeader, keyOf } from '../server/writes.ts';
+import { keyHeader, writeOf } from '../server/writes.ts';
 import { SkeinError } from '../../../errors.ts';
 import { dryRunSchema } from '../views/dry-run.ts';
 
@@ -77,7 +77,7 @@ export function submitRoutes(scope: FastifyInstance, init: SubmitRoutesInit): vo
       status: 202,
     },
     async ({ request, headers }, reply) => {
-      const options = { ...keyOf(headers), by: callerOf(request).actor };
+      const options = { ...writeOf(headers, request), by: callerOf(request).actor };
       const warnings: string[] = [];
       const submitted = await read(request, async (bytes) =>
         submitWithFallback(

@@ -11,7 +11,7 @@ import { valueSchema } from '../../../runtime/client/table-requests.ts';
 import { route } from '../server/route.ts';
 import { runQuerySchema } from '../server/schemas.ts';
 import { count, json, time, timeText, warningShape } from '../views/common.ts';
-import { keyHeader, keyOf, withWarning } from '../server/writes.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 
 const tableListSchema = z
   .strictObject({
@@ -125,8 +125,11 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
         'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
       body: rowBodySchema,
     },
-    async ({ params: { table, key }, query, headers, body }) => {
-      const rows = await api.putRow(table, key, body.value, { ...query, ...keyOf(headers) });
+    async ({ params: { table, key }, query, headers, body, request }) => {
+      const rows = await api.putRow(table, key, body.value, {
+        ...query,
+        ...writeOf(headers, request),
+      });
       return withWarning(api, presentRows(rows));
     },
   );
@@ -140,8 +143,8 @@ export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
       role: 'admin',
       description: 'Also succeeds if the key has no rows.',
     },
-    async ({ params: { table, key }, query, headers }) => {
-      const rows = await api.deleteRows(table, key, { ...query, ...keyOf(headers) });
+    async ({ params: { table, key }, query, headers, request }) => {
+      const rows = await api.deleteRows(table, key, { ...query, ...writeOf(headers, request) });
       return withWarning(api, presentRows(rows));
     },
   );

@@ -238,7 +238,11 @@ export const statusSchema = z
     leaderId: z.string(),
     voters: z.array(seat),
     standbys: z.array(seat),
-    quorum: z.boolean(),
+    quorum: z.boolean().meta({ description: 'Whether the node accepts writes. See also `cutOff`' }),
+    cutOff: z.literal(true).exactOptional().meta({
+      description:
+        'Set while the node waits for the other side of a partition without a leader. It answers reads from its last known state, and the first write makes it continue alone',
+    }),
     lossesTolerated: count,
     advice: z.string().meta({ description: 'Which nodes can fail now, as readable text' }),
     safer: z

@@ -2,7 +2,7 @@
  * Keeps run subscriptions working across merges. A run's number is valid in one cell only, so the
  * run is looked up again by its ID when this node changes cells. See docs/internals/merges.md.
  */
-import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
+import type { RunId, RunNumber } from '../../../core/lib/ids.ts';
 import type { RunEvent } from '../../api.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Routine } from '../../routine.ts';
@@ -14,13 +14,14 @@ const LOOK_EVERY_MS = 250;
 /** A run, and its number in one cell. */
 export interface RunPlace {
   readonly runId: RunId;
-  readonly cell: CellId | '';
+  /** Where the number is valid (`NodeRuntime.numbering`). */
+  readonly cell: string;
   readonly number: RunNumber;
 }
 
 export interface RunFollowersParts {
   readonly watches: Pick<WatchClient, 'follow'>;
-  cell(): CellId | '';
+  cell(): string;
   /**
    * Looks up a run's number.
    * @param done Receives undefined if the leader does not have the run or is unreachable.
@@ -37,7 +38,7 @@ interface Follower {
    * cells.
    */
   last: number | undefined;
-  cell: CellId | '';
+  cell: string;
   /** Ends the current subscription; undefined while the run is being looked up. */
   end: (() => void) | undefined;
 }
@@ -76,7 +77,7 @@ export class RunFollowers {
     };
   }
 
-  #attach(follower: Follower, cell: CellId | '', number: RunNumber): void {
+  #attach(follower: Follower, cell: string, number: RunNumber): void {
     follower.cell = cell;
     const topic = follower.scope === 'end' ? endTopicOf(number) : number;
     follower.end = this.#parts.watches.follow(topic, follower.last, (events) => {
@@ -96,7 +97,7 @@ export class RunFollowers {
     return this.#followers.size > 0;
   }
 
-  #find(follower: Follower, cell: CellId): void {
+  #find(follower: Follower, cell: string): void {
     follower.end?.();
     follower.end = undefined;
     follower.cell = cell;

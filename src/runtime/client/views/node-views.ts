@@ -69,15 +69,15 @@ function buildOf({ context }: NodeRuntime, { node, version, build }: Beacon): Bu
   return { version, ...(build.commit !== '' && { commit: build.commit }), level: build.level };
 }
 
-function onlineSince({ current }: NodeRuntime, node: NodeId): Pick<NodeView, 'onlineSince'> {
-  const session = current && sessionOf(current.state, node);
+function onlineSince({ shown }: NodeRuntime, node: NodeId): Pick<NodeView, 'onlineSince'> {
+  const session = shown && sessionOf(shown.state, node);
   return session === undefined ? {} : { onlineSince: session.openedAt };
 }
 
 /** Whether an unreachable node was asked to sleep. */
 function isAsleep(runtime: NodeRuntime, node: NodeId, last: readonly ReportedCondition[]): boolean {
-  const { current, leaderReport, cell } = runtime;
-  if (current !== undefined) return sleeperOf(current.state, node)?.phase === 'asleep';
+  const { shown, leaderReport, cell } = runtime;
+  if (shown !== undefined) return sleeperOf(shown.state, node)?.phase === 'asleep';
   const reported = leaderReport.offline(cell)?.find(({ nodeId }) => nodeId === node);
   return reported ? reported.asleep === true : last.some(({ code }) => code === 'going-to-sleep');
 }
@@ -89,8 +89,8 @@ function isForgotten(
   lastSeenMs: number,
   stopping: boolean,
 ): boolean {
-  const { current, context, leaderReport, cell } = runtime;
-  if (current !== undefined) return isUnlisted(current.state, node);
+  const { shown, context, leaderReport, cell } = runtime;
+  if (shown !== undefined) return isUnlisted(shown.state, node);
   const offline = leaderReport.offline(cell);
   if (offline === undefined || offline.length === OFFLINE_NODES_SENT_MAX) return false;
   // The leader lists a silent node as offline only once its session has expired.
@@ -101,12 +101,12 @@ function isForgotten(
 
 /** Returns the offline nodes that have joined, but of which this node has no beacon. */
 function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
-  const { current, context, discovery, host, leaderReport, cell } = runtime;
+  const { shown, context, discovery, host, leaderReport, cell } = runtime;
   const isUnseen = (node: NodeId): boolean =>
     discovery.node(node) === undefined && !context.isThere(node);
-  if (current === undefined)
+  if (shown === undefined)
     return (leaderReport.offline(cell) ?? []).filter(({ nodeId }) => isUnseen(nodeId));
-  const { state } = current;
+  const { state } = shown;
   // A follower that has just started has not received the beacons of all online nodes yet.
   const trustsSessions =
     host.leader === undefined &&
@@ -120,7 +120,7 @@ function withoutBeacon(runtime: NodeRuntime): JoinedNode[] {
 /** Describes an offline node by its row, which has only the basic capabilities. */
 function offlineView(runtime: NodeRuntime, joined: JoinedNode): NodeView {
   const { nodeId, name, os, arch, slots, seenAt, stopped, asleep, roaming } = joined;
-  const remembered = runtime.current && sleeperOf(runtime.current.state, nodeId)?.wakeable;
+  const remembered = runtime.shown && sleeperOf(runtime.shown.state, nodeId)?.wakeable;
   return {
     nodeId,
     name,
@@ -157,7 +157,7 @@ function compare(a: string, b: string): number {
 function selfView(runtime: NodeRuntime, told: Told): NodeView {
   const { context, worker } = runtime;
   const { name } = context.init;
-  const drained = runtime.current?.state.drained.has(context.self) === true;
+  const drained = runtime.shown?.state.drained.has(context.self) === true;
   return {
     nodeId: context.self,
     name,
@@ -220,14 +220,14 @@ function stateOf(
   const { silentMs } = runtime.discovery;
   const connected = runtime.context.ports.transport.isConnected(node);
   if (lastSeenMs > 2 * silentMs || (stopping && !connected)) return 'dead';
-  if (stopping || runtime.current?.state.drained.has(node) === true) return 'draining';
+  if (stopping || runtime.shown?.state.drained.has(node) === true) return 'draining';
   if (!connected && runtime.host.isMember) return lastSeenMs > silentMs ? 'dead' : 'suspect';
   return lastSeenMs > silentMs ? 'suspect' : 'alive';
 }
 
 function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
-  if (runtime.leaderHint().node === node) return 'leader';
-  const config = runtime.current?.config;
+  if (runtime.leaderHint().node === node && !runtime.isCutOff) return 'leader';
+  const config = runtime.shown?.config;
   if (config === undefined) {
     const { leaderReport: told, cell } = runtime;
     if (told.voters(cell).includes(node)) return 'voter';
@@ -240,7 +240,7 @@ function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
 }
 
 function slotsUsed(runtime: NodeRuntime, node: NodeId): number | undefined {
-  const state = runtime.current?.state;
+  const state = runtime.shown?.state;
   const session = state?.sessions.get(state.sessionOfNode.get(node) ?? 0);
   return session === undefined ? undefined : session.milliCpuUsed / 1000;
 }
