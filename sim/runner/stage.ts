@@ -301,6 +301,12 @@ export class Stage {
     return key;
   }
 
+  /** Sends each node a client's write that changes nothing, so that a minority founds a cell. */
+  writeTo(...nodes: readonly SimNode[]): void {
+    for (const { incarnation } of nodes)
+      incarnation?.process.run(() => incarnation.runtime.demandCell(() => undefined));
+  }
+
   #newKey(): string {
     this.#keys += 1;
     return `drill-${this.#keys}`;

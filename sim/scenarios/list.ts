@@ -12,6 +12,8 @@ import { damagedAlone } from './damaged-alone.ts';
 import { damagedLog } from './damaged-log.ts';
 import { cellsMeet } from './cells-meet.ts';
 import { minorityWorks } from './minority-works.ts';
+import { minorityWaits } from './minority-waits.ts';
+import { abandonedRequests } from './abandoned-requests.ts';
 import { twoApart } from './two-apart.ts';
 import { cableForAMoment } from './cable-for-a-moment.ts';
 import { threeApart } from './three-apart.ts';
@@ -181,6 +183,8 @@ export const scenarios: readonly Scenario[] = [
   takeoverKeepsId,
   temporaryNodes,
   minorityWorks,
+  minorityWaits,
+  abandonedRequests,
   lostIdentity,
   wipedVoter,
   removedReturns,

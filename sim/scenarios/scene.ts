@@ -196,6 +196,12 @@ export class Scene extends Stage {
     );
   }
 
+  /** Sends a write to a node in a minority, and asserts that the node founds a cell for it. */
+  demandCell(node: SimNode): void {
+    this.writeTo(node);
+    this.demandTakeover(node);
+  }
+
   /** Asserts that the run succeeds within `withinMs`, and returns it. */
   demandSuccess(key: string, withinMs: number): RunRecord {
     const run = (): RunRecord | undefined => {

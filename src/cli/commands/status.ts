@@ -145,7 +145,7 @@ function describeStatus(
     [
       'Leader',
       status.leader === ''
-        ? paint('red', 'none known')
+        ? paint('red', status.cutOff === true ? 'none: this node is cut off' : 'none known')
         : `${nodeLabel(oneLine(status.leader), status.leaderId)}${status.term > 0 ? `, term ${status.term}` : ''}`,
     ],
     ['Voters', membersText(status.voters, paint)],
@@ -236,6 +236,11 @@ function membersText(
 function losses(status: StatusJson, paint: Paint): string {
   const { advice, safer = '', quorum, lossesTolerated, replication } = status;
   const filesAtRisk = replication?.checking === true || (replication?.singleCopyFiles ?? 0) > 0;
-  const colour = !quorum ? 'red' : lossesTolerated === 0 || filesAtRisk ? 'yellow' : 'green';
+  const colour =
+    !quorum || status.cutOff === true
+      ? 'red'
+      : lossesTolerated === 0 || filesAtRisk
+        ? 'yellow'
+        : 'green';
   return lines(paint(colour, oneLine(advice)), ...(safer === '' ? [] : [oneLine(safer)]));
 }

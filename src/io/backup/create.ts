@@ -9,6 +9,8 @@ import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { VERSION } from '../../version.ts';
 import type { NodeBlobs } from '../blobs/node-blobs.ts';
 import { encodeBackup, recordOf, type BackupRecord, type BackupSummary } from './format.ts';
+import { SnapshotImage } from '../../runtime/member/snapshot-image.ts';
+import { inTurns } from '../../runtime/turns.ts';
 
 /** A padding record is sent after this much silence, so that the client does not time out. */
 const PADDING_EVERY_MS = 5000;
@@ -38,7 +40,7 @@ export function createBackup(source: BackupSource, signal: AbortSignal): AsyncIt
   // A waiting node has not applied its log, so its backup would lack the latest runs.
   const { keyWait } = source.runtime.context;
   if (keyWait.isWaiting) throw keyWait.refusal();
-  if (source.runtime.current === undefined) throw noState();
+  if (source.runtime.shown === undefined) throw noState();
   return encodeBackup(padded(recordsOf(source, signal)));
 }
 
@@ -107,7 +109,18 @@ async function catchUp({ api, runtime }: BackupSource, signal: AbortSignal): Pro
 }
 
 /** Captures the state, and the blobs that it refers to, between two log entries. */
-function capture({ current: replica }: NodeRuntime): Promise<CapturedState> {
+function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<CapturedState> {
+  const state = cutOff.known?.state;
+  // A cut-off node has replayed the entries that its replica cannot apply without a quorum.
+  if (state !== undefined && state !== replica?.state)
+    return new Promise((resolve, reject) =>
+      inTurns(
+        context,
+        (slice) => new SnapshotImage().encode(state, slice),
+        (sections) => resolve({ sections, runs: state.runs.size, refs: allRoots(state) }),
+        () => reject(new SkeinError('NODE_STOPPING', 'the node is shutting down')),
+      ),
+    );
   if (replica === undefined) throw noState();
   return new Promise((resolve, reject) => {
     const timer = setTimeout(

@@ -529,7 +529,8 @@ export class CellFinder {
    * ago, and a roaming node is usually the one that has left.
    */
   #wouldYield(): boolean {
-    if (this.#context.init.roaming === true) return true;
+    const { init } = this.#context;
+    if (init.roaming === true && !mutant(init, 'roaming-takes-over')) return true;
     const wasThere =
       this.#hasHeardLeader || mutant(this.#context.init, 'stranger-takes-all') === true;
     const isSecond = this.#parts().host.isSecondOfTwo && wasThere;

@@ -80,7 +80,7 @@ export class CutOff {
     if (!takeover.yields || this.#isNeededByNodes(takeover)) return takeover.perform();
     if (this.#wait === undefined) return this.#begin({ takeover });
     this.#wait.takeover = takeover;
-    this.workers?.polls.tick();
+    this.workers?.polls.expire();
   }
 
   /** Performs the postponed takeover, if there is one, because a client wants to write. */

@@ -105,6 +105,11 @@ export class Polls {
     if (this.#expire(now - PLAN_WAIT_MS) <= now) this.#init.planSoon();
   }
 
+  /** Answers the polls that have waited long enough, without planning for them. */
+  expire(): void {
+    this.#expire(this.#init.context.now());
+  }
+
   stop(): void {
     for (const [worker, polls] of this.#open)
       for (const key of polls.keys()) this.#answer(worker, key, undefined);
