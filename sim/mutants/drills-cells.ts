@@ -16,6 +16,8 @@ import { lateNetwork } from '../scenarios/late-network.ts';
 import { retentionApart } from '../scenarios/retention-apart.ts';
 import { workerLosesPower } from '../scenarios/worker-loses-power.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
+import { minorityWaits } from '../scenarios/minority-waits.ts';
+import { abandonedRequests } from '../scenarios/abandoned-requests.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
 import { replacedLongAgo } from '../scenarios/replaced-long-ago.ts';
@@ -70,6 +72,7 @@ const halves: Drill = {
     stage.run(1000);
     const minority = stage.others(leader).slice(0, 2);
     for (const node of minority) stage.cut(node, ...stage.others(...minority));
+    stage.writeTo(...minority);
     stage.run(40_000);
   },
 };
@@ -78,6 +81,8 @@ const halves: Drill = {
 export const cellDrills = {
   cable,
   halves,
+  minorityWaits,
+  abandonedRequests,
   workGoesAlong,
   doneApart,
   partMeetsStrangers,

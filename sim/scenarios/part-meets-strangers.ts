@@ -20,7 +20,7 @@ export const partMeetsStrangers: Scenario = {
     const key = scene.submit(modules, { node: home.leader });
     scene.run(1000);
     scene.isolate(part);
-    scene.demandTakeover(part);
+    scene.demandCell(part);
     scene.heal(part, ...strangers.nodes);
     scene.run(25_000);
     scene.demand(

@@ -24,6 +24,7 @@ export const replacedLongAgo: Scenario = {
     const { cell } = first.runtime!;
     scene.isolate(second);
     scene.boot(second);
+    scene.writeTo(second);
     scene.run(20_000);
     scene.healAll();
     scene.demandSuccess(key, 120_000);

@@ -40,6 +40,8 @@ export const sleepApart: Scenario = {
     scene.run(10_000);
     scene.isolate(sleeper!);
     sleeping.wake(sleeper!);
+    scene.run(1000);
+    scene.writeTo(sleeper!);
     scene.run(30_000);
     const diverged = [...scene.replica(sleeper!).state.lineage.divergedCells.values()];
     const yields = diverged.every((cell) => cell.yields);

@@ -13,7 +13,7 @@ export const takeoverKeepsId: Scenario = {
     scene.run(200);
     scene.blackout();
     scene.boot(second);
-    scene.demandTakeover(second);
+    scene.demandCell(second);
     const { process, runtime } = second.incarnation!;
     process.run(() => runtime.recoverCluster(() => undefined));
     const { runId } = scene.demandSuccess(key, 30_000);

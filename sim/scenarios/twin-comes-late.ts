@@ -28,7 +28,7 @@ export const twinComesLate: Scenario = {
     scene.healAll();
     scene.isolate(late);
     scene.until('the duplicate run to be cancelled', () => twin()?.phase === 'cancelled', 20_000);
-    scene.demandTakeover(late);
+    scene.demandCell(late);
     const { process, runtime } = senior.leader.incarnation!;
     process.run(() => runtime.write({ type: 'removeRun', run: twin()!.number }, () => undefined));
     scene.until('the duplicate run to be removed', () => twin() === undefined);

@@ -384,14 +384,22 @@ export class CellHost {
    * those that still wait send them again, and the others may have turned to the majority.
    */
   #inherited(replica: Replica, recovered: Recovered): Recovered {
-    if (mutant(this.#context.init, 'uncommitted-entries-inherited')) return recovered;
-    const last = replica.acknowledgeableIndex;
+    const last = this.#lastInherited(replica);
     const entries = recovered.entries.map((entry): Entry =>
       entry.index <= last
         ? entry
         : { index: entry.index, term: entry.term, kind: 'noop', data: new Uint8Array(0) },
     );
     return { ...recovered, entries };
+  }
+
+  /** A follower on this side brings its copy of the entries, so dropping them would duplicate runs. */
+  #lastInherited({ config, self, raft, acknowledgeableIndex }: Replica): LogIndex {
+    const hasFollower = [...config.voters, ...config.outgoing, ...config.standbys].some(
+      (member) => member !== self && this.#context.isThere(nodeOfMember(member)),
+    );
+    const keepsAll = hasFollower || mutant(this.#context.init, 'uncommitted-entries-inherited');
+    return keepsAll ? raft.lastIndex : acknowledgeableIndex;
   }
 
   /** The other nodes that could lead this node's cell. */
@@ -426,7 +434,7 @@ export class CellHost {
     }
     if (replica === undefined) return done(undefined);
     const { state, config, appliedIndex, commitMark } = replica;
-    if (appliedIndex >= replica.acknowledgeableIndex) done({ state, config, agreed: appliedIndex });
+    if (appliedIndex >= this.#lastInherited(replica)) done({ state, config, agreed: appliedIndex });
     else replay(this.#inherited(replica, this.#disk.readLog()), config, commitMark.index);
   }
 

@@ -847,7 +847,9 @@ export class RuntimeNodeApi implements NodeApi {
       const write = writeId(key, ['recover']);
       if (write === this.#takeoverWrite) return;
       const takesOver = this.#runtime.phase === 'stalled' && !this.#runtime.isCutOff;
-      await promise<void>(undefined, (done) => this.#runtime.recoverCluster(done, write));
+      await promise<void>(undefined, (done) =>
+        this.#runtime.recoverCluster(done, write, options.isAbandoned),
+      );
       if (!takesOver) return;
       this.#takeoverWrite = write;
       // Record the write ID, so that other nodes recognize a retry. A takeover is not a log

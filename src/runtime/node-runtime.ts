@@ -635,12 +635,17 @@ export class NodeRuntime {
   /**
    * Continues all runs, because an operator has declared the unreachable nodes permanently lost.
    */
-  recoverCluster(done: GatewayDone<void>, write = this.context.newWriteId()): void {
+  recoverCluster(
+    done: GatewayDone<void>,
+    write = this.context.newWriteId(),
+    isAbandoned?: IsAbandoned,
+  ): void {
     if (this.context.keyWait.isWaiting) return done(this.context.keyWait.refusal());
     // Also check for a live leader, because `phase` can still be `stalled` just after an election.
     // A takeover would then cost the working cell a voter.
     const isStalled = this.phase === 'stalled' && !this.host.hasLiveLeader();
-    if (!isStalled || this.isCutOff) return this.write({ type: 'insist', write }, done);
+    if (!isStalled || this.isCutOff)
+      return this.write({ type: 'insist', write }, done, isAbandoned);
     if (this.host.restorable !== undefined) {
       this.#finder.restore(false);
       return done(undefined);

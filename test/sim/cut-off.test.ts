@@ -61,6 +61,7 @@ test('a takeover names only the nodes that cannot be reached', () => {
     if (note.event === 'cell-succeeded') message ||= note.message;
   };
   for (const node of minority) stage.cut(node, ...majority);
+  stage.writeTo(...minority);
   stage.until('a takeover', () => message !== '', 60_000, 100);
   assert.deepEqual(
     /^no leader, and (.*) cannot be reached;/.exec(message)?.[1]?.split(', ').sort(),

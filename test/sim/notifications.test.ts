@@ -131,7 +131,7 @@ test('a minority reports a stall, but a node that takes over all runs does not [
     scene.blackout(scene.others(last!));
     scene.run(100_000);
     assert.equal(heard('stalled').length, nodes - 2);
-    assert.equal(heard('offline').length, nodes - 1);
+    assert.equal(heard('offline').length, nodes === 2 ? 1 : 0);
   }
 });
 

@@ -32,6 +32,7 @@ test('after a takeover, a worker does not mistake a new run for one with the sam
   scene.split([worker]);
   scene.heal(worker, member);
   const { cell } = worker.runtime!;
+  scene.writeTo(worker);
   scene.until('the worker follows a takeover', () => worker.runtime!.cell !== cell, 40_000, 100);
   scene.run(2000);
 

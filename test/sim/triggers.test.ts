@@ -91,8 +91,8 @@ test('a leader whose clock jumps an hour ahead is outvoted before it fires [full
 });
 
 test('a schedule that only a takeover commits counts from its first write [full]', () => {
-  const { scene } = stage({ nodes: 3 });
-  const [leader, ...others] = scene.three();
+  const { scene } = stage({ nodes: 5 });
+  const [leader, , ...others] = scene.five();
   for (const node of others) scene.crash(node);
   const writtenAt = WALL_EPOCH_MS + scene.cluster.kernel.now;
   new TriggerClient().put(leader, 't', { schedule: [every(10_000)] }, scheduledRun(100));

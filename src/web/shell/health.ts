@@ -102,7 +102,7 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
         ...down,
         title: 'This node is cut off',
         note: `${share} reachable`,
-        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. ${scheduleAdvice(apart)}`,
+        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. ${scheduleAdvice(apart)} ${dataFrom(status.asOf)}`.trimEnd(),
       };
     case 'taken-over': {
       const hold = `Exclusive modules that may still be running on ${listed(apart, 'or')} are on hold.`;

@@ -16,6 +16,7 @@ import {
   workerSchema,
   type WorkerJson,
 } from './worker-views.ts';
+import { connectionOf } from '../server/writes.ts';
 
 const success = z.literal(true);
 const messageSchema = z.strictObject({ success, message: z.string() });
@@ -131,7 +132,7 @@ function removalRoute(app: FastifyInstance, init: CompatInit): void {
         throw new SkeinError('UNAUTHORISED', 'Draining a node requires the role admin', {
           hint: 'Ask an administrator to run `skein node drain NODE`.',
         });
-      await init.api.drain(workerId, true);
+      await init.api.drain(workerId, true, connectionOf(request));
       return { success: true, workerId, message: 'The node was drained' };
     },
   );
@@ -172,8 +173,8 @@ function queueRoutes(app: FastifyInstance, { api }: CompatInit): void {
     'POST',
     '/api/distributed/queue/pause',
     { ...write, summary: 'Pause scheduling in the whole cluster', action: 'queue.pause' },
-    async () => {
-      await api.pauseQueue();
+    async ({ request }) => {
+      await api.pauseQueue(undefined, connectionOf(request));
       return { success: true, message: 'The queue is paused' };
     },
   );
@@ -182,8 +183,8 @@ function queueRoutes(app: FastifyInstance, { api }: CompatInit): void {
     'POST',
     '/api/distributed/queue/resume',
     { ...write, summary: 'Resume scheduling', action: 'queue.resume' },
-    async () => {
-      await api.resumeQueue();
+    async ({ request }) => {
+      await api.resumeQueue(connectionOf(request));
       return { success: true, message: 'The queue is running' };
     },
   );

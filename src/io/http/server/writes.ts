@@ -16,8 +16,11 @@ export function writeOf(
   headers: Parameters<typeof keyOf>[0],
   request: FastifyRequest,
 ): WriteOptions {
-  const { socket } = request.raw;
-  return { ...keyOf(headers), isAbandoned: () => socket.destroyed };
+  return { ...keyOf(headers), ...connectionOf(request) };
+}
+
+export function connectionOf({ raw: { socket } }: FastifyRequest): WriteOptions {
+  return { isAbandoned: () => socket.destroyed };
 }
 
 export function withWarning<T>(api: NodeApi, answer: T): T & WarningJson {
