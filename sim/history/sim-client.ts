@@ -154,6 +154,8 @@ export function numberAt(
 }
 
 function isForeign(runtime: NodeRuntime, call: Call): boolean {
+  // A cut-off side answers reads as the cell would that it has not founded yet.
+  if (runtime.isCutOff && (call.type === 'read' || call.type === 'result')) return true;
   return call.type !== 'submit' && !call.run.endsWith(`-${runtime.cell}`);
 }
 
