@@ -44,12 +44,14 @@ export class AgeChecker implements Checker {
     this.#wokeAt.set(id, now);
   }
 
-  applied({ node, events, first }: Applied): void {
+  applied({ node, command, events, first }: Applied): void {
     if (!first) return;
     const now = this.#conditions.now();
     for (const event of events) {
       if (event.type === 'runFinal') this.#endedAt.set(event.runId, now);
       if (event.type !== 'runRetired' || event.asked || this.expired.has(event.runId)) continue;
+      // A merge only passes on the removals of other cells, which S44 checks.
+      if (command?.type === 'adopt') continue;
       const endedAt = this.#endedAt.get(event.runId);
       if (endedAt === undefined || now - endedAt >= FINISHED_AGE_MAX_MS) continue;
       const state = node.replica?.state;

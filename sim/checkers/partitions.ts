@@ -5,6 +5,7 @@
  */
 import { findRun, moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../src/core/cell/state/state.ts';
+import { triggerIdOf } from '../../src/core/cell/state/trigger-runs.ts';
 import type { CellId, Fence, RunId } from '../../src/core/lib/ids.ts';
 import type { ExecutionRecord, Ledger } from '../ledger.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
@@ -34,6 +35,8 @@ export class PartitionChecker implements Checker {
   /** Fences already checked, such as those of claims made before the partition. */
   readonly #known = new Set<Fence>();
   readonly #cells = new Map<CellId, FollowedCell>();
+  /** The live runs that merge sources have sent, as target, source and run number. */
+  readonly #sent = new Set<string>();
   /** The recorded successes, by run and module. */
   readonly #successes = new Map<string, Success[]>();
 
@@ -53,7 +56,7 @@ export class PartitionChecker implements Checker {
   }
 
   applied(applied: Applied): void {
-    const { node, cell, events, first, inherited = [] } = applied;
+    const { node, cell, command, events, first, inherited = [] } = applied;
     const { ledger, conditions } = this.#components;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
@@ -66,6 +69,8 @@ export class PartitionChecker implements Checker {
     if (before !== undefined) ledger.descends(cell, before.id);
     for (const run of inherited) this.#learnName(state, run);
     for (const event of events) {
+      if (event.type === 'runSubmitted' && command?.type === 'adopt')
+        this.#sent.add(`${cell} ${command.cell} ${event.run}`);
       if (event.type !== 'module') continue;
       const module = state.runs.get(event.run)?.modules[event.module];
       if (module === undefined) continue;
@@ -104,12 +109,16 @@ export class PartitionChecker implements Checker {
   }
 
   /** S42, by what the cell itself has recorded about other cells. */
-  #compareWithRecords({ lineage }: CellState, module: ModuleRecord): void {
+  #compareWithRecords({ cellId, lineage }: CellState, module: ModuleRecord): void {
     const { run, index, fence } = module;
     if (!run.shared || this.#known.has(fence)) return;
     this.#known.add(fence);
     const rivals = [...lineage.divergedCells.values()];
-    const isLeft = rivals.some(({ yields, after }) => yields && run.number > after);
+    const isLeft = rivals.some(({ cell, yields, after, imports }) => {
+      if (!yields || run.number <= after) return false;
+      if (imports === undefined || this.#sent.has(`${cellId} ${cell} ${run.number}`)) return true;
+      return imports.runs.has(run.number) || imports.triggers.has(triggerIdOf(run));
+    });
     const isOnly = isExclusive(module) && rivals.some(({ exclusive }) => exclusive);
     if (isLeft || isOnly)
       this.#report(

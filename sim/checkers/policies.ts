@@ -106,10 +106,13 @@ export class PolicyChecker implements Checker {
 
   #inherit(cell: FollowedCell, state: CellState, runs: readonly RunRecord[]): void {
     cell.queuePaused = state.queuePaused !== null;
-    for (const { number, phase, paused, spec, modules } of runs) {
+    const removed = cell.runs.keys().filter((number) => !state.runs.has(number));
+    for (const number of [...removed, ...runs.map((run) => run.number)]) {
       cell.runs.delete(number);
       for (const holders of cell.holders.values())
         for (const name of holders) if (name.startsWith(`${number}/`)) holders.delete(name);
+    }
+    for (const { number, phase, paused, spec, modules } of runs) {
       if (isRunFinal(phase)) continue;
       const run = Object.assign(this.#run(cell, number), { spec, paused: paused !== null });
       for (const { index, template, item, phase, fence, hedge } of modules) {

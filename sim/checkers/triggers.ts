@@ -143,7 +143,7 @@ export class TriggerChecker implements Checker, LogListener {
     const others = othersOf(state, run);
     if (
       skips
-        ? others.length > 0
+        ? others.some((other) => !belongsToSource(state, other))
         : on.overlap === 'replace' && others.some((other) => cancelledFor(other) === undefined)
     )
       this.#report('S62', `${what} overlaps run ${others[0]!.runId}`);
@@ -167,7 +167,9 @@ export class TriggerChecker implements Checker, LogListener {
     // A run that shares its trigger with another cell may have started there first.
     const isFirstClaim =
       run.startedAt === state.now && run.modules.every(({ attempt }) => attempt <= 1);
-    const ahead = othersOf(state, run).find((other) => other.number < run.number);
+    const ahead = othersOf(state, run).find(
+      (other) => other.number < run.number && !belongsToSource(state, other),
+    );
     if (queued && isFirstClaim && ahead !== undefined)
       this.#report('S62', `run ${run.runId} started before run ${ahead.runId} had ended`);
     if (!specOf(module).effectful || kind === 'manual') return;
@@ -238,4 +240,11 @@ function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
   return [...runs.values()].filter(
     (other) => other !== run && !isRunFinal(other.phase) && triggerIdOf(other) === triggerIdOf(run),
   );
+}
+
+/** Whether a run was sent by a merge source that has not closed, and so is not this cell's yet. */
+function belongsToSource({ lineage }: CellState, { number }: RunRecord): boolean {
+  return lineage.divergedCells
+    .values()
+    .some(({ yields, over, imports }) => yields && !over && imports?.runs.has(number) === true);
 }
