@@ -5,9 +5,12 @@
  */
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/state/conditions.ts';
 import type { CellEvent, Condition, ModulePhase, RunSpec } from '../../src/core/cell/spec/types.ts';
+import { cancelledFor } from '../../src/core/cell/state/accessors.ts';
+import { isRejected } from '../../src/core/cell/waits/status.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
+import { continues } from './observed.ts';
 
 interface FollowedRun {
   readonly spec: RunSpec;
@@ -61,7 +64,25 @@ export class ConditionChecker implements Checker {
     if (command?.type === 'decide')
       for (const { run, module, under } of command.items)
         this.#runs.get(`${cell} ${run}`)?.answers.set(module, under);
+    this.#followDuplicates(applied);
     for (const event of applied.events) this.#event(applied, event);
+  }
+
+  /**
+   * A run is cancelled together with its duplicate. It owes no cleanup if it never began, or if the
+   * duplicate has settled the request, since a cleanup would undo or repeat that run's work.
+   */
+  #followDuplicates({ cell, node, events }: Applied): void {
+    const runs = node.replica?.state.runs;
+    for (const number of new Set(events.map((event) => ('run' in event ? event.run : 0)))) {
+      const [run, followed] = [runs?.get(number), this.#runs.get(`${cell} ${number}`)];
+      if (run === undefined || followed === undefined || cancelledFor(run) === undefined) continue;
+      for (const other of runs!.values()) {
+        if (other === run || other.requestKey !== run.requestKey || continues(other)) continue;
+        const owesCleanUp = followed.hasBegun && !settlesRequest(other, followed.spec);
+        followed.cancels = Math.max(followed.cancels, owesCleanUp ? 1 : 2);
+      }
+    }
   }
 
   #inherit(cell: CellId, run: RunRecord): void {
@@ -225,6 +246,15 @@ function mayHaveFailed(
   );
   const isExcused = failed.length > 0 && failed.every(([, place]) => excusedItems.includes(place));
   return continueOnError === true || isExcused;
+}
+
+/** Whether a run has succeeded, or has ended after a rejection or after starting an effect. */
+function settlesRequest({ phase, summary, modules }: RunRecord, spec: RunSpec): boolean {
+  const hasActed = modules.some(
+    ({ template, fence, acceptedFence }) =>
+      spec.modules[template]?.effectful === true && fence + acceptedFence > 0,
+  );
+  return phase === 'succeeded' || (summary && (hasActed || modules.some(isRejected)));
 }
 
 function isOver(phase: ModulePhase | undefined): boolean {

@@ -37,6 +37,11 @@ export class GroupChecker implements Checker {
     if (!first) return;
     const cell = this.#cells.get(id) ?? { runs: new Map(), told: new Map() };
     this.#cells.set(id, cell);
+    // A held duplicate gives up its place. Its executions still count until they have stopped.
+    for (const number of node.replica?.state.held.keys() ?? []) {
+      const run = cell.runs.get(number);
+      if (run !== undefined) run.begun = false;
+    }
     for (const event of events) {
       if (event.type === 'runSubmitted') {
         const spec = node.replica?.state.runs.get(event.run)?.spec;

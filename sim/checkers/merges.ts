@@ -7,13 +7,9 @@
  */
 import { cancelledFor, findRun, moduleName } from '../../src/core/cell/state/accessors.ts';
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
-import {
-  countOf,
-  isRunFinal,
-  type CellState,
-  type RunRecord,
-} from '../../src/core/cell/state/state.ts';
+import { countOf, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from './checker.ts';
+import { continues } from './observed.ts';
 import type { Position } from './merge/knowledge.ts';
 import { isRejected, waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 
@@ -91,7 +87,7 @@ export class MergeChecker implements Checker {
       }
       if (group === undefined || other.spec.concurrency?.group.toLowerCase() !== group) continue;
       if (other.startedAt === 0 || countOf(other, 'succeeded') === 0) continue;
-      const isLive = !isRunFinal(other.phase) && cancelledFor(other) === undefined;
+      const isLive = continues(other) && !state.held.has(other.number);
       if (this.#isOlder(state, run, other))
         this.#report(
           'S49',

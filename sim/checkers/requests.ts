@@ -1,12 +1,12 @@
 /** Checks request deduplication (S21) and that acknowledged runs are never lost. */
-import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
-import { gaveWay } from './observed.ts';
 
 export class RequestChecker implements Checker {
   readonly #report: Report;
   readonly #runs = new Map<string, RunId>();
+  /** The runs from other cells, as cell, key and ID. A key may come to resolve to one of them. */
+  readonly #imported = new Set<string>();
   /** The run ID that clients received for each request key. */
   readonly promised = new Map<string, RunId>();
 
@@ -14,13 +14,18 @@ export class RequestChecker implements Checker {
     this.#report = report;
   }
 
-  applied({ node, cell, command, reply, first, events }: Applied): void {
-    if (first && command?.type === 'adopt') this.#adopted(node, cell, events);
+  applied({ node, cell, command, reply, first, inherited = [] }: Applied): void {
+    for (const { requestKey, runId } of inherited)
+      this.#imported.add(`${cell} ${requestKey} ${runId}`);
     if (!first || command?.type !== 'submit' || reply?.type !== 'run') return;
     // S21: a request key creates only one run.
     const key = `${cell} ${command.requestKey}`;
     const before = this.#runs.get(key);
-    if (before !== undefined && before !== reply.runId)
+    if (
+      before !== undefined &&
+      before !== reply.runId &&
+      !this.#imported.has(`${key} ${reply.runId}`)
+    )
       this.#report(
         'S21',
         `request ${command.requestKey} created run ${reply.runId} after it had already created run ${before}`,
@@ -34,22 +39,7 @@ export class RequestChecker implements Checker {
         'S21',
         `request ${command.requestKey} was reported as ${reply.duplicate ? 'a duplicate but is new' : 'new but is a duplicate'}`,
       );
-    this.#runs.set(key, reply.runId);
-  }
-
-  /**
-   * After an import, the key of a run that was cancelled as a duplicate maps to the surviving run.
-   */
-  #adopted({ replica }: NodeView, cell: string, events: Applied['events']): void {
-    for (const event of events) {
-      const run = event.type === 'runAdopted' ? replica?.state.runs.get(event.run) : undefined;
-      if (replica === undefined || run === undefined) continue;
-      const key = `${cell} ${run.requestKey}`;
-      const told = this.#runs.get(key);
-      const before = told === undefined ? undefined : findRun(replica.state, told);
-      if (before !== undefined && gaveWay(before))
-        this.#runs.set(key, replica.state.requests.get(run.requestKey)?.runId ?? before.runId);
-    }
+    this.#runs.set(key, before ?? reply.runId);
   }
 
   /**

@@ -168,7 +168,10 @@ export class TriggerChecker implements Checker, LogListener {
     const isFirstClaim =
       run.startedAt === state.now && run.modules.every(({ attempt }) => attempt <= 1);
     const ahead = othersOf(state, run).find(
-      (other) => other.number < run.number && !belongsToSource(state, other),
+      (other) =>
+        other.number < run.number &&
+        !state.held.has(other.number) &&
+        !belongsToSource(state, other),
     );
     if (queued && isFirstClaim && ahead !== undefined)
       this.#report('S62', `run ${run.runId} started before run ${ahead.runId} had ended`);

@@ -2,7 +2,8 @@
  * Checks the runs that different cells have created for one request:
  * - S21: a cell creates no run for a request that has one there, and none continues beside one that
  *   has succeeded. Two runs can therefore succeed only in cells that do not have each other's result.
- * - S106: a run starts no module while a duplicate that continues has one running.
+ *   The key resolves to a run that has succeeded, or else to one that continues.
+ * - S106: a run starts no module while a duplicate has one running.
  * - S107: no request is lost. A run gives way only after a duplicate has ended for another reason.
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
@@ -46,12 +47,13 @@ export class DuplicateChecker implements Checker {
         this.#report('S21', `run ${runId} was created although request ${requestKey} had a run`);
       if (all.some(({ phase }) => phase === 'succeeded') && all.some(continues))
         this.#report('S21', `request ${requestKey} has both a succeeded and a live run`);
+      const answer = state.runs.get(state.requests.get(requestKey)?.run ?? 0);
+      if (answer !== undefined && standingOf(answer) < Math.max(...all.map(standingOf)))
+        this.#report('S21', `request ${requestKey} resolves to its ${answer.phase} duplicate`);
     }
     for (const { run } of newClaims(state, applied)) {
-      const running = this.#runsOf(state, run).filter(
-        (one) => continues(one) && countOf(one, 'claimed') > 0,
-      );
-      if (running.length > 1 && continues(run))
+      const running = this.#runsOf(state, run).filter((one) => countOf(one, 'claimed') > 0);
+      if (running.length > 1)
         this.#report(
           'S106',
           `the duplicates ${running.map(({ runId }) => runId).join(' and ')} both run modules`,
@@ -63,4 +65,8 @@ export class DuplicateChecker implements Checker {
     const numbers = this.#numbers.get(`${cellId} ${requestKey}`) ?? [];
     return [...numbers].flatMap((number) => runs.get(number) ?? []);
   }
+}
+
+function standingOf(run: RunRecord): number {
+  return run.phase === 'succeeded' ? 2 : Number(continues(run));
 }
