@@ -2,6 +2,7 @@
  * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
  * log entry when the first replica applies that entry.
  */
+import { MERGE_FACTS_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { SUCCESS } from '../../src/core/cell/state/conditions.ts';
 import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import {
@@ -20,6 +21,7 @@ import type {
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
+import { isRejected } from '../../src/core/cell/waits/status.ts';
 import { WORKER_SESSION } from '../../src/core/lib/worker-ids.ts';
 import {
   itemsOfList,
@@ -76,6 +78,13 @@ function usesConditions(modules: readonly ModuleSpec[]): boolean {
   return modules.some(
     ({ condition, continueOnError, excusedItems, after, together }) =>
       continueOnError === true || (condition ?? excusedItems ?? after ?? together) !== undefined,
+  );
+}
+
+/** Whether a run keeps a success of this module, to record it when the run ends. */
+function isDeferred({ run, template, item }: ModuleRecord): boolean {
+  return (
+    run.deferred?.values().some((one) => one.template === template && one.item === item) === true
   );
 }
 
@@ -159,15 +168,16 @@ export class ClaimChecker implements Checker {
 
   /**
    * Starts tracking a run that came from another cell, using its current record. Also checks S18: a
-   * module that has ended keeps its outcome. The only exception is a module that did not succeed
-   * here but did in the other cell, which starts a new generation.
+   * merge changes a final phase only in a new generation, and reopens no run that has succeeded.
    */
   #inherit(applied: Applied, run: RunRecord): void {
     const { cell } = applied;
     const key = `${cell} ${run.number}`;
     this.#cells.add(cell);
+    const mayReopen = (applied.node.replica?.state.level ?? 0) >= MERGE_FACTS_LEVEL;
     if (isRunFinal(run.phase)) this.#finalRuns.set(key, run.phase);
     else this.#specs.set(key, run.spec);
+    if (mayReopen && !isRunFinal(run.phase)) this.#continued(key, run);
     const known = new Map<string, Followed>();
     for (const index of run.modules.keys()) {
       const followed = this.#modules.get(`${key}/${index}`);
@@ -177,10 +187,13 @@ export class ClaimChecker implements Checker {
       const { index, phase, fence, session, hedge, generation, outcome } = module;
       const name = moduleName(module);
       const before = known.get(name);
-      const isCorrected =
-        before?.phase !== 'succeeded' &&
-        generation > (before?.generation ?? 0) &&
-        (phase === 'succeeded' || run.phase === 'succeeded');
+      // Below level 6, only a success replaces another outcome. From then on a failure may be taken
+      // back with all that followed from it, except the success of an effect.
+      const mayChange =
+        before?.phase === 'succeeded'
+          ? mayReopen && (!before.effectful || isDeferred(module))
+          : mayReopen || phase === 'succeeded' || run.phase === 'succeeded';
+      const isCorrected = mayChange && generation > (before?.generation ?? 0);
       if (before !== undefined && isFinal(before.phase) && before.phase !== phase && !isCorrected)
         this.#report(
           'S18',
@@ -202,6 +215,15 @@ export class ClaimChecker implements Checker {
         if (claim !== null && claim.nodeId !== '')
           this.#inherited.add(`${cell} ${claim.fence} ${claim.nodeId}`);
     }
+  }
+
+  /** Forgets the end of a run, and of its fail-fast lists, if a merge has taken it back. */
+  #continued(key: string, run: RunRecord): void {
+    if (this.#finalRuns.get(key) === 'succeeded' && !run.modules.some(isRejected))
+      this.#report('S18', `run ${run.runId} is ${run.phase} after it had succeeded`);
+    this.#finalRuns.delete(key);
+    for (const { template } of run.expansions.values())
+      if (!isFinal(run.modules[template]!.phase)) this.#failedLists.delete(`${key}/${template}`);
   }
 
   /** S17: a worker starts only its own claims, and only after they are committed. */

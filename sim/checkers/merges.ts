@@ -124,11 +124,12 @@ export class MergeChecker implements Checker {
       const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
       for (const [name, items] of modules) {
         const template = byName.get(name.replace(/\[\d+\]$/, ''))!;
-        const { phase = 'missing', generation = 1 } = byName.get(name) ?? {};
+        const { phase = 'missing', staleFence = 0 } = byName.get(name) ?? {};
         // If the `foreach` list now has a different length, its items cannot be matched with the
         // earlier ones.
         const { count = items } = run.expansions.get(template.index) ?? {};
-        const wasRemade = generation > 1 || this.#remade.has(`${requestKey} ${name}`);
+        // A merge raises generations too, but only a rebuild makes earlier results stale.
+        const wasRemade = staleFence > 0 || this.#remade.has(`${requestKey} ${name}`);
         if (phase !== 'succeeded' && count === items && !wasRemade)
           this.#report('S48', `${name} of run ${runId} had succeeded but is now ${phase}`);
       }

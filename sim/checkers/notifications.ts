@@ -59,7 +59,11 @@ export class NotificationChecker implements Checker {
   applied({ node, entry, command, reply, events, first, inherited }: Applied): void {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    for (const run of inherited ?? []) this.#know(state, run);
+    for (const run of inherited ?? []) {
+      this.#know(state, run);
+      // A merge can change the outcome of a run that has already ended.
+      this.#outcomes.add(`${run.runId} ${run.phase}`);
+    }
     // A takeover applies the end of the old log without being observed.
     if (inherited !== undefined && command?.type !== 'adopt')
       for (const rows of state.tables.outbox.rows.values())

@@ -109,8 +109,8 @@ function progressOf(run: RunRecord): Progress | undefined {
   });
   return {
     work: new Map(working.map((module) => [workOf(module), fenceOf(module)])),
-    cleanUps: run.spec.modules.flatMap(({ effectful, condition }, at) =>
-      effectful && ((condition?.under ?? 0) & FAILURE) !== 0 ? [at] : [],
+    cleanUps: run.spec.modules.flatMap(({ effectful, condition, after }, at) =>
+      effectful && (((condition?.under ?? 0) & FAILURE) !== 0 || after !== undefined) ? [at] : [],
     ),
   };
 }
