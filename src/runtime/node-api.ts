@@ -835,7 +835,7 @@ export class RuntimeNodeApi implements NodeApi {
       // Without a quorum, no leader could answer the query.
       if (this.#runtime.hasQuorum && (await this.#isRepeat(options, VOUCHED_RECOVERY))) return;
       await promise<void>(undefined, (done) =>
-        runFlow(recoverAndVouch(this.#runtime, key, by), { done }),
+        runFlow(recoverAndVouch(this.#runtime, key, by, options.isAbandoned), { done }),
       );
     });
   }

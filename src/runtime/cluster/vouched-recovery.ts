@@ -4,6 +4,7 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
+import type { IsAbandoned } from '../client/gateway.ts';
 import { writeId } from '../client/write-ids.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
@@ -18,16 +19,23 @@ export const VOUCHED_RECOVERY = ['recover', 'vouched'];
  * @param key The client's request key.
  * @param by Who confirms it.
  */
-export function* recoverAndVouch(runtime: NodeRuntime, key: string, by: string): Flow<Problem> {
+export function* recoverAndVouch(
+  runtime: NodeRuntime,
+  key: string,
+  by: string,
+  isAbandoned?: IsAbandoned,
+): Flow<Problem> {
   const send = (request: WriteRequest): Flow<Problem> =>
-    wait<Problem>((done) => runtime.write(request, done));
+    wait<Problem>((done) => runtime.write(request, done, isAbandoned));
   // Deleting a row that does not exist only records the write ID.
   const record = (write: string): Flow<Problem> =>
     send({ type: 'delete', table: 'pauses', key: '', row: '', write });
   if (runtime.replica === undefined && runtime.host.restorable === undefined && !runtime.host.busy)
     return withoutLog();
   const recovery = writeId(key, ['recover']);
-  const refusal = yield* wait<Problem>((done) => runtime.recoverCluster(done, recovery));
+  const refusal = yield* wait<Problem>((done) =>
+    runtime.recoverCluster(done, recovery, isAbandoned),
+  );
   // After an earlier takeover there is nothing to recover, but there may be nodes to confirm.
   if (refusal !== undefined && refusal.code !== 'REQUEST_INVALID') return refusal;
   // A takeover has only begun. This write waits until the new cell has a leader.

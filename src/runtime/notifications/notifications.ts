@@ -1,4 +1,5 @@
 /** Runs the parts of a node that send notifications. It has no timer of its own. */
+import type { CutOff } from '../cluster/cut-off.ts';
 import type { Discovery } from '../cluster/discovery.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
@@ -17,6 +18,7 @@ interface Node {
   readonly cell: string;
   readonly hasQuorum: boolean;
   readonly isCutOff: boolean;
+  readonly cutOff: Pick<CutOff, 'absent'>;
   readonly shown: Pick<Replica, 'state'> | undefined;
 }
 
@@ -30,6 +32,7 @@ export class Notifications {
     this.stalls = new StallWatch(node.context, {
       state: () => (node.shown ?? node.replica)?.state,
       isCutOff: () => node.isCutOff,
+      cutOffFrom: () => node.cutOff.absent,
       lacksLeader: () => node.cell !== '' && !node.hasQuorum && node.phase !== 'stopping',
     });
   }

@@ -6,8 +6,11 @@ import { describe } from '../../core/cell/notifications/occurrences.ts';
 import { notificationId } from '../../core/cell/notifications/outbox.ts';
 import { displayAddress } from '../../core/cell/notifications/receivers.ts';
 import { valueOf } from '../../core/cell/notifications/rows.ts';
+import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import { scheduleAdvice } from '../../core/plan/explain/health.ts';
 import type { Notification, NotifyTarget } from '../../ports/notifier.ts';
 import type { DeliveryProblem } from '../api.ts';
 import type { NodeContext } from '../context.ts';
@@ -24,6 +27,8 @@ export interface StallHooks {
   /** Whether this node belongs to a cell, is not stopping, and has no contact with a leader. */
   lacksLeader(): boolean;
   isCutOff(): boolean;
+  /** The nodes that this one waits for while it is cut off. */
+  cutOffFrom(): readonly NodeId[];
 }
 
 interface Recipient {
@@ -73,11 +78,20 @@ export class StallWatch {
     if (this.#stalledMs < DELAY * timing.stalledMs) return;
     if (this.#isReported && !mutant(init, 'stall-repeated')) return;
     this.#isReported = true;
-    this.#report(state, reason);
+    this.#report(state, this.#withAdvice(state, reason));
+  }
+
+  #withAdvice(state: CellState | undefined, reason: string): string {
+    if (mutant(this.#context.init, 'shutdown-unexplained')) return reason;
+    const absent = new Set([...this.#hooks.cutOffFrom(), ...(state ? absentNodes(state) : [])]);
+    return `${reason}. ${scheduleAdvice(Array.from(absent, (node) => this.#context.nameOf(node)))}`;
   }
 
   /** Returns why the cluster is stalled, or ''. */
   #reason(state: CellState | undefined): string {
+    const { init } = this.#context;
+    // A roaming node cannot tell a stall from its own absence.
+    if (init.roaming === true && !mutant(init, 'roaming-reported')) return '';
     const isCutOff = this.#hooks.isCutOff();
     if (this.#hooks.lacksLeader() && !isCutOff)
       return 'no leader is reachable, so no module can start';

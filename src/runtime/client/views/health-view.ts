@@ -63,11 +63,11 @@ export function isOffline(runtime: NodeRuntime, { state, role, lastSeenMs }: Nod
 
 /** Whether only roaming nodes are missing from a merge, and only their own runs wait for them. */
 function isHarmless(
-  { current }: NodeRuntime,
+  { current, isCutOff }: NodeRuntime,
   apart: ClusterStatus['apart'],
   away: readonly NodeView[],
 ): boolean {
-  if (apart === undefined || current === undefined) return false;
+  if (apart === undefined || current === undefined || isCutOff) return false;
   if (hasExclusiveDivergedCell(current.state)) return false;
   return apart.nodes.every(({ nodeId }) => away.some((one) => one.nodeId === nodeId));
 }
