@@ -525,7 +525,7 @@ export type ModuleSummary = PassthroughFields &
     | 'wait'
     | 'legacyName'
     | 'legacyItemNames'
-  >;
+  > & { readonly wasEffectful?: boolean };
 
 /**
  * The module fields, besides name and dependencies, that are kept after a run has finished. Most
@@ -542,6 +542,8 @@ export const moduleSummary: StructShape<ModuleSummary> = {
     wait: added(5, wait),
     legacyName,
     legacyItemNames,
+    // A field named `effectful` would be written at every level, because each module has one.
+    wasEffectful: added(6, flag),
   },
 };
 

@@ -61,10 +61,10 @@ export class RunTracker {
   readonly #waits = new Map<string, TrackedModule>();
   readonly #nodes = new Set<string>();
   /**
-   * The `foreach` modules whose items are known. A module with at least one item is also added to
+   * The number of items of each expanded `foreach` module. A module with items is also added to
    * `#hidden`, so that `counts` includes its items but not the module itself.
    */
-  readonly #expanded = new Set<string>();
+  readonly #expanded = new Map<string, number>();
   readonly #hidden = new Set<string>();
   #counts = { done: 0, ready: 0, waiting: 0 };
   #etaMs: number | undefined;
@@ -99,12 +99,20 @@ export class RunTracker {
   }
 
   /**
-   * Adds the items of a `foreach` module, once. From then on the items are counted instead of the
-   * module.
+   * Adds the items of a `foreach` module, which are then counted instead of the module. A merge can
+   * replace them with those of another list.
    */
   #expand(known: TrackedModule, items: number): void {
-    if (this.#expanded.has(known.name)) return;
-    this.#expanded.add(known.name);
+    const before = this.#expanded.get(known.name);
+    if (before === items) return;
+    for (let item = 0; item < (before ?? 0); item++) {
+      const name = `${known.name}[${item}]`;
+      this.#count(this.#modules.get(name)!.phase, -1);
+      this.#modules.delete(name);
+      this.#running.delete(name);
+    }
+    if (this.#hidden.delete(known.name)) this.#count(known.phase, 1);
+    this.#expanded.set(known.name, items);
     if (isCounted({ items })) return;
     this.#count(known.phase, -1);
     this.#hidden.add(known.name);

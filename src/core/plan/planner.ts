@@ -168,6 +168,9 @@ export class Planner {
           break;
         }
         case 'runSubmitted': {
+          // A merge may have replaced the record of a live run.
+          this.arrivals.drop(event.run);
+          this.ready.drop(event.run);
           const run = state.runs.get(event.run);
           if (run !== undefined) this.arrivals.add(state, run);
           break;

@@ -155,6 +155,15 @@ export class RequestHandler {
           if (error === undefined) this.#command(request, bytes, done);
           else done({ ...reply, message: `${reply.message}: ${error.message}` });
         });
+      // The merge reopens this run. Values that cannot be loaded are rebuilt or fail the run.
+      if (request.type === 'adopt' && reply?.type === 'run')
+        return leader.unpacker.load(leader.run(reply.run)?.modules ?? [], () =>
+          done({
+            type: 'error',
+            code: 'BLOB_NOT_FOUND',
+            message: `run ${reply.runId} must be sent with its values`,
+          }),
+        );
       if (reply?.type !== 'run' || !reply.duplicate || request.type === 'fire') return done(reply);
       const run = leader.run(reply.run);
       inTurns(

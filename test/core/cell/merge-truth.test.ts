@@ -46,7 +46,9 @@ function start(cell: TestCell, index: number, key = 'k'): number {
 
 function execute(cell: TestCell, index: number, outcome: Outcome = succeeded(), key = 'k'): void {
   assert.equal(
-    cell.result(runOf(cell, key).number, index, start(cell, index, key), outcome),
+    cell.result(runOf(cell, key).number, index, start(cell, index, key), outcome, {
+      generation: runOf(cell, key).modules[index]!.generation,
+    }),
     'accepted',
   );
 }
@@ -125,8 +127,8 @@ test('a result from other inputs does not stand in for the work after a second m
   execute(there, 0, succeeded({ built: 'there' }));
   execute(there, 1, succeeded({ tested: 'there' }));
   for (const cell of [here, third]) execute(cell, 0, succeeded({ built: 'here' }));
-  execute(here, 1, failed());
   merge(there, here);
+  execute(here, 1, failed());
   execute(here, 3);
   assert.equal(phases(runOf(here)), 'failed: succeeded succeeded skipped succeeded');
 
@@ -162,7 +164,7 @@ test('a success there does not turn a failure here into a run that succeeds with
   execute(here, 0, failed());
   merge(there, here);
   execute(here, 3);
-  assert.equal(phases(runOf(here)), 'failed: succeeded skipped skipped succeeded');
+  assert.equal(phases(runOf(here)), 'running: succeeded ready waiting succeeded');
 });
 
 function submitTo(

@@ -196,5 +196,5 @@ test('a merge asks for packed values if the run continues from them', () => {
   assert.equal(send('run', record), 'BLOB_NOT_FOUND');
   assert.equal(send(`run${WITH_VALUES}`, filledRun(record, packs)), '');
   assert.deepEqual(target.module(run, 0).outcome?.values, values);
-  assert.equal(target.module(run, 1).phase, 'ready');
+  assert.equal(target.module(run, 1).phase, 'failed');
 });

@@ -7,7 +7,6 @@ import { hasNoteCode } from '../state/note-codes.ts';
 import { withWarning } from '../state/note-warnings.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 
-const DISCARDED_ITEMS_LEVEL = 6;
 /** This leaves room for the whole warning in a note. */
 const NAME_SHOWN_MAX = 40;
 
@@ -21,7 +20,6 @@ export function warnOfDiscardedItems(
   template: ModuleRecord,
   other: RunRecord,
 ): void {
-  if (state.level < DISCARDED_ITEMS_LEVEL) return;
   if (warningFor(template, other) === undefined) return;
   const noted = notedFor(template);
   // The same run may be merged twice, so all warnings for one note are added at once.

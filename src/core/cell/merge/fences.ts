@@ -33,6 +33,11 @@ export function raiseFences(state: CellState, { modules }: RunRecord): void {
   lineage.fenceShift = Math.max(lineage.fenceShift, shift);
 }
 
+/** Whether no takeover lies between two fences. */
+export function areOfOneCell(earlier: number, later: number): boolean {
+  return later - earlier < (FENCE_GAP / 2) * CLAIMS_PER_BATCH_MAX;
+}
+
 /** Returns a pseudo-random offset below 2^24 log entries, derived from the cell id. */
 function spreadOf({ cellId, hooks }: CellState): number {
   return mutant(hooks, 'fences-not-spread') ? 0 : Number.parseInt(cellId.slice(0, 6), 16);

@@ -49,11 +49,24 @@ import {
 } from './removals.ts';
 import { importRun, mergeRun } from './runs.ts';
 import { importsFrom, trackSource } from './source-cell.ts';
-import { overrules } from './waits.ts';
+import { fateOf } from './fate.ts';
 import { settleRequests } from './duplicates.ts';
 import { deriveFacts } from './released/facts.ts';
 
 type ImportCommand = Extract<Command, { type: 'adopt' }>;
+
+/**
+ * A run cannot continue from packed values. If it has finished here, the reply names it, and the
+ * leader loads this cell's values before it asks the source for the rest.
+ */
+class ValuesNeeded extends SkeinError {
+  readonly run: RunRecord;
+
+  constructor(run: RunRecord) {
+    super('BLOB_NOT_FOUND', `run ${run.shortId} must be sent with its values`);
+    this.run = run;
+  }
+}
 
 /** Stores one part of a merge chunk, and imports the chunk when its last part arrives. */
 export function importChunk(state: CellState, command: ImportCommand): Applied {
@@ -74,6 +87,11 @@ export function importChunk(state: CellState, command: ImportCommand): Applied {
   try {
     unpack(state, command, new EncodedReader(plain, 'merge chunk'), events);
   } catch (error) {
+    if (error instanceof ValuesNeeded && error.run.summary)
+      return {
+        reply: { type: 'run', run: error.run.number, runId: error.run.runId, duplicate: true },
+        events,
+      };
     if (error instanceof SkeinError && error.code === 'BLOB_NOT_FOUND')
       return { reply: refuse(error.code, error.message), events };
     if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
@@ -173,12 +191,15 @@ function takeRun(
     (known !== undefined || findTombstone(state, run.requestKey, homes) !== undefined)
   )
     return discardRemoved(state, homes, run, events);
-  const continues = own?.summary === false && (run.phase !== 'succeeded' || overrules(own, run));
-  if (continues && !key.endsWith(WITH_VALUES) && hasPackedValues(run))
-    throw new SkeinError('BLOB_NOT_FOUND', `run ${own.shortId} must be sent with its values`);
   const free = freeOrigins(state, homes);
   if (own === undefined) importRun(state, free, run, events);
-  else mergeRun(state, withOrigins(state, own.number, free), own, run, events);
+  else {
+    const fate = fateOf(state, own, run);
+    const continues = !fate.base.summary || fate.reopened !== undefined;
+    if (continues && !key.endsWith(WITH_VALUES) && [own, run].some(hasPackedValues))
+      throw new ValuesNeeded(own);
+    mergeRun(state, withOrigins(state, own.number, free), own, fate, events);
+  }
   const merged = state.runs.get(known ?? number) ?? run;
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);

@@ -3,7 +3,7 @@ import { forgetResult, giveKey } from '../rules/cache.ts';
 import { splitKey } from '../state/cache/result-cache.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { keepEpoch } from '../state/cache/epochs.ts';
-import { pairs } from './shared-run.ts';
+import { pairs } from './pairs.ts';
 
 /**
  * A key moves to the last module that used it, so the discarded record may have the only key of an

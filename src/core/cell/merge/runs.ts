@@ -1,207 +1,167 @@
 /**
- * Merges one run of another cell into this cell. Merging the same run again changes nothing. Cells
- * below `TABLES_LEVEL` follow the rules in `legacy-runs.ts` instead. See docs/internals/merges.md.
+ * Merges one run of another cell into this cell. Of two records of a run, one becomes the base, and
+ * the other is folded into it. See docs/internals/merges.md.
  */
-import { cancelledFor } from '../state/accessors.ts';
+import { mutant } from '../../lib/mutants.ts';
+import { notifyRunEnded } from '../notifications/causes.ts';
 import { forgetResultsOf } from '../rules/cache.ts';
 import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
-import { raiseFences } from './fences.ts';
-import { keepPinsOf, mergePins } from './images.ts';
 import { cancelRun, maybeEndRun, moduleEvent } from '../rules/finish.ts';
-import { notifyRunEnded } from '../notifications/causes.ts';
-import { producersOf } from '../state/foreach.ts';
-import { lastTurn } from '../state/groups.ts';
-import { setOrigins } from '../state/lineage.ts';
-import type { Origin } from '../state/lineage-state.ts';
-import { editModule, editRun } from '../state/mutate.ts';
-import { topologicalOrder } from '../spec/needs.ts';
+import { completeLists } from '../rules/foreign-results.ts';
+import { raiseGeneration, reopenRun, supersedeClaims, unlistFinished } from '../rules/reopen.ts';
 import { insertRun } from '../snapshot/restore.ts';
-import { dropRecord } from '../rules/retention.ts';
-import { dropSource } from '../state/stored-specs.ts';
-import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { REASON_LENGTH_MAX } from '../spec/limits.ts';
+import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
-import {
-  failIfValuesDropped,
-  pairs,
-  sameResults,
-  noteModuleRanTwice,
-  takeResults,
-} from './shared-run.ts';
+import { cancelledFor, moduleName } from '../state/accessors.ts';
+import { isFault } from '../state/conditions.ts';
+import { lastTurn } from '../state/groups.ts';
+import type { Origin } from '../state/lineage-state.ts';
+import { setOrigins } from '../state/lineage.ts';
+import { clip, editRun } from '../state/mutate.ts';
+import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { isRejected, waitsOf } from '../waits/status.ts';
 import { settleRequest } from './duplicates.ts';
+import { isComplete, type Fate } from './fate.ts';
+import { raiseFences } from './fences.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
-import { isOutdated, keepHistory, keepResult, resultOf } from '../rules/foreign-results.ts';
-import { ancestorsOf } from '../waits/status.ts';
-import { failIfOverruled, overrules } from './waits.ts';
-import { warnOfDiscardedItems } from './discarded-items.ts';
+import { mergePins } from './images.ts';
+import { counterpart } from './pairs.ts';
 import { keepReplacements } from './replaced-results.ts';
+import { failIfValuesDropped, keepResults, takeResults } from './shared-run.ts';
 
-/**
- * Adds a run that this cell does not have.
- * @param cancelled The reason, if this cell had cancelled the run.
- */
+/** Adds a run that this cell does not have. */
 export function importRun(
   state: CellState,
   homes: readonly Origin[],
   run: RunRecord,
   events: CellEvent[],
-  cancelled?: string,
 ): void {
   setOrigins(state, run.number, homes);
-  editRun(state, run).turn = isRunFinal(run.phase) ? 0 : lastTurn(state, run);
+  editRun(state, run).turn = run.summary ? 0 : lastTurn(state, run);
   insertRun(state, run);
   raiseFences(state, run);
-  if (!isRunFinal(run.phase)) announceLiveRun(state, run, events);
-  if (cancelled !== undefined && cancelledFor(run) === undefined)
-    cancelRun(state, run, cancelled, events);
+  settle(state, run, true, events);
+}
+
+/** @param isNew Whether the planner and the run's concurrency group do not know this record yet. */
+function settle(state: CellState, run: RunRecord, isNew: boolean, events: CellEvent[]): void {
+  if (isNew && !run.summary) {
+    events.push({ type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now });
+    for (const module of run.modules) {
+      if (wasRunning(module)) reserveForNode(state, module);
+      if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
+    }
+  }
   settleRequest(state, run, events);
   cancelOvertaken(state, run, events);
-  placeInGroup(state, run, events);
+  if (isNew) placeInGroup(state, run, events);
   maybeEndRun(state, run, events);
   events.push({ type: 'runAdopted', run: run.number });
 }
 
-/**
- * Emits the events that announce an imported run to the planner, and reserves its running modules
- * for the nodes that are running them.
- */
-export function announceLiveRun(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  for (const module of run.modules) if (wasRunning(module)) reserveForNode(state, module);
-  events.push({ type: 'runSubmitted', run: run.number, runId: run.runId, at: state.now });
-  for (const module of run.modules)
-    if (!isFinal(module.phase) && module.waitingOn === 0) events.push(moduleEvent(state, module));
-}
-
-/**
- * Merges two records of the same run.
- * @param other The other cell's record, which is not part of the state.
- */
+/** Merges this cell's record of a run with another cell's, as `fateOf` has decided. */
 export function mergeRun(
   state: CellState,
   homes: readonly Origin[],
   own: RunRecord,
-  other: RunRecord,
+  fate: Fate,
   events: CellEvent[],
 ): void {
-  Object.assign(other, { runId: own.runId, shortId: own.shortId });
-  if (owesCleanUp(state, own, other)) {
-    dropRecord(state, own);
-    return importRun(state, homes, other, events, own.reason);
-  }
+  const { base: run, spec, cancel, overruled, spared } = fate;
+  const isReplaced = run !== own;
+  const isNew = isReplaced || own.summary;
+  const other = isReplaced ? detached(own) : fate.other;
+  const wasComplete = [run, other].some((one) => isComplete(one, spec));
+  const hasFailed = [run, other].some((one) => one.hasFailed || one.phase === 'failed');
+  const startedAt = run.startedAt || other.startedAt;
+  Object.assign(editRun(state, run), { hasFailed, spared, startedAt });
+  if (run.phase === 'queued' && startedAt !== 0) editRun(state, run).phase = 'running';
   if (homes.length > 1) setOrigins(state, own.number, homes);
-  raiseFences(state, other);
-  const hadSucceeded = own.phase === 'succeeded';
-  const run = other.phase === 'succeeded' && !hadSucceeded && !overrules(own, other) ? other : own;
-  if (run === other) replace(state, own, other, events);
-  else combine(state, own, other, events);
-  settleRequest(state, run, events);
-  cancelOvertaken(state, run, events);
-  events.push({ type: 'runAdopted', run: run.number });
+  raiseFences(state, isReplaced ? run : other);
+  if (isReplaced) replaceRecord(state, own, run, events);
+  if (fate.reopened !== undefined) reopenRun(state, run, spec, fate.reopened, events);
+  mergePins(state, run, other, events);
+  takeResults(state, run, other, overruled, events);
+  // A second cancel would stop the cleanup.
+  if (cancel !== undefined && !run.summary && cancelledFor(run) === undefined) {
+    cancelRun(state, run, cancel.reason, events, cancel.cleansUp, cancel.code);
+    takeResults(state, run, other, overruled, events);
+  }
+  keepResults(state, run, other, events);
+  keepReplacements(state, run, other);
+  failIfValuesDropped(state, run, events);
+  maybeEndRun(state, run, events);
+  if (run.phase !== 'succeeded') correctEnding(state, fate, wasComplete);
+  if (isReplaced) keepGenerations(state, run, other);
+  settle(state, run, isNew, events);
 }
 
-/**
- * Whether the run was cancelled in this cell before it started, but did start in the other cell.
- * Its clean-up modules must then still run.
- */
-function owesCleanUp(state: CellState, own: RunRecord, other: RunRecord): boolean {
-  if (own.phase !== 'cancelled' || own.startedAt !== 0 || own.cancelCode === 'duplicate')
-    return false;
-  return other.flow !== null && other.startedAt !== 0;
+/** Returns a copy of a record without its claims, as another cell would receive it. */
+function detached(record: RunRecord): RunRecord {
+  const run = { ...record, expansions: new Map(record.expansions) };
+  run.modules = record.modules.map((module) => ({ ...module, run, session: 0, hedge: null }));
+  return run;
 }
 
-/**
- * Replaces the local record with the other cell's, in which the run succeeded. The run keeps its id
- * and number.
- */
-function replace(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
-  const before = own.modules.map(({ phase }) => phase);
-  if (!isRunFinal(own.phase)) {
-    const ending: CellEvent[] = [];
-    // The run has succeeded, so a failure that it was cleaning up after must not be notified.
-    if (own.flow !== null) own.flow.ending = null;
-    cancelRun(state, own, '', ending, false);
-    notifyRunEnded(state, other);
-    for (const event of ending)
-      if (event.type === 'runFinal') events.push({ ...event, phase: other.phase });
-      else if (event.type === 'claimEnded') events.push({ ...event, why: 'superseded' });
-      else if (event.type === 'runTurn') events.push(event);
-  }
-  forgetResultsOf(state, own);
-  dropSource(state, own);
-  state.finished.delete(own.number);
-  state.finishedModules -= own.modules.length;
-  state.finishedBytes -= own.valuesBytes + own.tailsLength;
-  Object.assign(other, { number: own.number, rerunOf: own.rerunOf, rerunOfId: own.rerunOfId });
-  insertRun(state, other);
-  keepResults(state, other, own, []);
-  // If the other cell's record changes a module's final phase, raise the module's generation. A
-  // final phase never changes within one generation.
-  for (const module of other.modules) {
-    const { template, item } = module;
-    const { first = 0, count = 0 } = own.expansions.get(template) ?? {};
-    const ours = item >= count ? undefined : own.modules[item === -1 ? template : first + item];
-    const phase = before[ours?.index ?? -1];
-    if (phase === undefined || !isFinal(phase) || phase === module.phase) continue;
-    const generation = Math.max(module.generation, ours!.generation + 1);
-    editRun(state, other).remade += generation - module.generation;
-    editModule(state, module).generation = generation;
-  }
-}
-
-/**
- * Keeps this cell's record of a run, and applies the results, pauses and any cancellation from the
- * other cell's record.
- */
-function combine(state: CellState, own: RunRecord, other: RunRecord, events: CellEvent[]): void {
-  if (own.startedAt === 0 && other.startedAt !== 0) {
-    const writable = editRun(state, own);
-    writable.startedAt = other.startedAt;
-    if (own.phase === 'queued') writable.phase = 'running';
-  }
-  failIfOverruled(state, own, other, events);
-  mergePins(state, own, other, events);
-  if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
-  const reason = other.cancelCode === 'duplicate' ? undefined : cancelledFor(other);
-  // If both sides cancelled the run, cancel it only once. A second cancel would stop its clean-up
-  // modules.
-  if (reason !== undefined && !isRunFinal(own.phase) && cancelledFor(own) === undefined) {
-    cancelRun(state, own, reason, events, true, other.cancelCode);
-    if (!isRunFinal(own.phase)) takeResults(state, own, other, events);
-  }
-  keepResults(state, own, other, events);
-  if (other.summary) failIfValuesDropped(state, own, events);
-  maybeEndRun(state, own, events);
-}
-
-/**
- * Copies the successful results that only `other` has into `own`, along with the execution history
- * from `other`.
- */
-function keepResults(
+/** Puts the other cell's record in the place of this cell's. The run keeps its ID and number. */
+function replaceRecord(
   state: CellState,
   own: RunRecord,
-  other: RunRecord,
+  run: RunRecord,
   events: CellEvent[],
 ): void {
-  const { modules } = own.spec;
-  const same = new Uint8Array(modules.length);
-  for (const template of topologicalOrder(modules)) {
-    const { needs, wait } = modules[template]!;
-    const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[template]!)];
-    const sameInputs = inputs.every((need) => same[need] === 1);
-    for (const theirs of new Set([...producersOf(other, template), other.modules[template]!])) {
-      const result = resultOf(theirs, sameInputs && !isOutdated(theirs));
-      const changed = result === undefined ? undefined : keepResult(state, own, result);
-      if (changed !== undefined) keepPinsOf(state, changed, other);
-      if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
+  const { number, runId, shortId, rerunOf, rerunOfId } = own;
+  Object.assign(run, { number, runId, shortId, rerunOf, rerunOfId });
+  if (!own.summary) {
+    for (const module of own.modules) supersedeClaims(state, module, events);
+    // A failure that the discarded record was cleaning up after must not be notified.
+    if (own.flow !== null) own.flow.ending = null;
+    const ending: CellEvent[] = [];
+    cancelRun(state, own, '', ending, false);
+    events.push(...ending.filter(({ type }) => type === 'runTurn'));
+    if (run.summary) {
+      notifyRunEnded(state, run);
+      events.push({ type: 'runFinal', run: number, runId, phase: run.phase, at: state.now });
     }
-    for (const [module, theirs] of pairs(own, other, template)) {
-      noteModuleRanTwice(state, module, theirs);
-      if (isFinal(module.phase) || theirs.phase === 'succeeded') keepHistory(state, module, theirs);
-    }
-    warnOfDiscardedItems(state, own.modules[template]!, other);
-    same[template] = sameResults(state, own, other, template) ? 1 : 0;
   }
-  for (const result of other.deferred?.values() ?? [])
-    keepResult(state, own, { ...result, sameInputs: false });
-  keepReplacements(state, own, other);
+  forgetResultsOf(state, own);
+  unlistFinished(state, own);
+  state.held.delete(number);
+  editRun(state, run).turn = run.summary || !run.spec.concurrency ? 0 : lastTurn(state, run) + 1;
+  insertRun(state, run);
+}
+
+/** Generations never decrease, and a final phase never changes within one. */
+function keepGenerations(state: CellState, run: RunRecord, before: RunRecord): void {
+  for (const module of run.modules) {
+    const { first = 0, count = 0 } = before.expansions.get(module.template) ?? {};
+    if (module.item >= count) continue;
+    const { phase, generation } =
+      counterpart(module, before) ?? before.modules[first + module.item]!;
+    raiseGeneration(state, module, generation + Number(isFinal(phase) && phase !== module.phase));
+  }
+}
+
+/** A run that has ended is, in this order: rejected, succeeded, cancelled or failed. */
+function correctEnding(state: CellState, { base, spec, cancel }: Fate, wasComplete: boolean): void {
+  if (mutant(state.hooks, 'first-ending-kept')) return;
+  const run = editRun(state, base);
+  const rejected = waitsOf(run).find((module) => isRejected(module) && isFault(module));
+  if (run.summary) completeLists(state, run);
+  if (rejected !== undefined) {
+    if (cancelledFor(run) === undefined) return;
+    const reason = sentence('failedWithCode', {
+      module: moduleName(rejected),
+      code: 'MODULE_REJECTED',
+    });
+    Object.assign(run.flow?.ending ?? run, {
+      phase: 'failed',
+      reason: clip(reason, REASON_LENGTH_MAX),
+    });
+  } else if (run.summary && !wasComplete && isComplete(run, spec)) {
+    Object.assign(run, { phase: 'succeeded', reason: '', cancelCode: '' });
+    notifyRunEnded(state, run);
+  } else if (run.phase === 'failed' && cancel !== undefined && run.cancelCode === '')
+    Object.assign(run, { phase: 'cancelled', reason: cancel.reason, cancelCode: cancel.code });
 }

@@ -1,99 +1,102 @@
 /**
- * Combines the progress of a run that continued in two cells. A module that finished in the other
- * cell counts here if it had the same inputs, just like a late result from a node that was
- * unreachable.
+ * Folds the discarded record of a run into the one that is kept. A success counts if it had the same
+ * inputs, like a late result from a node that was unreachable. A failure counts unless it is
+ * overruled (`fate.ts`).
  */
-import { jsonText } from '../../lib/json-text.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { childrenOf, liveFences, moduleName, specOf } from '../state/accessors.ts';
-import { giveKey } from '../rules/cache.ts';
-import { reserveForNode, wasRunning } from '../rules/carried-claims.ts';
-import { keepHolders } from '../state/copies.ts';
-import { endModule, expandAs, failList, failRun, moduleEvent } from '../rules/finish.ts';
-import { isOutdated } from '../rules/foreign-results.ts';
-import { valuesBytes } from '../rules/summary.ts';
-import { itemsOf, producersOf } from '../state/foreach.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
-import { dropClaim, editModule, setNote, keepPast, setOutcome } from '../state/mutate.ts';
-import { topologicalOrder } from '../spec/needs.ts';
-import {
-  isFinal,
-  isRunFinal,
-  type CellState,
-  type ModuleRecord,
-  type RunRecord,
-} from '../state/state.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { sentence } from '../spec/sentences.ts';
-import { isApproval, waitsOf } from '../waits/status.ts';
-import { failIfBypassed, takeWait } from './waits.ts';
-import { requeueClaim } from '../rules/attempts.ts';
-import { fallbackName } from '../../lib/worker-ids.ts';
-import { valuesKey } from '../state/packs/refs.ts';
 import { typesName } from '../../lib/value-types.ts';
+import { fallbackName } from '../../lib/worker-ids.ts';
+import { giveKey } from '../rules/cache.ts';
+import { endModule, expandAs, failList, failRun, moduleEvent } from '../rules/finish.ts';
+import { isOutdated, keepResult, resultOf } from '../rules/foreign-results.ts';
+import { supersedeClaims } from '../rules/reopen.ts';
+import { valuesBytes } from '../rules/summary.ts';
+import { topologicalOrder } from '../spec/needs.ts';
+import { sentence } from '../spec/sentences.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { childrenOf, moduleName, specOf } from '../state/accessors.ts';
+import { isFault } from '../state/conditions.ts';
+import { keepHolders } from '../state/copies.ts';
+import { itemsOf, producersOf } from '../state/foreach.ts';
+import { editModule, setNote, setOutcome } from '../state/mutate.ts';
+import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
+import { ancestorsOf, isApproval, waitsOf } from '../waits/status.ts';
+import { warnOfDiscardedItems } from './discarded-items.ts';
+import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
+import { keepPinsOf } from './images.ts';
+import { ancestorsOfAll, canonical, hasBegun, pairs, sameResults } from './pairs.ts';
+import { failIfBypassed, takeWait } from './waits.ts';
 
+/** Ends or reserves the unfinished modules of a live run according to the other record. */
 export function takeResults(
   state: CellState,
   own: RunRecord,
   other: RunRecord,
+  overruled: ReadonlySet<number>,
   events: CellEvent[],
 ): void {
-  const order = own.waves === null ? topologicalOrder(own.spec.modules) : own.waves.list;
-  const same = new Map<number, boolean>();
-  const isSame = (template: number): boolean => {
-    const known = same.get(template);
-    if (known !== undefined) return known;
-    const answer = sameResults(state, own, other, template);
-    same.set(template, answer);
-    return answer;
-  };
-  const settled = mutant(state.hooks, 'effects-not-taken')
-    ? new Set<number>()
-    : settledThere(own, other, order);
+  if (own.summary) return;
+  const same = new Set<number>();
+  const isSame = (at: number): boolean => same.has(at);
+  const stands = (one: ModuleRecord): boolean =>
+    one.phase === 'failed' && !overruled.has(one.index);
+  const settled = mutant(state.hooks, 'effects-not-taken') ? new Set() : settledThere(own, other);
   const unanswered = waitsOf(own).filter((module) => isApproval(module) && !isFinal(module.phase));
-  for (const template of order) {
-    if (isRunFinal(own.phase)) return;
-    const isSettled = settled.has(template);
-    if (own.spec.modules[template]!.wait !== undefined) {
-      const [ours, theirs] = [own.modules[template]!, other.modules[template]!];
-      takeWait(state, ours, theirs, { isSame, isSettled }, events);
-      same.delete(template);
-      continue;
+  for (const at of own.waves?.list ?? topologicalOrder(own.spec.modules)) {
+    const [template, theirTemplate] = [own.modules[at]!, other.modules[at]!];
+    const { wait, needs, foreach, effectful } = specOf(template);
+    // Only effectful items, which must not be repeated, can stand in for those of another list.
+    const isSettled = settled.has(at) && (effectful || !hasOtherList(template, other));
+    const counts = isSettled || needs.every(isSame);
+    const fails = (one: ModuleRecord): boolean => stands(one) && (counts || isFault(one));
+    if (foreach !== undefined && !isFinal(template.phase)) {
+      const hasFailedItems = other.expansions.has(at) && producersOf(other, at).some(stands);
+      if (isSettled || producersOf(other, at).some(fails))
+        takeItems(state, template, other, events);
+      if (fails(theirTemplate) && !hasFailedItems && !isFinal(template.phase))
+        failList(state, template, theirTemplate.note, events);
     }
-    if (!isSettled && !own.spec.modules[template]!.needs.every(isSame)) continue;
-    if (isSettled && mustRunOwnItems(state, own.modules[template]!, other)) continue;
-    if (isSettled) takeItems(state, own.modules[template]!, other, events);
-    for (const [module, theirs] of pairs(own, other, template)) {
-      if (isFinal(module.phase)) noteModuleRanTwice(state, module, theirs);
-      else if (hasWorkerLeft(module, theirs)) requeueLeft(state, module, events);
-      else if (wasRunning(theirs)) takeClaim(state, module, theirs, events);
-      else take(state, module, theirs, isSettled, events);
+    for (const [module, theirs] of pairs(own, other, at)) {
+      if (isFinal(module.phase) || (foreach !== undefined && module === template)) continue;
+      const isUsable =
+        isSettled || (counts && theirs.outcome?.valuesCut !== true && !isOutdated(theirs));
+      if (wait !== undefined)
+        takeWait(state, module, theirs, { isSame, isSettled, stands }, events);
+      else if (theirs.phase === 'succeeded' ? isUsable : fails(theirs))
+        take(state, module, theirs, events);
+      else if (
+        !isFinal(theirs.phase) &&
+        isExhausted(module, theirs) &&
+        !mutant(state.hooks, 'attempts-not-added')
+      )
+        take(state, module, asFailed(theirs), events);
+      else takeAttempts(state, module, theirs, counts, events);
     }
-    same.delete(template);
+    if (sameResults(own, other, at)) same.add(at);
   }
   for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);
 }
 
-/**
- * Fails a run in which an unfinished module depends on a result whose output values the other cell
- * dropped when the run ended there. Such a result is imported only because it must not be repeated.
- */
-export function failIfValuesDropped(state: CellState, run: RunRecord, events: CellEvent[]): void {
-  if (isRunFinal(run.phase) || (run.flow?.ending ?? null) !== null) return;
-  for (const position of run.spec.modules.keys()) {
-    const dropped = producersOf(run, position).find(({ outcome }) => outcome?.valuesCut === true);
-    const child = dropped && childrenOf(run, position).find(({ phase }) => !isFinal(phase));
-    if (dropped === undefined || child === undefined) continue;
-    const names = { module: moduleName(child), input: moduleName(dropped) };
-    return failRun(state, run, sentence('valuesDroppedElsewhere', names), events);
-  }
+/** Returns a module that was waiting for a retry, as if its last attempt had been the final one. */
+function asFailed(module: ModuleRecord): ModuleRecord {
+  const note = module.outcome?.error?.code ?? '';
+  return { ...module, phase: 'failed', acceptedFence: module.countedFence, note };
 }
 
 /**
- * Gives a `foreach` module the items that it had in the other cell, even if its list is not known
- * here yet.
+ * Returns the effectful modules that started in the other cell and are unfinished in this one, plus
+ * all their dependencies. These must not run again, even if their inputs differed.
  */
+function settledThere(own: RunRecord, other: RunRecord): ReadonlySet<number> {
+  const effects = other.modules
+    .filter(hasBegun)
+    .map(({ template }) => own.modules[template]!)
+    .filter((module) => specOf(module).effectful && !isFinal(module.phase));
+  return ancestorsOfAll(effects).union(new Set(effects.map(({ index }) => index)));
+}
+
+/** Gives a `foreach` module the other cell's items, even if its list is not known here yet. */
 function takeItems(
   state: CellState,
   template: ModuleRecord,
@@ -101,219 +104,98 @@ function takeItems(
   events: CellEvent[],
 ): void {
   const theirs = other.expansions.get(template.index);
-  if (theirs === undefined || theirs.count === 0 || isFinal(template.phase)) return;
+  if (theirs === undefined) return;
   const ours = template.run.expansions.get(template.index);
   if (ours === undefined) {
     const skipped = itemsOf(other, theirs).map(({ phase }) => phase === 'skipped');
-    expandAs(state, template, skipped, events);
-  } else if (ours.count !== theirs.count && specOf(template).effectful) {
-    const message = sentence('listLengthsDiffer', { count: ours.count, other: theirs.count });
-    failList(state, template, message, events);
-  } else if (specOf(template).effectful && hasOtherList(state, template, other)) {
-    failList(state, template, sentence('listsDiffer'), events);
+    if (skipped.includes(false)) expandAs(state, template, skipped, events);
+  } else if (theirs.count > 0 && specOf(template).effectful) {
+    const lengths = { count: ours.count, other: theirs.count };
+    if (ours.count !== theirs.count)
+      failList(state, template, sentence('listLengthsDiffer', lengths), events);
+    else if (hasOtherList(template, other))
+      failList(state, template, sentence('listsDiffer'), events);
   }
-}
-
-/**
- * Whether this cell must run its own `foreach` items, because the other cell's results are for a
- * different list. Always false for effectful items, which must not be repeated.
- */
-function mustRunOwnItems(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
-  const isExpanded = template.run.expansions.has(template.index);
-  return isExpanded && !specOf(template).effectful && hasOtherList(state, template, other);
 }
 
 /** Whether the two sides iterate over lists that differ, or that can no longer be compared. */
-function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
+function hasOtherList(template: ModuleRecord, other: RunRecord): boolean {
   const source = specOf(template).foreach?.source;
-  if (state.level < TABLES_LEVEL || source === undefined || !('module' in source)) return false;
-  const listText = ({ outcome }: ModuleRecord): string =>
-    jsonText(
-      JSON.parse(
-        JSON.stringify([
-          outcome?.values[source.output],
-          outcome?.values[typesName(source.output)],
-          outcome?.files?.[source.output],
-        ]),
-      ),
-    );
-  for (const [ours, theirs] of pairs(template.run, other, source.module)) {
-    if (ours.acceptedFence === theirs.acceptedFence) continue;
-    if (theirs.outcome?.valuesCut === true || listText(ours) !== listText(theirs)) return true;
-  }
-  return false;
-}
-
-/**
- * Returns the effectful modules that started in the other cell and are unfinished in this one, plus
- * all their dependencies. These modules must not run again, even if their inputs differed between
- * the cells.
- */
-function settledThere(
-  own: RunRecord,
-  other: RunRecord,
-  order: ArrayLike<number>,
-): ReadonlySet<number> {
-  const settled = new Set<number>();
-  const { modules } = own.spec;
-  for (let at = order.length - 1; at >= 0; at--) {
-    const template = order[at]!;
-    const isOpen = modules[template]!.effectful && !isFinal(own.modules[template]!.phase);
-    if (isOpen && producersOf(other, template).some(hasBegun)) settled.add(template);
-    if (settled.has(template)) for (const need of modules[template]!.needs) settled.add(need);
-  }
-  return settled;
-}
-
-function hasBegun(module: ModuleRecord): boolean {
-  return hasEnded(module) || wasRunning(module);
-}
-
-function hasEnded({ phase }: ModuleRecord): boolean {
-  return phase === 'succeeded' || phase === 'failed';
-}
-
-/**
- * Yields a module's record in `own` paired with its record in `other`. For a `foreach` module,
- * yields one pair per item.
- */
-export function* pairs(
-  own: RunRecord,
-  other: RunRecord,
-  template: number,
-): Generator<readonly [ModuleRecord, ModuleRecord]> {
-  const ours = own.expansions.get(template);
-  const theirs = other.expansions.get(template);
-  // A `foreach` module without items never ran, so it has nothing to pair.
-  if (
-    ours === undefined &&
-    theirs === undefined &&
-    own.spec.modules[template]!.foreach === undefined
-  )
-    yield [own.modules[template]!, other.modules[template]!];
-  if (ours === undefined || theirs === undefined || ours.count !== theirs.count) return;
-  for (let item = 0; item < ours.count; item++)
-    yield [own.modules[ours.first + item]!, other.modules[theirs.first + item]!];
-}
-
-export function sameResults(
-  state: CellState,
-  own: RunRecord,
-  other: RunRecord,
-  template: number,
-): boolean {
-  const ours = own.modules[template]!;
-  const theirs = other.modules[template]!;
-  if (!isFinal(ours.phase) || ours.phase !== theirs.phase) return false;
-  const sameLength = own.expansions.get(template)?.count === other.expansions.get(template)?.count;
-  if (state.level >= TABLES_LEVEL && !sameLength) return false;
-  for (const [one, another] of pairs(own, other, template))
-    if (one.phase !== another.phase || resultText(one) !== resultText(another)) return false;
-  return true;
-}
-
-function resultText({ outcome }: ModuleRecord): string {
-  const key = outcome === null ? '' : valuesKey(outcome);
-  return key === '' ? '' : key + jsonText(JSON.parse(JSON.stringify(outcome?.files ?? null)));
+  if (source === undefined || !('module' in source) || template.phase !== 'expanded') return false;
+  const { output } = source;
+  const listText = ({ outcome: one }: ModuleRecord): string =>
+    canonical([one?.values[output], one?.values[typesName(output)], one?.files?.[output]]);
+  return pairs(template.run, other, source.module).some(
+    ([ours, theirs]) =>
+      ours.acceptedFence !== theirs.acceptedFence &&
+      (theirs.outcome?.valuesCut === true || listText(ours) !== listText(theirs)),
+  );
 }
 
 function take(
   state: CellState,
   module: ModuleRecord,
   theirs: ModuleRecord,
-  isSettled: boolean,
   events: CellEvent[],
 ): void {
-  const { outcome } = theirs;
-  const isWhole = outcome !== null && outcome.valuesCut !== true;
-  if (isSettled ? !hasEnded(theirs) : theirs.phase !== 'succeeded' || !isWhole) return;
-  // An earlier merge may have recorded a result there that was computed from other inputs.
-  if (!isSettled && state.level >= TABLES_LEVEL && isOutdated(theirs)) return;
-  for (const fence of liveFences(module)) {
-    const session = dropClaim(state, module, fence, false);
-    keepPast(state, module, fence, 'stopped');
-    const { run, index } = module;
-    events.push({
-      type: 'claimEnded',
-      run: run.number,
-      module: index,
-      fence,
-      session,
-      why: 'superseded',
-    });
-  }
-  if (outcome !== null) setOutcome(state, module, outcome, valuesBytes(outcome));
+  const { phase, outcome, acceptedFence, nodeId, startedAt, cacheKey } = theirs;
+  supersedeClaims(state, module, events);
+  if (outcome !== null)
+    setOutcome(state, module, outcome, valuesBytes(outcome) - valuesBytes(module.outcome));
   if (outcome?.files !== undefined) keepHolders(state, module, theirs.holders);
-  const writable = editModule(state, module);
-  writable.acceptedFence = theirs.acceptedFence;
-  writable.nodeId = theirs.nodeId;
-  writable.startedAt = theirs.startedAt;
-  if (theirs.cacheKey !== '' && theirs.phase === 'succeeded' && !state.cache.has(theirs.cacheKey))
-    giveKey(state, module, theirs.cacheKey);
-  const note = theirs.phase === 'failed' ? theirs : specOf(module).effectful ? '' : elsewhere;
-  endModule(state, module, theirs.phase, note, events);
+  const attempt = Math.max(module.attempt, theirs.attempt);
+  const failures = Math.max(module.failures, theirs.failures);
+  Object.assign(editModule(state, module), { acceptedFence, nodeId, startedAt, attempt, failures });
+  if (cacheKey !== '' && phase === 'succeeded' && !state.cache.has(cacheKey))
+    giveKey(state, module, cacheKey);
+  const note = specOf(module).effectful ? '' : sentence('ranElsewhere');
+  endModule(state, module, phase, phase === 'failed' ? theirs : note, events);
 }
 
-/**
- * Reserves a module for the node that is running it in the other cell, unless this cell has claimed
- * the module since. See `carried-claims.ts`.
- */
-function takeClaim(
+/** Copies the successes that the run could not use, and the execution history, into `own`. */
+export function keepResults(
   state: CellState,
-  module: ModuleRecord,
-  theirs: ModuleRecord,
+  own: RunRecord,
+  other: RunRecord,
   events: CellEvent[],
 ): void {
-  const { fence, nodeId, startedAt, attempt, generation } = theirs;
-  if (module.session !== 0 || module.fence > fence || module.generation !== generation) return;
-  if (module.countedFence === fence) return;
-  // A worker's claim that was released there never reached the worker.
-  const isReleased = theirs.past.some((one) => one.fence === fence && one.end !== 'lost');
-  if (theirs.workerClaim !== null && isReleased) return;
-  Object.assign(editModule(state, module), {
-    fence,
-    nodeId,
-    startedAt,
-    attempt,
-    workerClaim: theirs.workerClaim,
-  });
-  reserveForNode(state, module);
-  events.push(moduleEvent(state, module));
+  const same = new Set<number>();
+  for (const at of topologicalOrder(own.spec.modules)) {
+    const { needs, wait } = own.spec.modules[at]!;
+    const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[at]!)];
+    const sameInputs = inputs.every((need) => same.has(need));
+    for (const theirs of new Set([...producersOf(other, at), other.modules[at]!])) {
+      const result = resultOf(theirs, sameInputs && !isOutdated(theirs));
+      const changed = result === undefined ? undefined : keepResult(state, own, result);
+      if (changed !== undefined) keepPinsOf(state, changed, other);
+      if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
+    }
+    for (const [module, theirs] of pairs(own, other, at)) {
+      noteIfRanTwice(state, module, theirs);
+      mergeHistory(state, module, theirs);
+    }
+    warnOfDiscardedItems(state, own.modules[at]!, other);
+    if (sameResults(own, other, at)) same.add(at);
+  }
+  for (const result of other.deferred?.values() ?? [])
+    keepResult(state, own, { ...result, sameInputs: false });
 }
 
-/**
- * Whether the claim of an HTTP worker, which this cell still counts on, has failed or was released
- * in the other cell. Unlike a node, the worker will not report that again.
- */
-function hasWorkerLeft(module: ModuleRecord, theirs: ModuleRecord): boolean {
-  const { workerClaim, fence, countedFence } = module;
-  if (workerClaim === null || countedFence === fence || theirs.phase === 'succeeded') return false;
-  if (wasRunning(theirs) && theirs.fence !== fence) return false;
-  return (
-    theirs.countedFence === fence ||
-    theirs.past.some((one) => one.fence === fence && one.end !== 'lost')
-  );
-}
-
-function requeueLeft(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
-  dropClaim(state, module, module.fence, true);
-  Object.assign(editModule(state, module), { countedFence: module.fence, notBefore: 0 });
-  requeueClaim(state, module, '', events);
-}
-
-const elsewhere = sentence('ranElsewhere');
-
-/**
- * Adds a note to a module that succeeded on both sides of a partition. This cell's result is kept.
- */
-export function noteModuleRanTwice(
-  state: CellState,
-  module: ModuleRecord,
-  theirs: ModuleRecord,
-): void {
-  if (module.phase !== 'succeeded' || theirs.phase !== 'succeeded') return;
+function noteIfRanTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
+  if ([module, theirs].some((one) => one.phase !== 'succeeded' || one.reusedFrom !== 0)) return;
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
-  if (theirs.reusedFrom !== 0 || module.reusedFrom !== 0) return;
-  const name = state.nodeNames.get(theirs.nodeId as NodeId) ?? fallbackName(theirs.nodeId);
-  setNote(state, module, sentence('ranTwice', { node: name }));
+  const node = state.nodeNames.get(theirs.nodeId as NodeId) ?? fallbackName(theirs.nodeId);
+  setNote(state, module, sentence('ranTwice', { node }));
+}
+
+/** Fails a run in which an unfinished module needs values that a finished record no longer had. */
+export function failIfValuesDropped(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  if (run.summary || (run.flow?.ending ?? null) !== null) return;
+  for (const position of run.spec.modules.keys()) {
+    const dropped = producersOf(run, position).find(({ outcome }) => outcome?.valuesCut === true);
+    const child = dropped && childrenOf(run, position).find(({ phase }) => !isFinal(phase));
+    if (dropped === undefined || child === undefined) continue;
+    const names = { module: moduleName(child), input: moduleName(dropped) };
+    return failRun(state, run, sentence('valuesDroppedElsewhere', names), events);
+  }
 }

@@ -3,10 +3,11 @@ import { mutant } from '../../lib/mutants.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { wasRunning } from '../rules/carried-claims.ts';
-import { endModule, failRun } from '../rules/finish.ts';
+import { endModule, failList, failRun } from '../rules/finish.ts';
+import { ownFailure } from '../rules/outcome.ts';
 import { childrenOf, moduleName } from '../state/accessors.ts';
 import { producersOf } from '../state/foreach.ts';
-import { editModule } from '../state/mutate.ts';
+import { editModule, setOutcome } from '../state/mutate.ts';
 import {
   isFinal,
   isRunFinal,
@@ -15,13 +16,15 @@ import {
   type RunRecord,
 } from '../state/state.ts';
 import { setWaitOutcome } from '../answers/advance.ts';
-import { ancestorsOf, isApproval, isRejected, waitsOf } from '../waits/status.ts';
+import { ancestorsOf, isApproval } from '../waits/status.ts';
 
 export interface WaitMerge {
   /** Whether the module at a position has the same result in both cells. */
   readonly isSame: (position: number) => boolean;
   /** Whether an effectful module behind the wait has started in the other cell. */
   readonly isSettled: boolean;
+  /** Whether a failure in the other cell counts. */
+  readonly stands: (theirs: ModuleRecord) => boolean;
 }
 
 /** Gives an unfinished `wait` module the answer, the timeout or the kept event of the other cell. */
@@ -50,10 +53,10 @@ function endingCounts(
   state: CellState,
   module: ModuleRecord,
   theirs: ModuleRecord,
-  { isSame, isSettled }: WaitMerge,
+  { isSame, isSettled, stands }: WaitMerge,
 ): boolean {
   if (theirs.phase === 'failed')
-    return (isSettled || module.waitingOn === 0) && !mutant(state.hooks, 'rejection-not-merged');
+    return stands(theirs) && !mutant(state.hooks, 'rejection-not-merged');
   if (theirs.phase !== 'succeeded') return false;
   if (isSettled && !(isApproval(module) && guardsMore(module, theirs.run))) return true;
   return theirs.outcome?.valuesCut !== true && [...ancestorsOf(module)].every(isSame);
@@ -85,44 +88,22 @@ export function failIfBypassed(
   if (phase !== 'succeeded' || isRunFinal(run.phase) || (run.flow?.ending ?? null) !== null) return;
   const isUnstarted = (child: ModuleRecord): boolean =>
     !isFinal(child.phase) &&
+    child.session === 0 &&
     producersOf(other, child.index).some((theirs) => !wasRunning(theirs) && !isFinal(theirs.phase));
-  const differing = [...ancestorsOf(approval)].find(
-    (position) =>
-      run.modules[position]!.phase === 'succeeded' &&
-      !isSame(position) &&
-      childrenOf(run, position).some(
-        (child) => isUnstarted(child) && ancestorsOf(child).has(index),
-      ),
-  );
-  if (differing === undefined) return;
-  const values = { module: moduleName(approval), input: moduleName(run.modules[differing]!) };
-  failRun(state, run, sentence('approvedElsewhere', values), events);
-}
-
-/** Whether `own` has rejected an approval that `other` has granted. */
-export function overrules(own: RunRecord, other: RunRecord): boolean {
-  return conflictOf(own, other) !== undefined;
-}
-
-function conflictOf(rejecting: RunRecord, granting: RunRecord): ModuleRecord | undefined {
-  return waitsOf(rejecting).find(
-    (module) => isRejected(module) && granting.modules[module.index]!.phase === 'succeeded',
-  );
-}
-
-/**
- * Fails a live run whose approval the other cell has rejected. Both cells can have taken an answer
- * only if a node was wrongly declared off or lost, or if one of the answers was never committed.
- */
-export function failIfOverruled(
-  state: CellState,
-  own: RunRecord,
-  other: RunRecord,
-  events: CellEvent[],
-): void {
-  const rejected = conflictOf(other, own);
-  if (rejected === undefined || isRunFinal(own.phase) || (own.flow?.ending ?? null) !== null)
-    return;
-  const values = { module: moduleName(rejected), note: rejected.note };
-  failRun(state, own, sentence('rejectedElsewhere', values), events);
+  for (const position of ancestorsOf(approval)) {
+    const input = run.modules[position]!;
+    if (input.phase !== 'succeeded' || isSame(position)) continue;
+    const child = childrenOf(run, position).find(
+      (one) => isUnstarted(one) && ancestorsOf(one).has(index),
+    );
+    if (child === undefined) continue;
+    const reason = sentence('approvedElsewhere', {
+      module: moduleName(approval),
+      input: moduleName(input),
+    });
+    // The module fails too, because a later merge could not tell why the run has failed.
+    failList(state, child, reason, events);
+    setOutcome(state, child, ownFailure('OUTPUT_LOST', reason), 0);
+    return failRun(state, run, reason, events);
+  }
 }

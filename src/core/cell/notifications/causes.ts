@@ -39,7 +39,7 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
     const [event, failures] =
       run.phase === 'succeeded'
         ? endStreak(state, run, receiver)
-        : extendStreak(state, streakKey(streakOf(run), receiver), isAutomatic(run));
+        : extendStreak(state, streakKey(streakOf(run), receiver), isAutomatic(run), run.hasFailed);
     if (event === undefined || !receiver.on.includes(event)) continue;
     // The occasion is the phase, because one cell's success may be another cell's recovery.
     const occurrence = describe(event, state.now, { ...details, failures }, run);
@@ -87,9 +87,15 @@ function streakKey({ pipeline, trigger, branch }: Streak, { receiver }: Receiver
   return new Hasher().text(JSON.stringify([pipeline, trigger, branch, receiver])).hex();
 }
 
-function extendStreak(state: CellState, key: string, mayBeQuiet: boolean): Verdict {
+/** @param isCounted Whether the run had failed before, in this cell or in one that has merged. */
+function extendStreak(
+  state: CellState,
+  key: string,
+  mayBeQuiet: boolean,
+  isCounted = false,
+): Verdict {
   const before = read(state, 'streaks', key);
-  const failures = (before?.failures ?? 0) + 1;
+  const failures = before === undefined ? 1 : before.failures + Number(!isCounted);
   const isQuiet =
     before !== undefined &&
     mayBeQuiet &&

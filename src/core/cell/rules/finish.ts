@@ -494,7 +494,7 @@ function failuresText(state: CellState, failed: ModuleRecord, count: number): st
  * run again. The module fails if the length of its list changed, because old and new items can no
  * longer be matched.
  */
-function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
+export function resumeItems(state: CellState, template: ModuleRecord, events: CellEvent[]): void {
   if (restPhase(template) === 'waiting') return;
   const { run } = template;
   const expansion = run.expansions.get(template.index)!;

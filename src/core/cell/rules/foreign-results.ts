@@ -1,7 +1,7 @@
 /**
  * Keeps the results that another cell recorded for modules which did not succeed here, so that a
  * merge never reports finished work as cancelled or as never run. These results change only the
- * record. They never start a module or decide how the run ends. See docs/internals/merges.md.
+ * record. They never start a module. See docs/internals/merges.md.
  */
 import { logOf } from '../state/execution-log.ts';
 import type { Fence, NodeId } from '../../lib/ids.ts';
@@ -28,6 +28,7 @@ import {
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
+import { ownFailure } from './outcome.ts';
 import { valuesBytes } from './summary.ts';
 import type { Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -165,6 +166,18 @@ export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean
   return acceptedFence !== 0 && acceptedFence <= staleFence;
 }
 
+/** Records the success of each `foreach` module of a finished run whose items have all succeeded. */
+export function completeLists(state: CellState, run: RunRecord): void {
+  for (const [at, expansion] of run.expansions) {
+    const items = itemsOf(run, expansion);
+    if (items.length === 0 || items.some((one) => one.phase !== 'succeeded' || isOutdated(one)))
+      continue;
+    const template = run.modules[at]!;
+    const outcome = { ...ownFailure('', ''), ok: true, error: null };
+    record(state, run, resultOf({ ...template, phase: 'succeeded', outcome }, true)!);
+  }
+}
+
 /** Adds the items of a `foreach` module that ended in this cell before its list was known. */
 function addEndedItems(state: CellState, template: ModuleRecord, count: number): void {
   const { run } = template;
@@ -183,7 +196,7 @@ function addEndedItems(state: CellState, template: ModuleRecord, count: number):
 /**
  * Moves this cell's failed or stopped execution of a module into the module's execution history.
  */
-function retireOwnExecution(state: CellState, module: ModuleRecord, accepted: Fence): void {
+export function retireOwnExecution(state: CellState, module: ModuleRecord, accepted: Fence): void {
   const { fence, acceptedFence, outcome } = module;
   if (acceptedFence !== 0 && outcome !== null) {
     keepLog(state, module, module, outcome);

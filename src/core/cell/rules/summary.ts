@@ -12,7 +12,7 @@ import { type CellState, type ModuleRecord, type RunRecord } from '../state/stat
 import type { Outcome } from '../spec/types.ts';
 import { ALIGNED_VALUES_LEVEL } from '../state/failed-values/rule.ts';
 import { withLists } from '../state/conditions.ts';
-import { PACKS_LEVEL } from '../spec/level.ts';
+import { MERGE_FACTS_LEVEL, PACKS_LEVEL } from '../spec/level.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
@@ -35,6 +35,7 @@ export function summarise(state: CellState, run: RunRecord): void {
     run.spec,
     state.level < 2 ? undefined : keptNames(listed, state.level),
     state.level < 3 ? undefined : keptConditions(run.spec),
+    state.level >= MERGE_FACTS_LEVEL,
   );
   writable.summary = true;
   if (state.level >= PACKS_LEVEL) return;

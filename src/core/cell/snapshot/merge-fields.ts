@@ -22,9 +22,21 @@ import { resultKey } from '../rules/foreign-results.ts';
 export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred, startedBy, tokenId, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
-  if (isPlain && startedBy === '' && images.length === 0 && run.cancelCode === '') return undefined;
+  const isMerged = run.hasFailed || run.spared.length > 0;
+  if (isPlain && !isMerged && startedBy === '' && images.length === 0 && run.cancelCode === '')
+    return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
   const fields = [legacyKeyPrefix, turn, pauses === null ? null : encodeTable(pauses), results];
+  if (isMerged)
+    return [
+      ...fields,
+      startedBy,
+      encodePins(run),
+      tokenId,
+      run.cancelCode,
+      run.hasFailed,
+      run.spared,
+    ];
   if (run.cancelCode !== '')
     return [...fields, startedBy, encodePins(run), tokenId, run.cancelCode];
   if (tokenId !== '') return [...fields, startedBy, encodePins(run), tokenId];
@@ -51,6 +63,12 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
   if (reader.remaining > 0) run.images = readPins(run, reader.list());
   if (reader.remaining > 0) run.tokenId = reader.text();
   if (reader.remaining > 0) run.cancelCode = readCancelCode(reader.text());
+  if (reader.remaining > 0) {
+    run.hasFailed = reader.flag();
+    run.spared = reader.list() as readonly number[];
+    if (run.spared.some((at) => !Number.isInteger(at) || run.spec.modules[at] === undefined))
+      throw damaged(`run ${run.number} spares a module that does not exist`);
+  }
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));
 }

@@ -172,6 +172,26 @@ export const cellMutants = [
     breaks: 'Event sequence numbers do not advance past those of a merged cell.',
   },
   {
+    name: 'one-failure-ends-run',
+    rule: 'merges: fate',
+    breaks: 'A failure counts although the module is running or has succeeded in another cell.',
+  },
+  {
+    name: 'cleaned-up-failure-overruled',
+    rule: 'merges: fate',
+    breaks: 'A run continues although an effectful cleanup has acted on its failure.',
+  },
+  {
+    name: 'attempts-not-added',
+    rule: 'merges: fate',
+    breaks: 'The failed attempts of two cells do not use up the retries together.',
+  },
+  {
+    name: 'first-ending-kept',
+    rule: 'merges: fate',
+    breaks: 'A finished run keeps its phase, whatever the other cell knows.',
+  },
+  {
     name: 'effects-not-taken',
     rule: 'merges: import',
     breaks:

@@ -34,7 +34,7 @@ export function summaryModule(
     requires: anyRequires,
     timeoutMs: 0,
     retry: noRetry,
-    effectful: false,
+    effectful: words.wasEffectful === true,
     durationMs: 0,
     ...words,
   };
@@ -84,6 +84,7 @@ export function summarySpec(
   spec: RunSpec,
   itemNames: (position: number) => ModuleSummary = () => noDescription,
   conditions: (position: number) => ModuleSummary = () => noDescription,
+  keepsEffectful = false,
 ): RunSpec {
   const words = keptDescriptions(spec.modules);
   const modules = spec.modules.map((module, position) =>
@@ -92,6 +93,7 @@ export function summarySpec(
       ...(module.legacyName !== undefined && { legacyName: module.legacyName }),
       ...itemNames(position),
       ...conditions(position),
+      ...(keepsEffectful && module.effectful && { wasEffectful: true }),
     }),
   );
   const { name, params, bundles } = spec;

@@ -82,6 +82,8 @@ export function* newRunInSlices(
     images: [],
     turn: 0,
     deferred: null,
+    hasFailed: false,
+    spared: [],
     modules,
     expansions: new Map(),
     unconfirmed: new Set(),

@@ -422,6 +422,13 @@ export interface RunRecord {
    * unless its module has succeeded in this cell by then.
    */
   readonly deferred: Map<string, ForeignResult> | null;
+  /** Whether a merge has seen the run fail, so that notifications have counted its failure. */
+  readonly hasFailed: boolean;
+  /**
+   * The positions of the modules that a record discarded by a merge had skipped by a condition, or
+   * had started with another list. This overrules their failure on a third side.
+   */
+  readonly spared: readonly number[];
   /** The modules of the spec, followed by the items of each expansion. */
   readonly modules: readonly ModuleRecord[];
   /** The expansions by the position of their `foreach` module, in the order of their creation. */

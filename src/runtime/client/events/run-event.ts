@@ -152,7 +152,9 @@ export function* eventsOf(run: RunRecord): Generator<VisibleEvent> {
   const base = { runId: run.runId, run: run.number };
   yield { type: 'runSubmitted', ...base, at: run.submittedAt };
   for (const module of run.modules) {
-    if (module.phase === 'waiting' && specOf(module).wait === undefined) continue;
+    // In a later generation, a watcher may have seen the module end.
+    if (module.phase === 'waiting' && module.generation === 1 && specOf(module).wait === undefined)
+      continue;
     const expansion = run.expansions.get(module.index);
     if (expansion !== undefined)
       yield {

@@ -1,0 +1,214 @@
+/**
+ * Weighs two records of one run against each other. Nothing here changes a record, and every rule
+ * applies to both in the same way. See docs/internals/merges.md.
+ */
+import { mutant } from '../../lib/mutants.ts';
+import { isMixed } from '../images/pins.ts';
+import { fullSpecOf } from '../rules/reopen.ts';
+import { cancelledFor } from '../state/accessors.ts';
+import { isOutdated } from '../rules/foreign-results.ts';
+import { topologicalOrder } from '../spec/needs.ts';
+import type { ModuleSpec, RunSpec } from '../spec/types.ts';
+import { FAILURE, isExcused, isFault, SUCCESS } from '../state/conditions.ts';
+import { producersOf } from '../state/foreach.ts';
+import {
+  isFinal,
+  type CancelCode,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../state/state.ts';
+import { isRejected, waitsOf } from '../waits/status.ts';
+import { outlives } from './executions.ts';
+import { counterpart, hasBegun, isInProgress, ancestorsOfAll } from './pairs.ts';
+
+export interface Fate {
+  /** The record that is kept. */
+  readonly base: RunRecord;
+  readonly other: RunRecord;
+  /** The full spec, unless neither record has it or the run has succeeded. */
+  readonly spec: RunSpec;
+  /** If the base has to continue, the positions of its modules whose failures are taken back. */
+  readonly reopened: ReadonlySet<number> | undefined;
+  /** The positions of the modules in the other record whose failures do not count. */
+  readonly overruled: ReadonlySet<number>;
+  readonly spared: readonly number[];
+  readonly cancel: { reason: string; code: CancelCode; cleansUp: boolean } | undefined;
+}
+
+/** Decides how two records merge. `own` is the base only where either would give the same fate. */
+export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fate {
+  const runs = [own, foreign];
+  const isOver = runs.every(({ summary, phase }) => summary && phase !== 'failed');
+  const full = isOver ? undefined : (fullSpecOf(state, own) ?? fullSpecOf(state, foreign));
+  const spec = full ?? own.spec;
+  const cancelled = runs.find(
+    (one) => one.cancelCode !== 'duplicate' && cancelledFor(one) !== undefined,
+  );
+  const [ours, theirs] = [weigh(state, own, foreign, spec), weigh(state, foreign, own, spec)];
+  const merits = (one: Verdict, rival: Verdict): boolean[] => [
+    waitsOf(one.run).some((module) => isRejected(module) && hasNoPlace(module, rival.run)),
+    one.run.phase === 'succeeded',
+    one.run.cancelCode !== 'duplicate',
+    cancelled === undefined && one.prevails && !rival.fails,
+    !one.run.summary &&
+      rival.run.summary &&
+      (cancelled === undefined
+        ? rival.continues
+        : one.run.flow !== null &&
+          (rival.run.phase === 'failed' || hasGoneFurther(one.run, rival.run))),
+  ];
+  const [ourMerits, theirMerits] = [merits(ours, theirs), merits(theirs, ours)];
+  const isTheirs = theirMerits.find((merit, at) => merit !== ourMerits[at]) === true;
+  const [base, other] = isTheirs ? [theirs, ours] : [ours, theirs];
+  const continues = base.continues && full !== undefined && cancelled === undefined;
+  return {
+    base: base.run,
+    other: other.run,
+    spec,
+    reopened: continues && base.run.phase !== 'cancelled' ? base.overruled : undefined,
+    overruled: other.overruled,
+    spared: [...new Set([...base.run.spared, ...sparedBy(other.run, base.run, spec)])],
+    cancel: cancelled && {
+      reason: cancelledFor(cancelled)!,
+      code: cancelled.cancelCode,
+      cleansUp: !cancelled.summary || hasGoneFurther(base.run, cancelled),
+    },
+  };
+}
+
+/** What remains of a record's failures, given the executions in another record. */
+interface Verdict {
+  readonly run: RunRecord;
+  readonly overruled: ReadonlySet<number>;
+  /** Whether the record has more work to do than it knew. */
+  readonly continues: boolean;
+  readonly fails: boolean;
+  /** Whether a failure stands that the other record could not take. */
+  readonly prevails: boolean;
+}
+
+function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: RunSpec): Verdict {
+  const effects = run.modules.filter(
+    (one) => spec.modules[one.template]!.effectful && lastFence(one) !== 0,
+  );
+  const cleanUps = effects.filter(({ template }) => followsFailure(spec.modules[template]!));
+  const [actedOn, cleanedUp] = [ancestorsOfAll(effects), ancestorsOfAll(cleanUps)];
+  const spared = new Set(sparedBy(other, run, spec)).difference(new Set(run.spared));
+  const [overruled, behind] = [new Set<number>(), new Set<number>()];
+  const standing: ModuleRecord[] = [];
+  for (const position of topologicalOrder(spec.modules)) {
+    const { needs, effectful, foreach } = spec.modules[position]!;
+    const template = run.modules[position]!;
+    const isBehind = needs.some((need) => behind.has(need) || overruled.has(need));
+    if (isBehind) behind.add(position);
+    const failed = producersOf(run, position).filter(({ phase }) => phase === 'failed');
+    for (const module of failed.length === 0 && template.phase === 'failed' ? [template] : failed) {
+      const theirs = counterpart(module, other);
+      const isActedOn =
+        (isExcused(module) ? actedOn : cleanedUp).has(position) &&
+        !mutant(hooks, 'cleaned-up-failure-overruled');
+      const isSealed = isRejected(module) || isActedOn || mutant(hooks, 'one-failure-ends-run');
+      const isRepeatable = !effectful || (foreach !== undefined && !run.expansions.has(position));
+      const isMoot =
+        isRepeatable && (isBehind || spared.has(position) || theirs?.phase === 'expanded');
+      if (!isSealed && (isMoot || (theirs !== undefined && outlives(theirs, module))))
+        overruled.add(module.index).add(position);
+      else if (isFault(module)) standing.push(module);
+    }
+  }
+  const abortStands =
+    isAborted(run) && cleanUps.some((one) => lastFence(one) !== lastFence(counterpart(one, other)));
+  const isAbortMoot =
+    !abortStands &&
+    !other.summary &&
+    !isAborted(other) &&
+    !run.images.some((image) => isMixed(run, image));
+  return {
+    run,
+    overruled,
+    continues: isAborted(run) ? isAbortMoot : overruled.size > 0 && run.phase !== 'succeeded',
+    fails: abortStands || standing.length > 0,
+    prevails: abortStands || standing.some((module) => hasNoPlace(module, other)),
+  };
+}
+
+/** Whether a module has ended in the other record, or is an item of a list that it does not have. */
+function hasNoPlace(module: ModuleRecord, other: RunRecord): boolean {
+  const { template } = module;
+  const theirs = other.expansions.has(template)
+    ? counterpart(module, other)
+    : other.modules[template];
+  return theirs === undefined || isFinal(theirs.phase);
+}
+
+function lastFence(module: ModuleRecord | undefined): number | undefined {
+  return module?.acceptedFence || module?.fence;
+}
+
+function followsFailure({ condition, after }: ModuleSpec): boolean {
+  return ((condition?.under ?? 0) & FAILURE) !== 0 || after !== undefined;
+}
+
+/** Whether a run was failed as a whole, for example over lost files, and not by a module. */
+function isAborted({ phase, flow, modules }: RunRecord): boolean {
+  return phase === 'failed' ? !modules.some(isFault) : flow?.ending?.phase === 'failed';
+}
+
+/** Returns the positions of the modules that were skipped by a condition, and not for a failure. */
+function skippedByCondition(run: RunRecord, { modules }: RunSpec): Set<number> {
+  const [troubled, skipped] = [new Set<number>(), new Set<number>()];
+  for (const at of topologicalOrder(modules)) {
+    const { needs, together, condition } = modules[at]!;
+    const { phase, generation } = run.modules[at]!;
+    const isBehind = needs.some((need) => troubled.has(need));
+    if (isBehind || phase === 'failed' || phase === 'cancelled' || generation > 1) troubled.add(at);
+    else if (phase === 'skipped') {
+      const hasCause = condition !== undefined || needs.some((need) => skipped.has(need));
+      (hasCause && together === undefined ? skipped : troubled).add(at);
+    }
+  }
+  return skipped;
+}
+
+/** Returns the positions at which `run` took another path than `other` (`RunRecord.spared`). */
+function sparedBy(run: RunRecord, other: RunRecord, spec: RunSpec): number[] {
+  const found = new Set(run.spared);
+  for (const at of skippedByCondition(run, spec))
+    if (other.modules[at]!.phase !== 'skipped') found.add(at);
+  for (const [at, { count }] of run.expansions) {
+    const items = producersOf(run, at);
+    if (items.some(isFault)) found.delete(at);
+    else if (count !== other.expansions.get(at)?.count && (count === 0 || items.some(hasBegun)))
+      found.add(at);
+  }
+  return [...found].filter((at) => run.modules[at]!.phase !== 'failed');
+}
+
+/** Whether `run` has done work that the cleanup of `other` cannot have covered. */
+function hasGoneFurther(run: RunRecord, other: RunRecord): boolean {
+  if (other.startedAt === 0) return run.startedAt !== 0;
+  return run.modules.some((module) => {
+    const theirs = counterpart(module, other);
+    if (theirs === undefined || theirs.phase === 'succeeded') return false;
+    if (module.phase === 'succeeded') return module.acceptedFence !== 0;
+    return (
+      isInProgress(module) && [theirs, ...theirs.past].every(({ fence }) => fence !== module.fence)
+    );
+  });
+}
+
+/** Whether a finished record has every result that the run needs in order to succeed. */
+export function isComplete(run: RunRecord, spec: RunSpec): boolean {
+  if (run.images.some((image) => isMixed(run, image))) return false;
+  const skipped = skippedByCondition(run, spec);
+  const isDone = (module: ModuleRecord): boolean =>
+    module.phase === 'succeeded'
+      ? !isOutdated(module)
+      : module.phase === 'failed' && isExcused(module);
+  return spec.modules.every((module, at) => {
+    if (((module.condition?.under ?? SUCCESS) & SUCCESS) === 0 || skipped.has(at)) return true;
+    // A cleanup that ran after a failure or a cancel does not stand in for one after a success.
+    return !followsFailure(module) && isDone(run.modules[at]!);
+  });
+}

@@ -1,0 +1,61 @@
+/** Matches and compares the modules in two records of one run. */
+import { jsonText } from '../../lib/json-text.ts';
+import { wasRunning } from '../rules/carried-claims.ts';
+import { specOf } from '../state/accessors.ts';
+import { producersOf } from '../state/foreach.ts';
+import { valuesKey } from '../state/packs/refs.ts';
+import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
+
+/** Returns the same module in another record. Lists of different lengths have no common items. */
+export function counterpart(module: ModuleRecord, other: RunRecord): ModuleRecord | undefined {
+  const { run, template, item } = module;
+  if (item === -1) return other.modules[template];
+  const { first = 0, count } = other.expansions.get(template) ?? {};
+  return count === run.expansions.get(template)!.count ? other.modules[first + item] : undefined;
+}
+
+/** Pairs a module's two records, or those of its items. */
+export function pairs(
+  own: RunRecord,
+  other: RunRecord,
+  at: number,
+): [ModuleRecord, ModuleRecord][] {
+  if (own.expansions.get(at)?.count !== other.expansions.get(at)?.count) return [];
+  return producersOf(own, at).map((module) => [module, counterpart(module, other)!]);
+}
+
+export function sameResults(own: RunRecord, other: RunRecord, at: number): boolean {
+  const { phase } = own.modules[at]!;
+  if (!isFinal(phase) || phase !== other.modules[at]!.phase) return false;
+  if (own.expansions.get(at)?.count !== other.expansions.get(at)?.count) return false;
+  return pairs(own, other, at).every(([ours, theirs]) => resultText(ours) === resultText(theirs));
+}
+
+function resultText({ phase, outcome }: ModuleRecord): string {
+  const key = outcome === null ? '' : valuesKey(outcome);
+  return key === '' ? phase : canonical([phase, key, outcome?.files]);
+}
+
+export function canonical(values: readonly unknown[]): string {
+  return jsonText(JSON.parse(JSON.stringify(values)));
+}
+
+/** Whether a module's last execution is running, as far as its own record knows. */
+export function isInProgress(module: ModuleRecord): boolean {
+  const isReturned = module.past.some(
+    ({ fence, end }) => fence === module.fence && end === 'returned',
+  );
+  return module.session !== 0 || (wasRunning(module) && !isReturned);
+}
+
+export function hasBegun(module: ModuleRecord): boolean {
+  return module.phase === 'succeeded' || module.phase === 'failed' || isInProgress(module);
+}
+
+/** Returns the positions of the direct and indirect dependencies of some modules of one run. */
+export function ancestorsOfAll(modules: readonly ModuleRecord[]): Set<number> {
+  const found = new Set(modules.flatMap((module) => specOf(module).needs));
+  for (const at of found)
+    for (const need of modules[0]!.run.spec.modules[at]!.needs) found.add(need);
+  return found;
+}
