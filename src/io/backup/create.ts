@@ -1,9 +1,9 @@
-/** Streams a backup from a running node: its copy of the state, then the files of all retained runs. */
+/** Streams a backup from a running node: its copy of the state, then the files that it refers to. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { blobRefs } from '../../core/cell/state/blob-refs.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
+import { allRoots } from '../../runtime/blobs/roots.ts';
 import { run } from '../../runtime/flow.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { VERSION } from '../../version.ts';
@@ -31,7 +31,7 @@ export interface BackupSource {
 interface CapturedState {
   readonly sections: readonly Uint8Array[];
   readonly runs: number;
-  /** The blobs that the runs refer to. The value is true for a file list. */
+  /** The blobs that runs and triggers refer to. The value is true for a file list. */
   readonly refs: Map<Cid, boolean>;
 }
 
@@ -129,10 +129,7 @@ function capture({ current: replica, cutOff, context }: NodeRuntime): Promise<Ca
     ).unref();
     replica.capture(({ sections }) => {
       clearTimeout(timer);
-      const refs = new Map<Cid, boolean>();
-      for (const record of replica.state.runs.values())
-        for (const { cid, tree } of blobRefs(record)) refs.set(cid, tree || refs.get(cid) === true);
-      resolve({ sections, runs: replica.state.runs.size, refs });
+      resolve({ sections, runs: replica.state.runs.size, refs: allRoots(replica.state) });
     });
   });
 }

@@ -40,7 +40,7 @@ export interface BackupSummary {
   readonly files: number;
   /** The total size of the files. */
   readonly bytes: number;
-  /** The number of files that runs refer to but no reachable node has. */
+  /** The number of files that runs or triggers refer to but no reachable node has. */
   readonly missingFiles: number;
   /** The names of the nodes that were unreachable, and so may have the missing files. */
   readonly unreachableNodes: readonly string[];

@@ -11,7 +11,7 @@ import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import { NEEDS_PER_QUERY_MAX } from './limits.ts';
-import { triggerBlobs } from './trigger-blobs.ts';
+import { triggerBlobs } from './roots.ts';
 import { packsOfRun } from '../../core/cell/state/packs/refs.ts';
 
 export interface Need {

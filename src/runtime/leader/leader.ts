@@ -45,7 +45,7 @@ import { orderWarning } from '../../core/cell/merge/group-order.ts';
 import type { PackAccess } from '../packs/pack-store.ts';
 import { Packer } from '../packs/packer.ts';
 import { Unpacker } from '../packs/unpacker.ts';
-import { SUBMITTED } from '../blobs/retained.ts';
+import { SUBMITTED } from '../../core/cell/state/blob-refs.ts';
 import { ReuseGate } from '../packs/reuse-gate.ts';
 
 /** In an idle cell, only one of this many keepalive replies repeats the members' addresses. */

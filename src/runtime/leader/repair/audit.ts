@@ -17,8 +17,9 @@ import {
 import { AUDIT_SCAN_MAX, AUDIT_PAUSE_MS, AUDIT_SILENT_MS, COPIES } from '../../blobs/limits.ts';
 import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
-import { retainedBy, SUBMITTED, type RetainedBlob } from '../../blobs/retained.ts';
-import { TRIGGERS, triggerBlobs } from '../../blobs/trigger-blobs.ts';
+import { retainedBy } from '../../blobs/retained.ts';
+import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/blob-refs.ts';
+import { TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, wait, type Flow } from '../../flow.ts';
 import type { Shortfall } from './shortfall.ts';
@@ -48,7 +49,7 @@ interface Item {
   /** Undefined for a blob of a trigger. */
   readonly run: RunRecord | undefined;
   readonly module: number;
-  readonly blobs: readonly RetainedBlob[];
+  readonly blobs: readonly BlobRoot[];
   /**
    * The module's artifacts at the time of the query. If the module has a newer result by the time
    * the responses arrive, its holders are not updated.
@@ -193,14 +194,14 @@ export class Audit {
   }
 
   /** Whether a blob has too few copies, or has them only on leaving nodes while others stay. */
-  #isShort(item: Item, blob: RetainedBlob): boolean {
+  #isShort(item: Item, blob: BlobRoot): boolean {
     const holders = holdersOf(item, blob);
     if (holders.length < COPIES) return true;
     const staying = this.#init.targets();
     return staying.size > 0 && !holders.some((node) => staying.has(node));
   }
 
-  #count(item: Item, blob: RetainedBlob): void {
+  #count(item: Item, blob: BlobRoot): void {
     const { context, shortfall, ageOf } = this.#init;
     if (!this.#isShort(item, blob)) return shortfall.delete(blob);
     const known = shortfall.get(blob);
@@ -286,7 +287,7 @@ function likelyHolders({ run, module, blobs }: Item, nodes: readonly NodeId[]): 
   return [...named, ...rankedNodes(nodes, run?.number ?? TRIGGERS, module).slice(0, COPIES)];
 }
 
-function holdersOf({ answers }: Item, blob: RetainedBlob): NodeId[] {
+function holdersOf({ answers }: Item, blob: BlobRoot): NodeId[] {
   const key = keyOf(blob);
   return [...answers].filter(([, { has }]) => has.has(key)).map(([node]) => node);
 }

@@ -25,7 +25,7 @@ import {
   REPAIR_RETRY_MIN_MS,
 } from '../../blobs/limits.ts';
 import { retainedBy } from '../../blobs/retained.ts';
-import { triggerBlobs } from '../../blobs/trigger-blobs.ts';
+import { triggerBlobs } from '../../blobs/roots.ts';
 import { run, type Flow } from '../../flow.ts';
 import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
 import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';

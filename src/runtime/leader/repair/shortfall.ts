@@ -4,7 +4,7 @@ import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { keyOf } from '../../blobs/inventory-requests.ts';
 
 export interface ShortBlob extends BlobRef {
-  /** See `RetainedBlob.isPack`. */
+  /** See `BlobRoot.isPack`. */
   readonly isPack?: true;
   readonly size: number;
   readonly files: number;

@@ -1,0 +1,66 @@
+/**
+ * The roots of a cluster: the blobs that its runs and triggers refer to. These blobs, and the files
+ * in the lists among them, are what is retained (`needs.ts`), repaired (`leader/repair`) and backed
+ * up. The first two follow the runs and the triggers separately, to avoid a scan of the whole state.
+ */
+import type { CellState } from '../../core/cell/state/state.ts';
+import type { Version } from '../../core/cell/tables/table.ts';
+import { triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
+import type { Cid, RunNumber } from '../../core/lib/ids.ts';
+import { blobRefs, submittedWith, type BlobRoot } from '../../core/cell/state/blob-refs.ts';
+
+/** The pseudo run number that owns the blobs of all triggers. */
+export const TRIGGERS: RunNumber = -1;
+
+interface Index {
+  readonly revision: number;
+  readonly versions: readonly Version[];
+  readonly blobs: ReadonlyMap<Cid, BlobRoot>;
+}
+
+const NO_BLOBS: Index['blobs'] = new Map();
+const indexes = new WeakMap<CellState, Index>();
+const ofVersion = new WeakMap<Version, readonly BlobRoot[]>();
+
+/** Returns every root. The value is true for a file list. */
+export function allRoots(state: CellState): Map<Cid, boolean> {
+  const roots = new Map<Cid, boolean>();
+  for (const refs of [triggerBlobs(state).values(), ...Array.from(state.runs.values(), blobRefs)])
+    for (const { cid, tree } of refs) roots.set(cid, tree || roots.get(cid) === true);
+  return roots;
+}
+
+/** Returns the source files, file parameters and bundles of one version of a trigger. */
+export function rootsOfTrigger(version: Version): readonly BlobRoot[] {
+  let roots = ofVersion.get(version);
+  if (roots === undefined) {
+    const spec = decodeStoredRun(triggerValueOf(version).spec);
+    ofVersion.set(version, (roots = spec === undefined ? [] : submittedWith(spec)));
+  }
+  return roots;
+}
+
+/** Returns the blobs of all triggers. The result is the same object until a trigger changes. */
+export function triggerBlobs(state: CellState): ReadonlyMap<Cid, BlobRoot> {
+  const { rows } = state.tables.triggers;
+  if (rows.size === 0) return NO_BLOBS;
+  const known = indexes.get(state);
+  const revision = state.sharedRevision;
+  if (known?.revision === revision) return known.blobs;
+  const versions = [...rows.values()].flat().map((row) => row.versions[0]);
+  const isSame =
+    known?.versions.length === versions.length &&
+    versions.every((version, at) => version === known.versions[at]);
+  const blobs = isSame ? known.blobs : blobsOfAll(versions);
+  indexes.set(state, { revision, versions, blobs });
+  return blobs;
+}
+
+function blobsOfAll(versions: readonly Version[]): Index['blobs'] {
+  const blobs = new Map<Cid, BlobRoot>();
+  // A blob that is also a file list stays one, so that its files are kept too.
+  for (const blob of versions.flatMap(rootsOfTrigger))
+    if (blobs.get(blob.cid)?.tree !== true) blobs.set(blob.cid, blob);
+  return blobs.size === 0 ? NO_BLOBS : blobs;
+}
