@@ -14,7 +14,12 @@ import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import { actor, change } from '../records/access.ts';
 import { forgetFilesFields, watcherFields } from '../records/automation/files.ts';
-import { expectedVersion, fireFields, triggerWriteFields } from '../records/automation/trigger.ts';
+import {
+  expectedVersion,
+  fileTimes,
+  fireFields,
+  triggerWriteFields,
+} from '../records/automation/trigger.ts';
 import { gpuHolder, GPUS_MAX } from '../records/gpus.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import { imagePins } from '../records/image-pin.ts';
@@ -173,7 +178,7 @@ const clientRequest = union({
   delete: struct({ table: name, key: name, row: name, write }),
   audit: struct({ changes: list(change, AUDIT_BATCH_MAX) }),
   trigger: struct({ ...triggerWriteFields, write, expectedVersion }),
-  fire: struct({ ...fireFields, by: added(5, actor) }),
+  fire: struct({ ...fireFields, by: added(5, actor), fileTimes: added(6, fileTimes) }),
   forgetFiles: struct({ ...forgetFilesFields, write }),
   watcher: struct({ ...watcherFields, write }),
   answer: struct({ run: count, ...answerFields, write }),

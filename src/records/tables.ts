@@ -23,6 +23,7 @@ import {
 } from './automation/notifications.ts';
 import { TRIGGERS_MAX } from './automation/trigger-limits.ts';
 import {
+  triggerHold,
   triggerPause,
   triggerProgress,
   triggerValue,
@@ -195,6 +196,14 @@ export const tables = {
     key: 'trigger id and node id',
     value: watcherProblem,
     keysMax: TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only a restore or a log recovery writes these rows, at level 6 (`core/cell/triggers/holds.ts`). */
+  triggerHolds: {
+    kind: 'object',
+    key: 'trigger id',
+    value: triggerHold,
+    keysMax: 2 * TRIGGERS_MAX,
     isPrivate: true,
   },
   workers: {

@@ -131,13 +131,17 @@ async function perform(
   }
   const rebuilt = step === 'rebuild' ? await rebuildLog(dataDir, checked, node, now) : undefined;
   const aside = useLog(dataDir, rebuilt?.folder ?? folder, now);
-  const paused = (rebuilt?.paused ?? []).map(
-    ({ shortId }) =>
+  const paused = (rebuilt?.held.runs ?? []).map(
+    (shortId) =>
       `Run ${shortId} was paused because its effectful modules may already have run. To continue it: skein runs resume ${shortId}`,
   );
   return [
     ...(aside === '' ? [] : [`Set aside: ${aside}`]),
     ...paused,
+    ...(rebuilt?.held.triggers ?? []).map(
+      (name) =>
+        `Trigger ${name} may have fired in the lost part of the log, so its effectful runs for times and files from before this recovery start paused. To list them: skein runs list --phase paused`,
+    ),
     `Done: start the node on ${dataDir}`,
   ].join('\n');
 }

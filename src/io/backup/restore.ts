@@ -18,9 +18,9 @@ import { buffer } from 'node:stream/consumers';
 import { join } from 'node:path';
 import { apply } from '../../core/cell/cell.ts';
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
-import { specOf } from '../../core/cell/state/accessors.ts';
-import { isFinal, isRunFinal, type CellState } from '../../core/cell/state/state.ts';
+import { holdEffects, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { succeed } from '../../core/cell/successor.ts';
+import { fileTriggers } from '../../core/cell/triggers/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import { restoreImage } from '../../runtime/member/snapshot-image.ts';
@@ -38,12 +38,12 @@ import { HOST_FILE } from '../data-dir/host-dirs.ts';
 
 /** Everything is written here first. A directory left by an interrupted restore is deleted. */
 const STAGING = 'restoring';
-const PAUSE_REASON = 'restored from a backup: its effectful modules may have run since';
 
 export interface Restored {
   readonly summary: BackupSummary;
-  /** The short IDs of the runs that were paused because of their effectful modules. */
-  readonly paused: readonly string[];
+  readonly held: HeldEffects;
+  /** The names of the file triggers that only a node of the original cluster watches. */
+  readonly unwatched: readonly string[];
   /** The number of files that were already damaged when they were backed up. */
   readonly damagedFiles: number;
   /** The fingerprints of the cluster keys that its secrets are encrypted with. */
@@ -134,7 +134,7 @@ async function unpack(
   // approval until then. A restored cell has no lease to wait out.
   const { divergedCells } = state.lineage;
   for (const [cell, diverged] of divergedCells) if (isSilent(diverged)) divergedCells.delete(cell);
-  const paused = pauseEffectful(state, now);
+  const held = holdEffects(state, 'restore', now);
   // Requeue the modules that were running, without counting a node loss against them. The
   // sessions of drained nodes are left to expire, because leaving would end the drain.
   const sessions = [...state.sessions.values()].filter(({ nodeId }) => !state.drained.has(nodeId));
@@ -147,29 +147,10 @@ async function unpack(
   const meta = { index: state.appliedIndex, term: 1, config };
   mkdirSync(logDirectory(directory), { mode: 0o700 });
   await writeLog(logDirectory(directory), meta, state, { nodeId, storageId, cellId });
-  return { summary, paused, damagedFiles, keyIds: keyIdsInUse(state) };
-}
-
-/**
- * Pauses every run with an unfinished effectful module. Even a module that was still waiting may
- * have run in the original cluster after the backup.
- */
-function pauseEffectful(state: CellState, now: number): string[] {
-  const runs = [...state.runs.values()].filter(
-    ({ phase, paused, modules }) =>
-      !isRunFinal(phase) &&
-      paused === null &&
-      modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
+  const unwatched = fileTriggers(state).flatMap(({ name, files }) =>
+    files.labels.length === 0 ? [name] : [],
   );
-  for (const { number: run } of runs)
-    apply(state, state.appliedIndex + 1, {
-      type: 'runPause',
-      now,
-      run,
-      on: true,
-      reason: PAUSE_REASON,
-    });
-  return runs.map(({ shortId }) => shortId);
+  return { summary, held, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
 }
 
 /** If root restores into another user's directory, that user must own the restored files. */

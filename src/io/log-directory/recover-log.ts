@@ -9,10 +9,10 @@
 import { randomBytes } from 'node:crypto';
 import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { specOf } from '../../core/cell/state/accessors.ts';
-import { apply, skip } from '../../core/cell/cell.ts';
+import { skip } from '../../core/cell/cell.ts';
+import { holdEffects, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { toSections } from '../../core/cell/snapshot/snapshot.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
+import type { CellState } from '../../core/cell/state/state.ts';
 import { isMemberOf, memberId, type CellId, type NodeId } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
@@ -32,16 +32,11 @@ import type { CheckedLog } from './check-log.ts';
 const INDEX_GAP = 100_000;
 /** The size of the smallest possible log entry. */
 const ENTRY_BYTES_MIN = 4;
-const PAUSE_REASON = 'recovered from a damaged log: effectful modules of it may have been executed';
 
 export interface RebuiltLog {
   /** The directory with the complete new log, inside the data directory. */
   readonly folder: string;
-  /**
-   * The runs that the recovery paused, because their effectful modules may already have run. The
-   * user must resume them.
-   */
-  readonly paused: readonly RunRecord[];
+  readonly held: HeldEffects;
 }
 
 /**
@@ -57,7 +52,8 @@ export async function rebuildLog(
   const { salvaged, isAlone } = checked;
   const { state, config } = salvaged;
   const lostBytes = salvaged.losses.reduce((sum, { bytes }) => sum + bytes, 0);
-  const paused = lostBytes + salvaged.missing === 0 ? [] : pauseEffectful(state, now);
+  const isComplete = lostBytes + salvaged.missing === 0;
+  const held = isComplete ? { runs: [], triggers: [] } : holdEffects(state, 'recovery', now);
   skip(
     state,
     Math.max(state.appliedIndex, salvaged.lastIndex) +
@@ -85,33 +81,7 @@ export async function rebuildLog(
     throw error;
   }
   giveToOwner(dataDir, folder);
-  return { folder, paused };
-}
-
-/**
- * Pauses runs with ready or claimed effectful modules. The lost entries may have recorded that
- * those modules ran, so only the owner can decide whether they may run again.
- */
-function pauseEffectful(state: CellState, now: number): RunRecord[] {
-  const paused: RunRecord[] = [];
-  for (const run of state.runs.values()) {
-    if (isRunFinal(run.phase) || run.paused !== null) continue;
-    const isOpen = run.modules.some(
-      (module) =>
-        (module.phase === 'claimed' || module.phase === 'ready') && specOf(module).effectful,
-    );
-    if (!isOpen) continue;
-    const command = {
-      type: 'runPause',
-      now,
-      run: run.number,
-      on: true,
-      reason: PAUSE_REASON,
-    } as const;
-    apply(state, state.appliedIndex + 1, command);
-    paused.push(run);
-  }
-  return paused;
+  return { folder, held };
 }
 
 /** Writes a new Raft log into `folder`, which consists of a snapshot of `state`. */

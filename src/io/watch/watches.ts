@@ -7,6 +7,7 @@ import { clip } from '../../core/cell/state/mutate.ts';
 import { selects } from '../../core/cell/triggers/watchers.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
 import { WATCH_PROBLEM_LENGTH_MAX } from '../../records/automation/files.ts';
+import { TRIGGER_TIME_MAX } from '../../records/automation/trigger-limits.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import type { WatchedTrigger } from '../../runtime/triggers/watch-queries.ts';
@@ -113,7 +114,7 @@ export class Watches {
 
   #firing(current: () => WatchedTrigger): WatchPorts['fire'] {
     let view: TriggerView | undefined;
-    return async ({ path, digest, place }, { cid }) => {
+    return async ({ path, digest, place, modifiedSeconds, changedSeconds }, { cid }) => {
       const { id, version, files } = current();
       if (view?.version !== version) view = await this.#triggers.get(id);
       // The trigger was edited, and a new watch will decide whether the file still matches.
@@ -124,6 +125,7 @@ export class Watches {
         version,
         occasion: { kind: 'files', id: `${path.normalize()}#${digest}` },
         file: { digest, place },
+        fileTimes: { modified: timeOf(modifiedSeconds), changed: timeOf(changedSeconds) },
         spec: await recompile(view, { params }, this.#blobs),
       });
       if (answer.outcome !== 'skipped') return true;
@@ -173,4 +175,9 @@ export class Watches {
       this.#runtime.write(request, (error) => (error === undefined ? resolve() : reject(error))),
     );
   }
+}
+
+/** Converts a file's time, which can be any date, to one that a command can carry. */
+function timeOf(seconds: number): number {
+  return Math.min(Math.max(0, seconds * 1000), TRIGGER_TIME_MAX);
 }

@@ -10,6 +10,8 @@ export const CRON_LENGTH_MAX = 200;
 export const TRIGGER_SPEC_LENGTH_MAX = 64 * 1024;
 /** Unfinished runs of one trigger. @limit triggers */
 export const LIVE_RUNS_PER_TRIGGER_MAX = 100;
+/** Runs of one trigger that are held after a restore. Beyond it, files wait. @limit triggers */
+export const HELD_RUNS_PER_TRIGGER_MAX = 1000;
 /** Runs, and separately skipped occasions, in the history of a trigger. @limit triggers */
 export const TRIGGER_HISTORY_MAX = 25;
 /** The shortest `catch-up` window. A takeover between two nodes must fit into it. @limit triggers */

@@ -148,6 +148,18 @@ export type Withdrawal = Infer<typeof withdrawal>;
 /** A row of the table `triggerWithdrawals`. */
 export const triggerWithdrawals = struct({ periods: list(withdrawal, WITHDRAWALS_MAX) });
 
+/** A row of the table `triggerHolds`. */
+export const triggerHold = struct({
+  /** The trigger may have fired up to this time without the cluster remembering it. */
+  until: time,
+  cause: choice('restore', 'recovery'),
+});
+export type TriggerHold = Infer<typeof triggerHold>;
+
+/** The modification time and the change time of the file that an occasion stands for. */
+export const fileTimes = struct({ modified: time, changed: time });
+export type FileTimes = Infer<typeof fileTimes>;
+
 /** The trigger that started a run. A rerun and a resumed run inherit it. */
 export const runTrigger = struct({
   name,

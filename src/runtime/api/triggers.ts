@@ -5,6 +5,7 @@ import type { SeenFile } from '../../records/automation/files.ts';
 import type {
   Occasion,
   SkipReason,
+  FileTimes,
   TriggerKind,
   TriggerValue,
   Withheld,
@@ -78,6 +79,8 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly spec?: RunSpec;
   /** A file that the trigger has seen is a duplicate. Its `runId` is '' if the run is forgotten. */
   readonly file?: SeenFile;
+  /** In Unix milliseconds. After a restore, they decide whether the file's run is held. */
+  readonly fileTimes?: FileTimes;
   /** Records in the history why there is no run, instead of starting one. */
   readonly withheld?: Withheld;
 }

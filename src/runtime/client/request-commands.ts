@@ -1,5 +1,5 @@
 /** Turns a client's request into the log commands that record it. */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
@@ -27,8 +27,11 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
       return [{ ...request, now }];
     case 'trigger':
       return [{ ...request, now, wall: leader.wall() }];
-    case 'fire':
-      return [{ ...request, now, wall: leader.wall(), ...keyScheme(leader) }];
+    case 'fire': {
+      const { fileTimes: _, ...released } = request;
+      const fields = leader.level >= MERGE_FACTS_LEVEL ? request : released;
+      return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader) }];
+    }
     case 'drain':
       return [{ ...request, type: 'nodeDrain', now }];
     case 'pauseRun':

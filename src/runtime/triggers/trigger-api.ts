@@ -106,7 +106,7 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 
   async fire(request: FireRequest): Promise<FireAnswer> {
-    const { trigger, version, occasion, spec, file, withheld, by } = request;
+    const { trigger, version, occasion, spec, file, fileTimes, withheld, by } = request;
     const encoded = spec === undefined ? '' : encodeRun(spec);
     if (spec !== undefined) await this.#gather(spec);
     const fire: Extract<ClientRequest, { type: 'fire' }> = {
@@ -122,6 +122,7 @@ export class RuntimeTriggerApi implements TriggerApi {
         withheld: { ...withheld, detail: shortened(withheld.detail, OCCASION_LENGTH_MAX) },
       }),
       ...(by && { by }),
+      ...(fileTimes && { fileTimes }),
     };
     const reply = await this.#request(fire, request, spec);
     if (reply.type === 'run')

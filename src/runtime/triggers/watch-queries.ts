@@ -1,7 +1,7 @@
 /** Answers the queries of the nodes that watch directories, and describes them for a trigger's view. */
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import { liveRunsOf } from '../../core/cell/state/trigger-runs.ts';
+import { holdCapacity, liveRunsOf } from '../../core/cell/state/trigger-runs.ts';
 import { isTriggerPaused, triggerValueOf } from '../../core/cell/triggers/rows.ts';
 import { hasSeen, seenCount, seenIn } from '../../core/cell/triggers/seen-files.ts';
 import { fileTriggers, selects, watcherProblemOf } from '../../core/cell/triggers/watchers.ts';
@@ -71,7 +71,11 @@ export function fileAdmission(state: CellState, argument: Json): FileAdmission {
   const count = seenCount(state, row.id);
   const { overlap } = triggerValueOf(row.versions[0]).on;
   const liveMax = overlap === 'skip' ? 1 : LIVE_RUNS_PER_TRIGGER_MAX;
-  const free = Math.min(liveMax - liveRunsOf(state, row.id).length, SEEN_FILES_MAX - count);
+  const free = Math.min(
+    liveMax - liveRunsOf(state, row.id).length,
+    SEEN_FILES_MAX - count,
+    holdCapacity(state, row.id),
+  );
   const capacity = isTriggerPaused(state, row.id) ? 0 : Math.max(0, free);
   return { seen, seenCount: count, capacity };
 }

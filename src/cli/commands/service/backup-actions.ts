@@ -88,7 +88,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   }
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');
-  const { summary, paused, damagedFiles, keyIds } = await restoreBackup(
+  const { summary, held, unwatched, damagedFiles, keyIds } = await restoreBackup(
     read(file),
     dataDir,
     io.env,
@@ -100,10 +100,20 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   warn(io, summary);
   if (damagedFiles > 0)
     line(io.stderr, `Files that were damaged before the backup, and are lost: ${damagedFiles}`);
-  for (const id of paused)
+  for (const id of held.runs)
     line(
       io.stdout,
       `Run ${id} was paused because its effectful modules may have run after the backup. To continue it: skein runs resume ${id}`,
+    );
+  for (const trigger of held.triggers)
+    line(
+      io.stdout,
+      `Trigger ${trigger} may have fired after the backup, so its effectful runs for times and files from before this restore start paused. To list them: skein runs list --phase paused`,
+    );
+  for (const trigger of unwatched)
+    line(
+      io.stdout,
+      `Trigger ${trigger} watches a directory on one of the original nodes. To watch it on another, run there: skein trigger add FILE`,
     );
   const options = [
     ...(flags.dataDir === undefined ? [] : [` --data-dir ${shellQuoteFile(dataDir)}`]),

@@ -11,6 +11,7 @@ import { forgetFilesFields, watcherFields } from '../../../records/automation/fi
 import { TRIGGER_TIME_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
   expectedVersion,
+  fileTimes,
   fireFields,
   missedTimes,
   triggerWriteFields,
@@ -395,6 +396,7 @@ export function commandShape(parts: CommandParts) {
       by,
       /** Withdraws the scheduled time instead, because this version's schedule lacks it. */
       withdraws: added(6, flag),
+      fileTimes: added(6, fileTimes),
     }),
     /** Makes a trigger forget files that a node has found to be deleted. */
     forgetFiles: struct({ now: time, ...forgetFilesFields, write }),

@@ -480,6 +480,21 @@ export const triggerMutants = [
     rule: 'triggers',
     breaks: 'The entry that starts the run of a file does not record the file as seen.',
   },
+  {
+    name: 'trigger-hold-ignored',
+    rule: 'triggers',
+    breaks: 'A restored trigger repeats an effect.',
+  },
+  {
+    name: 'later-occasion-held',
+    rule: 'triggers',
+    breaks: 'A time or file from after a restore is held.',
+  },
+  {
+    name: 'restored-run-blocks-trigger',
+    rule: 'triggers',
+    breaks: 'A run that a restore holds keeps later runs from starting.',
+  },
   { name: 'trigger-pause-ignored', rule: 'triggers', breaks: 'A paused schedule fires.' },
   {
     name: 'overlap-ignored',

@@ -1,4 +1,5 @@
 /** Finds the runs of a trigger by their request keys, and orders them for `overlap: queue`. */
+import { HELD_RUNS_PER_TRIGGER_MAX } from '../../../records/automation/trigger-limits.ts';
 import type { TriggerKind } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -23,8 +24,31 @@ export function triggerIdOf({ requestKey, spec }: RunRecord): string {
   return requestKey.slice(PREFIX.length, requestKey.indexOf('/', PREFIX.length));
 }
 
-/** Returns the unfinished runs of a trigger, oldest first. */
-export function liveRunsOf({ runs }: CellState, id: string): RunRecord[] {
+/**
+ * Whether a run was created paused after a restore (`triggers/holds.ts`), and has not been resumed.
+ * It may be a repetition, so no other run waits for it.
+ */
+function isHeldByRestore(state: CellState, run: RunRecord): boolean {
+  return (
+    run.paused?.at === run.submittedAt &&
+    run.startedAt === 0 &&
+    state.tables.triggerHolds.rows.has(triggerIdOf(run)) &&
+    !mutant(state.hooks, 'restored-run-blocks-trigger')
+  );
+}
+
+/** Returns how many more runs of a trigger can be held. */
+export function holdCapacity(state: CellState, id: string): number {
+  const runs = state.tables.triggerHolds.rows.has(id) ? unfinishedRunsOf(state, id) : [];
+  return HELD_RUNS_PER_TRIGGER_MAX - runs.filter((run) => isHeldByRestore(state, run)).length;
+}
+
+/** Returns the unfinished runs of a trigger that count for `overlap`, oldest first. */
+export function liveRunsOf(state: CellState, id: string): RunRecord[] {
+  return unfinishedRunsOf(state, id).filter((run) => !isHeldByRestore(state, run));
+}
+
+function unfinishedRunsOf({ runs }: CellState, id: string): RunRecord[] {
   const live: RunRecord[] = [];
   for (const run of runs.values())
     if (!isRunFinal(run.phase) && triggerIdOf(run) === id) live.push(run);

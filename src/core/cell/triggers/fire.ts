@@ -5,6 +5,7 @@
 import { SEEN_FILES_MAX, seenFile } from '../../../records/automation/files.ts';
 import {
   CATCH_UP_DEFAULT_MS,
+  HELD_RUNS_PER_TRIGGER_MAX,
   LIVE_RUNS_PER_TRIGGER_MAX,
   OCCASION_LENGTH_MAX,
   TRIGGER_TIME_MAX,
@@ -15,6 +16,7 @@ import { runOfEntry, type CellId, type RunId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { notifyUnstarted } from '../notifications/causes.ts';
 import { cancelRun } from '../rules/finish.ts';
+import { runPause } from '../rules/pause.ts';
 import { submit } from '../rules/submit.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
@@ -28,8 +30,9 @@ import { clip } from '../state/mutate.ts';
 import { answerForKey } from '../state/requests.ts';
 import { newRun } from '../state/run-record.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
-import { liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
+import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
 import type { Row } from '../tables/table.ts';
+import { holdReason } from './holds.ts';
 import { advance, isTrusted, progressOf, record } from './progress.ts';
 import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './rows.ts';
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
@@ -191,7 +194,12 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   if (withheld?.reason === 'failed') return skip(state, command, 'failed', withheld);
   const { on, spec: stored, given: names } = triggerValueOf(row.versions[0]);
   const overlap = on.overlap !== 'default' ? on.overlap : kind === 'schedule' ? 'skip' : 'allow';
-  const live = liveRunsOf(state, row.id);
+  const given = decodeStoredRun(command.spec || stored);
+  const held = holdReason(state, command, given);
+  if (held !== undefined && holdCapacity(state, row.id) <= 0)
+    return skip(state, command, 'full', { detail: String(HELD_RUNS_PER_TRIGGER_MAX) });
+  // A held run is not skipped and replaces nothing. It waits for the others once it is resumed.
+  const live = held === undefined ? liveRunsOf(state, row.id) : [];
   const earlier = live.find((run) => !isInTransit(state, run.number));
   if (overlap === 'skip' && earlier !== undefined && !mutant(state.hooks, 'overlap-ignored'))
     return skip(state, command, 'overlap', { run: earlier.runId });
@@ -206,11 +214,10 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'refused', {
       detail: 'it uses its trigger, and a node runs an older version',
     });
-  const given = decodeStoredRun(command.spec || stored);
   if (given === undefined)
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
-  const queued = overlap === 'queue' || overlap === 'replace';
+  const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
   const hasNames = state.level >= REPEATS_LEVEL && !command.spec && names !== undefined;
   const spec = {
     ...given,
@@ -241,6 +248,10 @@ function start(state: CellState, row: Row, command: Fire): Applied {
   record(state, row.id, { ...entryOf(command), run: run.runId });
   // A pause that was ended by a clock far ahead must not cover the times that fire after it.
   if (kind === 'schedule') endPauses(state, row.id, timeOf(command) - 1);
+  if (held !== undefined) {
+    const pause = { now: state.now, run: number, on: true, reason: held };
+    events.push(...runPause(state, { type: 'runPause', ...pause }).events);
+  }
   if (overlap === 'replace')
     for (const other of current.toReversed())
       if (!isRunFinal(other.phase) && cancelledFor(other) === undefined)

@@ -43,9 +43,9 @@ function store(state: CellState, id: string, progress: TriggerProgress): void {
 
 /** Combines the copies that a merge has left, and drops what belongs to removed triggers. */
 export function settleProgress(state: CellState): void {
-  const { triggerPauses, triggerProgress } = state.tables;
+  const { triggerHolds, triggerPauses, triggerProgress } = state.tables;
   const ids = triggerIds(state);
-  for (const { rows } of [triggerPauses, triggerProgress])
+  for (const { rows } of [triggerHolds, triggerPauses, triggerProgress])
     for (const id of rows.keys()) if (!ids.has(id)) rows.delete(id);
   settleSeenFiles(state, ids);
   settleWatchers(state, ids);

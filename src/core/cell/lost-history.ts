@@ -1,0 +1,65 @@
+/**
+ * Prepares a state that lacks its latest entries, after a restore or a log recovery. Those entries
+ * may have recorded effects, so only a user can decide whether they may happen again.
+ */
+import type { TriggerHold } from '../../records/automation/trigger.ts';
+import { apply } from './cell.ts';
+import { MERGE_FACTS_LEVEL } from './spec/level.ts';
+import { specOf } from './state/accessors.ts';
+import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/state.ts';
+import { hasEffects, holdTrigger } from './triggers/holds.ts';
+import { triggerValueOf } from './triggers/rows.ts';
+import { decodeStoredRun } from './triggers/stored-run.ts';
+
+const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
+  restore: 'restored from a backup: its effectful modules may have run since',
+  recovery: 'recovered from a damaged log: effectful modules of it may have been executed',
+};
+
+export interface HeldEffects {
+  /** The short IDs of the runs that were paused. */
+  readonly runs: readonly string[];
+  /** The names of the effectful triggers whose runs for earlier times and files start paused. */
+  readonly triggers: readonly string[];
+}
+
+/**
+ * Changes `state` in place. The caller must be its only member.
+ * @param now Wall-clock time in ms.
+ */
+export function holdEffects(
+  state: CellState,
+  cause: TriggerHold['cause'],
+  now: number,
+): HeldEffects {
+  const triggers = new Set<string>();
+  for (const [name, rows] of state.tables.triggers.rows)
+    for (const { id, versions } of rows) {
+      const { on, spec } = triggerValueOf(versions[0]);
+      if (on.schedule.length === 0 && on.files === undefined) continue;
+      // A missed time fires before the leader would raise the level.
+      if (state.level < MERGE_FACTS_LEVEL)
+        apply(state, state.appliedIndex + 1, { type: 'level', now, level: MERGE_FACTS_LEVEL });
+      // A trigger without effects gets a hold too, because a lost edit may be made again.
+      holdTrigger(state, id, { until: now, cause });
+      if (hasEffects(decodeStoredRun(spec))) triggers.add(name);
+    }
+  // Even a module that was still waiting may have run since.
+  const runs = [...state.runs.values()].filter(({ modules }) =>
+    modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
+  );
+  return { runs: pauseRuns(state, runs, reasons[cause], now), triggers: [...triggers].sort() };
+}
+
+/** Pauses those of the runs that are neither finished nor paused, and returns their short IDs. */
+export function pauseRuns(
+  state: CellState,
+  runs: readonly RunRecord[],
+  reason: string,
+  now: number,
+): string[] {
+  const open = runs.filter(({ phase, paused }) => !isRunFinal(phase) && paused === null);
+  for (const { number: run } of open)
+    apply(state, state.appliedIndex + 1, { type: 'runPause', now, run, on: true, reason });
+  return open.map(({ shortId }) => shortId);
+}
