@@ -36,6 +36,7 @@ import { cacheKeysWith } from './executor/node/cache-keys.ts';
 import { imageNamesWith } from './executor/node/image-names.ts';
 import { createExecutor, type ProcessExecutor } from './executor/node/executor.ts';
 import { createBackup } from './backup/create.ts';
+import { isolated, isRehearsalDir, REHEARSAL_TEXT, rotationRefusal } from './backup/rehearsal.ts';
 import { DirectoryBlobStore } from './blobs/directory-store.ts';
 import { MISSING_FILES_EVERY_MS, MissingFiles } from './blobs/missing-files.ts';
 import { NodeBlobs } from './blobs/node-blobs.ts';
@@ -48,7 +49,7 @@ import { listenHttp, type HttpListener } from './http/server/listen.ts';
 import type { CertificateFiles } from './http/tls/certificate-files.ts';
 import { loadNodeCertificate } from './http/tls/node-certificate.ts';
 import { chooseKey } from './key/choose-key.ts';
-import type { ClusterKey } from './key/cluster-key.ts';
+import { CLUSTER_KEY_BYTES, formatKey, pskOf, type ClusterKey } from './key/cluster-key.ts';
 import type { Keyring } from './key/keyring.ts';
 import { newKeyOf } from './key/new-key.ts';
 import { KeyRotator } from './key/rotation.ts';
@@ -130,6 +131,8 @@ interface Basis {
   readonly key: ClusterKey;
   readonly keyring: Keyring;
   readonly dataDir: DataDir;
+  /** Whether `skein restore --rehearse` wrote the data directory. */
+  readonly isRehearsal: boolean;
   readonly identity: NodeKey;
   /** The access policy of the HTTP API. It is undefined if the node serves no HTTP. */
   readonly access: HttpAccess | undefined;
@@ -160,7 +163,7 @@ async function assemble(
   opened: Array<() => unknown>,
 ): Promise<RunningNode> {
   const basis = await settle(options, extras, opened);
-  const { key, keyring, dataDir, access, name } = basis;
+  const { key, keyring, dataDir, access, name, isRehearsal } = basis;
   const { observer } = extras;
   const exit = Promise.withResolvers<NodeExit>();
   const ports = await openPorts(basis, (address) =>
@@ -172,11 +175,13 @@ async function assemble(
   const api = new RuntimeNodeApi(runtime);
   const { self, keys: channel } = transport;
   const demandCell = (): Promise<unknown> => new Promise((done) => runtime.demandCell(done));
-  const rotator = new KeyRotator({ key, keyring, self, channel, api, demandCell, observer });
-  opened.push(() => rotator.stop());
+  const rotator = isRehearsal
+    ? undefined
+    : new KeyRotator({ key, keyring, self, channel, api, demandCell, observer });
+  opened.push(() => rotator?.stop());
   const blobs = new NodeBlobs(runtime.blobs, blobStore, runtime.housekeeper);
   const watches = new Watches(runtime, api.triggers, blobs, join(dataDir.path, 'watches'));
-  runtime.onWatchRevision = (revision) => watches.follow(revision);
+  if (!isRehearsal) runtime.onWatchRevision = (revision) => watches.follow(revision);
   const listen = {
     allowedHosts: [name, ...options.httpAllowHost],
     host: options.httpHost,
@@ -205,7 +210,7 @@ async function assemble(
           readElsewhere: (body) => submissions.read(body),
           check: (body, nodes) => submissions.check(body, nodes),
           compileTrigger: (body) => submissions.compileTrigger(body),
-          joinCommands: () => joinLines(transport, key, options).map(({ text }) => text),
+          joinCommands: () => joinLines(transport, basis).map(({ text }) => text),
           keys: {
             show: () => ({
               key: keyring.key,
@@ -214,6 +219,7 @@ async function assemble(
               addresses: transport.joinAddresses(),
             }),
             rotate: async (request) => {
+              if (rotator === undefined) throw rotationRefusal();
               const rotated = await rotator.rotate(request);
               // A backup that follows the rotation must not need the old key.
               await new Promise((done) => runtime.resealer.reseal(done));
@@ -272,7 +278,7 @@ async function assemble(
     name,
     clusterName: options.clusterName,
     addresses: transport.addresses(),
-    joinLines: joinLines(transport, key, options),
+    joinLines: joinLines(transport, basis),
     httpUrl: http?.url ?? '',
     ...(http?.https === undefined ? {} : { https: http.https }),
     ...(webhooks.url === undefined ? {} : { hookUrl: webhooks.url }),
@@ -308,12 +314,16 @@ async function settle(
   opened: Array<() => unknown>,
 ): Promise<Basis> {
   const { observer } = extras;
-  const elastic = await elasticInit(options);
+  const configured = await elasticInit(options);
   const dataDir = await acquireDataDir(
     options.dataDir === '' ? { isFirstNode: extras.isFirstNode } : { dataDir: options.dataDir },
   );
   opened.push(() => dataDir.release());
-  if (dataDir.slot === undefined && extras.isPrivate !== true) rememberDataDir(dataDir.path);
+  const isRehearsal = isRehearsalDir(dataDir.path);
+  const elastic = isRehearsal ? undefined : configured;
+  // A command that is meant for the real cluster must not find a rehearsal beside it.
+  if (dataDir.slot === undefined && extras.isPrivate !== true && !isRehearsal)
+    rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
     observer.notify({ level: 'warn', event: 'data-dir-open', message });
   const { key, keyring } = chooseKey(dataDir.path, { key: options.key, keyFile: options.keyFile });
@@ -326,6 +336,7 @@ async function settle(
     options.name !== '' ? options.name : `${hostname()}-${identity.nodeId.slice(-NAME_ID_LENGTH)}`;
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
+  if (isRehearsal) troubles.report('rehearsal', REHEARSAL_TEXT);
   const offered = offeredResources(options.slots, options.reserve);
   const { slots, why } = slotsAllowed(offered.slots);
   if (why !== '') troubles.report('slots-limited', why);
@@ -357,7 +368,8 @@ async function settle(
     ...(options.roaming === true && { roaming: true }),
   };
   return {
-    options,
+    options: isRehearsal ? isolated(options) : options,
+    isRehearsal,
     extras,
     key,
     keyring,
@@ -370,7 +382,7 @@ async function settle(
     troubles,
     slots,
     capabilities,
-    traces: traceSettings(process.env, observer),
+    traces: isRehearsal ? undefined : traceSettings(process.env, observer),
     elastic,
     opened,
   };
@@ -387,13 +399,15 @@ async function openPorts(
     clock,
     slots,
     traces,
+    isRehearsal,
     opened,
   }: Basis,
   onClone: (address: string) => void,
 ): Promise<Ports> {
   const transport = await createLibp2pTransport({
     privateKey,
-    psk: key.psk,
+    // A rehearsal needs the real key for its secrets, so its network gets one that nobody has.
+    psk: isRehearsal ? pskOf(formatKey(randomBytes(CLUSTER_KEY_BYTES))) : key.psk,
     clusterName: options.clusterName,
     bootId: randomBytes(8).toString('hex'),
     version: VERSION,
@@ -450,6 +464,7 @@ function createRuntime(
     troubles,
     capabilities,
     elastic,
+    isRehearsal,
   }: Basis,
   { transport, blobStore, executor }: Ports,
   exited: (exit: NodeExit) => void,
@@ -479,8 +494,7 @@ function createRuntime(
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
       leftOutAt: (node) => keyring.leftOutAt(node),
       compressor: zstdCompressor(),
-      notifier: realNotifier,
-      sendWakePacket,
+      ...(!isRehearsal && { notifier: realNotifier, sendWakePacket }),
       toolFinder: new PathToolFinder({
         path: () => process.env['PATH'] ?? '',
         named: options.tools,
@@ -499,6 +513,7 @@ function createRuntime(
     vote: options.vote && options.exitWhenIdleMs === undefined,
     roaming: options.roaming === true,
     takeover: options.takeover,
+    isRehearsal,
     ...(options.notifyStalled && { stallTarget: parseStallTarget(options.notifyStalled) }),
     ...(elastic && { elastic }),
     timing: options.timing,
@@ -546,7 +561,7 @@ interface Parts {
   readonly http: HttpListener | undefined;
   readonly webhooks: Webhooks;
   readonly submissions: SubmissionThreads;
-  readonly rotator: KeyRotator;
+  readonly rotator: KeyRotator | undefined;
   readonly watches: Watches;
   readonly tracer: Tracer | undefined;
   readonly dataDir: DataDir;
@@ -590,7 +605,7 @@ function closeAll(parts: Parts): Promise<void> {
       parts.submissions.close();
       await parts.webhooks.close();
       await parts.http?.close();
-      parts.rotator.stop();
+      parts.rotator?.stop();
       parts.runtime.stop();
       await parts.transport.stopped();
       await new Promise<void>((resolve) => parts.executor.stop(resolve));
@@ -603,7 +618,8 @@ function closeAll(parts: Parts): Promise<void> {
   return under;
 }
 
-function joinLines(transport: Libp2pTransport, key: ClusterKey, options: NodeOptions): JoinLine[] {
+function joinLines(transport: Libp2pTransport, { key, options, isRehearsal }: Basis): JoinLine[] {
+  if (isRehearsal) return [];
   const name = options.clusterName === 'skein' ? '' : ` --cluster-name ${options.clusterName}`;
   return transport.joinAddresses().map((address) => {
     const text = `${programName()} --bootstrap ${address}${name}`;

@@ -144,6 +144,8 @@ export interface NodeRuntimeInit {
    * @default 'two'
    */
   readonly takeover?: Takeover;
+  /** Whether the node rehearses a restore, so that triggers start runs only by hand. */
+  readonly isRehearsal?: boolean;
   readonly timing: Timing;
   /**
    * The registry of node conditions, if it is shared with the ports.

@@ -40,6 +40,8 @@ export type ConditionCode =
   | 'secret-conflict'
   /** The node's cluster key was replaced, and it is waiting for a member with the same key. */
   | 'key-unconfirmed'
+  /** The node's data directory was written by `skein restore --rehearse`. */
+  | 'rehearsal'
   /** The node's clock differs from the majority's. */
   | 'clock-differs'
   /** Other nodes run a version that is incompatible with this one. */

@@ -14,7 +14,7 @@ export interface NodeCondition {
   readonly forMs: number;
 }
 
-const notices = new Set(['off-hours', 'on-battery', 'kept-awake', 'going-to-sleep']);
+const notices = new Set(['off-hours', 'on-battery', 'kept-awake', 'going-to-sleep', 'rehearsal']);
 
 /** Whether a condition is the intended effect of an option, and so does not degrade health. */
 export function isNotice({ code }: { readonly code: string }): boolean {

@@ -85,8 +85,8 @@ function headOf(type: RecordType, size: number): Buffer {
 /** Receives the contents of a backup. They are verified only once `decodeBackup` has returned. */
 export interface BackupVisitor {
   section?(bytes: Uint8Array): void;
-  /** Must consume all of `content`. */
-  blob?(cid: string, size: number, content: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Must consume all of `content`, or return undefined to skip it. */
+  blob?(cid: string, size: number, content: AsyncIterable<Uint8Array>): Promise<void> | undefined;
 }
 
 /**

@@ -18,7 +18,8 @@ import { buffer } from 'node:stream/consumers';
 import { join } from 'node:path';
 import { apply } from '../../core/cell/cell.ts';
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
-import { holdEffects, type HeldEffects } from '../../core/cell/lost-history.ts';
+import { holdEffects, pauseRuns, type HeldEffects } from '../../core/cell/lost-history.ts';
+import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';
 import { fileTriggers } from '../../core/cell/triggers/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
@@ -33,14 +34,15 @@ import { acquireDataDir, type Environment } from '../data-dir/data-dir.ts';
 import { loadNodeKey, NODE_KEY_FILE } from '../key/node-key.ts';
 import { logDirectory } from '../log-directory/directories.ts';
 import { writeLog } from '../log-directory/recover-log.ts';
-import { decodeBackup, type BackupSummary } from './format.ts';
+import { inspectBackup, type Inspected } from './inspect.ts';
+import { markRehearsal, REHEARSAL_FILE } from './rehearsal.ts';
 import { HOST_FILE } from '../data-dir/host-dirs.ts';
 
 /** Everything is written here first. A directory left by an interrupted restore is deleted. */
 const STAGING = 'restoring';
+const REHEARSAL_REASON = 'restored for a rehearsal: the real cluster continues this run';
 
-export interface Restored {
-  readonly summary: BackupSummary;
+export interface Restored extends Inspected {
   readonly held: HeldEffects;
   /** The names of the file triggers that only a node of the original cluster watches. */
   readonly unwatched: readonly string[];
@@ -59,6 +61,7 @@ export async function restoreBackup(
   dataDir: string,
   env: Environment,
   now: number,
+  isRehearsal = false,
 ): Promise<Restored> {
   const existed = existsSync(dataDir);
   const lock = await acquireDataDir({ dataDir, env });
@@ -66,10 +69,11 @@ export async function restoreBackup(
   try {
     refuseContents(dataDir);
     rmSync(staging, { recursive: true, force: true });
-    const restored = await unpack(source, staging, now);
+    const restored = await unpack(source, staging, now, isRehearsal);
+    if (isRehearsal) markRehearsal(staging);
     giveToOwner(dataDir, staging);
     // The log comes last, so that the directory never has runs without their files.
-    for (const name of ['blobs', NODE_KEY_FILE])
+    for (const name of [...(isRehearsal ? [REHEARSAL_FILE] : []), 'blobs', NODE_KEY_FILE])
       renameSync(join(staging, name), join(dataDir, name));
     renameSync(logDirectory(staging), logDirectory(dataDir));
     await syncDirectory(dataDir);
@@ -104,12 +108,13 @@ async function unpack(
   source: AsyncIterable<Uint8Array>,
   directory: string,
   now: number,
+  isRehearsal: boolean,
 ): Promise<Restored> {
   const sections: Uint8Array[] = [];
   const store = new DirectoryBlobStore(join(directory, 'blobs'));
   const small = new SmallFiles(store);
   let damagedFiles = 0;
-  const summary = await decodeBackup(source, {
+  const inspected = await inspectBackup(source, {
     section: (bytes) => void sections.push(bytes),
     blob: async (cid, size, content) => {
       const stored =
@@ -128,13 +133,15 @@ async function unpack(
     agreed: state.appliedIndex,
     absent: [],
     yields: false,
-    level: state.level,
+    // An older version would ignore the mark of a rehearsal, so it must not read the log.
+    level: isRehearsal ? LEVEL : state.level,
   });
   // A takeover allows a session TTL for the old cell's executions to end, and takes no signal or
   // approval until then. A restored cell has no lease to wait out.
   const { divergedCells } = state.lineage;
   for (const [cell, diverged] of divergedCells) if (isSilent(diverged)) divergedCells.delete(cell);
   const held = holdEffects(state, 'restore', now);
+  if (isRehearsal) pauseRuns(state, [...state.runs.values()], REHEARSAL_REASON, now);
   // Requeue the modules that were running, without counting a node loss against them. The
   // sessions of drained nodes are left to expire, because leaving would end the drain.
   const sessions = [...state.sessions.values()].filter(({ nodeId }) => !state.drained.has(nodeId));
@@ -150,7 +157,7 @@ async function unpack(
   const unwatched = fileTriggers(state).flatMap(({ name, files }) =>
     files.labels.length === 0 ? [name] : [],
   );
-  return { summary, held, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
+  return { ...inspected, held, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
 }
 
 /** If root restores into another user's directory, that user must own the restored files. */

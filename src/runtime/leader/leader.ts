@@ -193,6 +193,7 @@ export class Leader {
       heard: (session, addresses) => this.#heard(session, addresses),
     });
     this.scheduler = new Scheduler({
+      isRehearsal: context.init.isRehearsal,
       context,
       nextTime: context.ports.nextTime ?? nextTime,
       state: () => replica.state,

@@ -39,6 +39,7 @@ export class Notifications {
 
   tick(): void {
     const { context, discovery, host, replica } = this.#node;
+    if (context.init.isRehearsal === true) return;
     if (this.#leading?.leader !== host.leader) {
       this.#leading?.delivery.stop();
       this.#leading = host.leader &&

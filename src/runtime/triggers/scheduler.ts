@@ -26,6 +26,8 @@ export type ScheduledFire = Omit<Extract<Command, { type: 'fire' }>, 'now' | 'le
 
 export interface SchedulerInit {
   readonly context: Pick<NodeContext, 'now' | 'note' | 'timing'>;
+  /** A node that rehearses a restore fires no schedule. */
+  readonly isRehearsal?: boolean | undefined;
   readonly nextTime: typeof nextTime;
   state(): CellState;
   /** Returns the wall-clock time that most nodes agree on. */
@@ -71,7 +73,7 @@ export class Scheduler {
 
   tick(): void {
     const state = this.#init.state();
-    if (state.tables.triggers.rows.size === 0) return;
+    if (state.tables.triggers.rows.size === 0 || this.#init.isRehearsal === true) return;
     const wall = this.#init.wall();
     if (state.lineage.divergedCells.size > 0) this.#withdrawUnscheduled(state, wall);
     if (!this.#isClockSettled(state, wall)) return;

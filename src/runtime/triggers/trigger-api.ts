@@ -107,6 +107,15 @@ export class RuntimeTriggerApi implements TriggerApi {
 
   async fire(request: FireRequest): Promise<FireAnswer> {
     const { trigger, version, occasion, spec, file, fileTimes, withheld, by } = request;
+    if (occasion.kind !== 'manual' && this.#runtime.context.init.isRehearsal === true)
+      throw new SkeinError(
+        'REQUEST_INVALID',
+        'this node rehearses a restore, and fires no triggers',
+        {
+          status: 409,
+          hint: 'Start the trigger by hand with `skein trigger run`.',
+        },
+      );
     const encoded = spec === undefined ? '' : encodeRun(spec);
     if (spec !== undefined) await this.#gather(spec);
     const fire: Extract<ClientRequest, { type: 'fire' }> = {

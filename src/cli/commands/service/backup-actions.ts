@@ -4,7 +4,9 @@ import { open, rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { shellQuoteFile } from '../../../core/lib/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import { decodeBackup, type BackupSummary } from '../../../io/backup/format.ts';
+import type { BackupSummary } from '../../../io/backup/format.ts';
+import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
+import type { Restored } from '../../../io/backup/restore.ts';
 import { syncDirectory } from '../../../io/blobs/file-operations.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { clientFor } from '../../command.ts';
@@ -25,6 +27,7 @@ export interface BackupFlags extends EndpointFlags {
 export interface RestoreFlags {
   readonly dataDir?: string;
   readonly check?: boolean;
+  readonly rehearse?: boolean;
 }
 
 export async function backup(io: CliIo, name: string, flags: BackupFlags): Promise<ExitCode> {
@@ -39,9 +42,10 @@ export async function backup(io: CliIo, name: string, flags: BackupFlags): Promi
   const download = () =>
     clientFor(io, flags).download('/api/v1/cluster:backup', { body: {}, signal });
   try {
-    const summary = await save(download, file);
+    const saved = await save(download, file);
+    const { summary } = saved;
     printOne(io, flags.output, { file, ...summary }, file, () => `Saved ${contents(summary)}.`);
-    return warn(io, summary);
+    return warn(io, saved);
   } catch (error) {
     if (signal.aborted) return exitCodes.interrupted;
     if (isSkeinError(error) && error.data['status'] === 404)
@@ -56,7 +60,7 @@ export async function backup(io: CliIo, name: string, flags: BackupFlags): Promi
 async function save(
   download: () => Promise<AsyncIterable<Uint8Array>>,
   file: string,
-): Promise<BackupSummary> {
+): Promise<Inspected> {
   const partial = `${file}.${process.pid}.partial`;
   const handle = await open(partial, 'wx', 0o600);
   async function* written(): AsyncGenerator<Uint8Array> {
@@ -66,12 +70,12 @@ async function save(
     }
   }
   try {
-    const summary = await decodeBackup(written());
+    const inspected = await inspectBackup(written());
     await handle.sync();
     await handle.close();
     await rename(partial, file);
     await syncDirectory(dirname(file));
-    return summary;
+    return inspected;
   } finally {
     await handle.close();
     await rm(partial, { force: true });
@@ -81,25 +85,53 @@ async function save(
 export async function restore(io: CliIo, name: string, flags: RestoreFlags): Promise<ExitCode> {
   const file = resolve(io.cwd, name);
   if (flags.check === true) {
-    const summary = await decodeBackup(read(file));
-    line(io.stdout, `The backup of ${summary.createdAt} is intact: ${contents(summary)}.`);
-    warn(io, summary);
+    const inspected = await inspectBackup(read(file));
+    const { summary, incompleteTriggers = [] } = inspected;
+    const verdict =
+      incompleteTriggers.length > 0 ? 'is readable, but lacks files of triggers' : 'is intact';
+    line(io.stdout, `The backup of ${summary.createdAt} ${verdict}: ${contents(summary)}.`);
+    warn(io, inspected);
     return exitCodes.ok;
   }
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');
-  const { summary, held, unwatched, damagedFiles, keyIds } = await restoreBackup(
-    read(file),
-    dataDir,
-    io.env,
-    io.now(),
-  ).catch((error: unknown) => {
-    throw fileError(error, `Cannot restore into ${dataDir}`);
-  });
+  const isRehearsal = flags.rehearse === true;
+  const restored = await restoreBackup(read(file), dataDir, io.env, io.now(), isRehearsal).catch(
+    (error: unknown) => {
+      throw fileError(error, `Cannot restore into ${dataDir}`);
+    },
+  );
+  const { summary, damagedFiles, keyIds } = restored;
   line(io.stdout, `Restored the backup of ${summary.createdAt}: ${contents(summary)}.`);
-  warn(io, summary);
+  warn(io, restored);
   if (damagedFiles > 0)
     line(io.stderr, `Files that were damaged before the backup, and are lost: ${damagedFiles}`);
+  if (isRehearsal)
+    line(
+      io.stdout,
+      'This is a rehearsal: the node fires no triggers, sends no notifications and connects to no other node. Unfinished runs are paused.',
+    );
+  else printHeld(io, restored);
+  const options = [
+    ...(flags.dataDir === undefined ? [] : [` --data-dir ${shellQuoteFile(dataDir)}`]),
+    ...(summary.clusterName === 'skein' ? [] : [` --cluster-name ${summary.clusterName}`]),
+  ];
+  if (keyIds.length > 0)
+    line(
+      io.stdout,
+      `Its secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Give it to the node in SKEIN_KEY or --key-file.`,
+    );
+  line(io.stdout, `Start the node with: skein${options.join('')}`);
+  line(
+    io.stdout,
+    isRehearsal
+      ? `Give other commands --data-dir ${shellQuoteFile(dataDir)}, and delete that directory afterwards.`
+      : 'Then forget the original nodes that will not return: skein node remove NODE',
+  );
+  return exitCodes.ok;
+}
+
+function printHeld(io: CliIo, { held, unwatched }: Restored): void {
   for (const id of held.runs)
     line(
       io.stdout,
@@ -115,18 +147,6 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
       io.stdout,
       `Trigger ${trigger} watches a directory on one of the original nodes. To watch it on another, run there: skein trigger add FILE`,
     );
-  const options = [
-    ...(flags.dataDir === undefined ? [] : [` --data-dir ${shellQuoteFile(dataDir)}`]),
-    ...(summary.clusterName === 'skein' ? [] : [` --cluster-name ${summary.clusterName}`]),
-  ];
-  if (keyIds.length > 0)
-    line(
-      io.stdout,
-      `Its secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Give it to the node in SKEIN_KEY or --key-file.`,
-    );
-  line(io.stdout, `Start the node with: skein${options.join('')}`);
-  line(io.stdout, 'Then forget the original nodes that will not return: skein node remove NODE');
-  return exitCodes.ok;
 }
 
 async function* read(file: string): AsyncGenerator<Uint8Array> {
@@ -144,7 +164,8 @@ function contents({ runs, files, bytes }: BackupSummary): string {
 }
 
 /** Reports what the backup lacks. Returns a failure if a later backup could be more complete. */
-function warn(io: CliIo, { stale, missingFiles, unreachableNodes }: BackupSummary): ExitCode {
+function warn(io: CliIo, { summary, incompleteTriggers }: Inspected): ExitCode {
+  const { stale, missingFiles, unreachableNodes } = summary;
   const mayExist = missingFiles > 0 && unreachableNodes.length > 0;
   if (stale)
     line(io.stderr, 'The node had no quorum, so the backup may lack the most recent changes.');
@@ -152,8 +173,18 @@ function warn(io: CliIo, { stale, missingFiles, unreachableNodes }: BackupSummar
     const why = mayExist
       ? `They may be on the unreachable nodes: ${unreachableNodes.join(', ')}`
       : 'They have expired, or no node has them';
-    line(io.stderr, `Files of runs that are not in the backup: ${missingFiles}. ${why}.`);
+    line(io.stderr, `Files that are not in the backup: ${missingFiles}. ${why}.`);
   }
+  if (incompleteTriggers === undefined)
+    line(
+      io.stderr,
+      `This version cannot read the state that Skein ${summary.version} saved, so the files of triggers were not checked.`,
+    );
+  for (const trigger of incompleteTriggers ?? [])
+    line(
+      io.stderr,
+      `The backup lacks files of trigger ${trigger}. After a restore, its runs fail until you add it again: skein trigger add FILE`,
+    );
   return stale || mayExist ? exitCodes.runFailed : exitCodes.ok;
 }
 

@@ -13,7 +13,7 @@ export const addBackup: AddCommand = (program, context) => {
       .document({
         summary: 'Write a backup of a running cluster',
         details: [
-          'The backup contains all runs and tables, and the artifacts and logs of those runs, whichever node stores them. It does not contain the cluster key, the configuration or dependency caches.',
+          'The backup contains all runs and tables, the artifacts and logs of those runs and the files of triggers, whichever node stores them. It does not contain the cluster key, the configuration or dependency caches.',
           'The exit code is 1 if the backup was saved but may be incomplete, because nodes were unreachable.',
         ],
         arguments: { file: 'The file to write, which only you can read' },
@@ -32,16 +32,18 @@ export const addBackup: AddCommand = (program, context) => {
       summary: 'Rebuild a cluster from a backup, in an empty data directory',
       details: [
         'Start a node on the directory afterwards. It leads a cluster with the runs, tables and files of the backup, and other nodes can join it.',
-        'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup.',
+        'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup. So are the effectful runs that triggers start for times and files from before the restore.',
       ],
       arguments: { file: 'A file that `skein backup` wrote' },
       examples: [
         ['Restore a cluster on a new host', 'skein restore cluster.backup'],
+        ['Rehearse a restore', 'skein restore --rehearse --data-dir rehearsal cluster.backup'],
         ['Verify a backup', 'skein restore --check cluster.backup'],
       ],
     })
     .option('--data-dir <dir>', `Use this data directory (${DATA_DIR_DEFAULT})`)
     .option('--check', 'Verify the file and change nothing')
+    .option('--rehearse', 'Restore an isolated node that fires no triggers and notifies nobody')
     .action(
       action(context, async (file: string, flags: RestoreFlags) =>
         (await actions()).restore(context.io, file, flags),
