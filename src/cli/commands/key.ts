@@ -51,6 +51,7 @@ export const addKey: AddCommand = (program, context) => {
         summary: 'Set a new cluster key without stopping the cluster',
         details: [
           'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
+          'The secrets in earlier backups still need the old key, so it is kept in a file that the command names.',
         ],
         examples: [
           ['Change the key on all nodes', 'skein key rotate'],
@@ -205,10 +206,15 @@ async function rotate(io: CliIo, flags: RotateFlags): Promise<ExitCode> {
     body: { force: flags.force === true },
     requestKey: flags.requestKey,
   });
-  const { nodeCount, leftOut, unconfirmed, staleSources } = result;
+  const { nodeCount, leftOut, unconfirmed, staleSources, oldKey } = result;
+  const kept =
+    oldKey === undefined
+      ? 'keyring.json in the data directory'
+      : `${oldKey.file} on ${oldKey.node}`;
   printOne(io, flags.output, result, result.fingerprint, () =>
     [
       `Rotated the cluster key on ${nodeCount} ${nodeCount === 1 ? 'node' : 'nodes'}. \`${programName()} key show\` prints the new key.`,
+      `The secrets in earlier backups need the old key. It is kept in ${kept}; save that file for as long as you keep them.`,
       ...leftOut.map(
         (node) => `${node} did not get the new key, and must join again (\`skein invite\`).`,
       ),

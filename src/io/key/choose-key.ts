@@ -11,6 +11,7 @@ import { programName } from '../program-name.ts';
 import { clearAcceptedKey, isKeyAccepted } from './accepted-key.ts';
 import { loadClusterKey, pskOf, type ClusterKey, type ClusterKeyInit } from './cluster-key.ts';
 import { Keyring } from './keyring.ts';
+import { readRetiredKeys } from './retired-keys.ts';
 
 export interface ChosenKey {
   /** The key to use. Its `source` and `path` describe the key that the node was given. */
@@ -42,6 +43,7 @@ export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
     if (keyring.key === given.text) {
       keyring.setKeyFile(given.path);
       useAcceptance(keyring);
+      if (existsSync(logDirectory(dataDir))) keyring.addEarlier(readRetiredKeys(given.path));
     }
     const warnings = [...given.warnings, ...notes];
     return { key: { ...given, text: keyring.key, psk: pskOf(keyring.key), warnings }, keyring };

@@ -91,6 +91,10 @@ export class Keyring {
     return keyring;
   }
 
+  get path(): string {
+    return join(this.dataDir, KEYRING_FILE);
+  }
+
   /** The current key as text. Secret. */
   get key(): string {
     return this.#state.key;
@@ -136,6 +140,18 @@ export class Keyring {
   leftOutAt(name: string): number | undefined {
     return this.#state.earlier.findLast(({ rotation }) => rotation?.leftOut.includes(name))
       ?.rotation?.leftOutAt;
+  }
+
+  /** Returns the key that a finished rotation replaced. Secret. */
+  retiredBy(requestKey: string): string | undefined {
+    return this.#state.earlier.find(({ rotation }) => rotation?.requestKey === requestKey)?.key;
+  }
+
+  /** Adds keys with which the data of a restored backup may be encrypted. */
+  addEarlier(keys: readonly string[]): void {
+    const known = new Set([this.key, ...this.earlierKeys]);
+    const added = keys.filter((key) => !known.has(key)).map((key) => ({ key }));
+    if (added.length > 0) this.#update({ earlier: [...added, ...this.#state.earlier] });
   }
 
   setKeyFile(keyFile: string): void {
@@ -197,7 +213,7 @@ export class Keyring {
 
   #update(change: Partial<KeyringState>): void {
     const state = { ...this.#state, ...change };
-    replaceSecretFile(join(this.dataDir, KEYRING_FILE), JSON.stringify(state));
+    replaceSecretFile(this.path, JSON.stringify(state));
     this.#state = state;
   }
 }

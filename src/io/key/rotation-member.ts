@@ -17,6 +17,7 @@ import {
   type RotationAnswer,
   type RotationRequest,
 } from './rotation-messages.ts';
+import { retiredKeyFile } from './retired-keys.ts';
 import { replaceSecretFile } from './secret-file.ts';
 
 const POLL_EVERY_MS = 1000;
@@ -118,7 +119,7 @@ export class RotationMember {
     this.#keyring.commit(rotation);
     this.#admitKeys();
     channel.disconnectAllBut(rotation.nodes);
-    this.#staleSource = this.#updateKeyFile();
+    this.#staleSource = this.#updateKeyFile(old);
     observer.notify({
       level: 'info',
       event: 'key-rotated',
@@ -141,12 +142,15 @@ export class RotationMember {
   }
 
   /**
-   * Writes the current key to the key file, if that holds a key that was rotated out.
+   * Saves the old key beside the key file. Then writes the current key to the key file, if that
+   * holds a key that was rotated out.
    * @returns The variable or file that still holds such a key, or ''.
    */
-  #updateKeyFile(): string {
+  #updateKeyFile(old: string): string {
     const { path } = this.#init.key;
     if (path === '') return 'SKEIN_KEY';
+    const retired = retiredKeyFile(path, old);
+    this.#tryTo(`keep the old key in ${retired}`, () => replaceSecretFile(retired, old));
     const isDone = this.#tryTo(`write the new key to ${path}`, () => {
       if (this.#keyring.wasRotatedOut(readFileSync(path, 'utf8').trim()))
         replaceSecretFile(realpathSync(path), this.#keyring.key);

@@ -9,6 +9,7 @@ import { SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { CLUSTER_KEY_BYTES, fingerprintOf, formatKey } from './cluster-key.ts';
 import type { Rotation } from './keyring.ts';
+import { whereRetired } from './retired-keys.ts';
 import { RotationMember, type RotationMemberInit } from './rotation-member.ts';
 import type { RotationAnswer, RotationRequest } from './rotation-messages.ts';
 
@@ -26,6 +27,7 @@ export interface RotationResult {
   readonly leftOut: string[];
   readonly unconfirmed: string[];
   readonly staleSources: { readonly node: string; readonly source: string }[];
+  readonly oldKey: { readonly node: string; readonly file: string };
 }
 
 export interface KeyRotatorInit extends RotationMemberInit {
@@ -66,7 +68,8 @@ export class KeyRotator {
     if (outcome !== undefined) {
       const { nodeCount, leftOut } = outcome;
       const fingerprint = fingerprintOf(keyring.key);
-      return { fingerprint, nodeCount, leftOut, unconfirmed: [], staleSources: [] };
+      const oldKey = this.#oldKey(requestKey);
+      return { fingerprint, nodeCount, leftOut, unconfirmed: [], staleSources: [], oldKey };
     }
     if (this.#active !== undefined) throw refusal('another rotation is in progress');
     this.#active = { requestKey, result: this.#rotate(force, requestKey) };
@@ -114,6 +117,16 @@ export class KeyRotator {
           ? []
           : [{ node, source: answer.staleSource }],
       ),
+      oldKey: this.#oldKey(requestKey),
+    };
+  }
+
+  /** Returns where this node keeps the key that a finished rotation replaced. */
+  #oldKey(requestKey: string): RotationResult['oldKey'] {
+    const { api, key, keyring, self } = this.#init;
+    return {
+      node: api.nodes().find(({ nodeId }) => nodeId === self)?.name ?? self,
+      file: whereRetired(keyring, key.path, keyring.retiredBy(requestKey)!),
     };
   }
 

@@ -32,6 +32,10 @@ const rotationSchema = z
     staleSources: z
       .array(z.object({ node: z.string(), source: z.string() }))
       .describe('The variables and key files that still hold the old key, which is ignored'),
+    oldKey: z
+      .object({ node: z.string(), file: z.string() })
+      .exactOptional()
+      .describe('Where the old key is kept, which the secrets in earlier backups need'),
   })
   .meta({ id: 'KeyRotation' });
 

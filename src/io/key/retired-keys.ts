@@ -1,0 +1,42 @@
+/**
+ * Keeps each key that a rotation retires beside the key file, because the secrets in earlier
+ * backups need it. The keyring has it too, but is lost with the data directory.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { fingerprintOf } from './cluster-key.ts';
+import type { Keyring } from './keyring.ts';
+
+const INFIX = '.retired-';
+
+export function retiredKeyFile(keyFile: string, key: string): string {
+  return `${keyFile}${INFIX}${fingerprintOf(key)}`;
+}
+
+/** Returns the file that holds a retired key. `keyFile` is '' for a node that uses SKEIN_KEY. */
+export function whereRetired(keyring: Keyring, keyFile: string, key: string): string {
+  const path = retiredKeyFile(keyFile, key);
+  return keyFile !== '' && existsSync(path) ? path : keyring.path;
+}
+
+/** Returns the retired keys beside a key file. Unreadable and damaged files are skipped. Secret. */
+export function readRetiredKeys(keyFile: string): string[] {
+  if (keyFile === '') return [];
+  const directory = dirname(keyFile);
+  return orNone(() => readdirSync(directory))
+    .filter((name) => name.startsWith(basename(keyFile) + INFIX))
+    .flatMap((name) =>
+      orNone(() => [readFileSync(join(directory, name), 'utf8').trim()]).filter(
+        (key) => /^[\w-]{43}$/.test(key) && name.endsWith(fingerprintOf(key)),
+      ),
+    );
+}
+
+/** A node starts without these keys, and `skein secret list` shows what it then cannot read. */
+function orNone(read: () => string[]): string[] {
+  try {
+    return read();
+  } catch {
+    return [];
+  }
+}
