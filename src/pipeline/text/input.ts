@@ -262,10 +262,10 @@ class YamlReader {
 
   /** Detects an unusual space character in a key or value that starts its line. */
   #oddSpace(at: number): YamlMistake | undefined {
-    const line = this.#text.lastIndexOf('\n', at - 1) + 1;
-    return /^[ \t]*(?:- +)*$/.test(this.#text.slice(line, at))
-      ? oddSpaceAt(this.#text, at)
-      : undefined;
+    // Look back only over the indentation, because one line can have many thousands of values.
+    const startsLine = /(?<=(?:^|\n)[ \t]*(?:- +)*)/y;
+    startsLine.lastIndex = at;
+    return startsLine.test(this.#text) ? oddSpaceAt(this.#text, at) : undefined;
   }
 
   /**

@@ -266,7 +266,7 @@ function* checkAll(spec: RunSpec, slice: Slice): Generator<undefined, Children> 
   }
   if (spec.modules.filter(({ wait }) => wait !== undefined).length > WAITS_PER_RUN_MAX)
     throw new Problem(
-      'LIMIT_EXCEEDED',
+      'PIPELINE_INVALID',
       `a run may have at most ${WAITS_PER_RUN_MAX} modules with \`wait\``,
     );
   const clash = itemNameProblem(spec.modules);

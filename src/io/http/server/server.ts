@@ -59,6 +59,7 @@ import type { HttpWorkersApi } from '../../../runtime/http-workers/api.ts';
 import { workerRoutes } from '../workers/routes.ts';
 import { acceptJsonAs } from './json-body.ts';
 import { secretRoutes } from '../automation/secrets.ts';
+import { bodyError } from './body-errors.ts';
 
 export interface HttpInit extends NodeControls {
   readonly api: NodeApi;
@@ -372,7 +373,7 @@ export function answerProblems(
     const unknownHost = error instanceof SkeinError && error.data['unknownHost'];
     if (typeof unknownHost === 'string' && wantsPage(request.headers))
       return sendHostPage(reply, unknownHost);
-    const problem = problemOf(error);
+    const problem = problemOf(bodyError(error, request) ?? error);
     if (problem.status >= 500 && problem.code === undefined) {
       observer.notify({
         level: 'error',
