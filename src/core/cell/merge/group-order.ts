@@ -7,7 +7,7 @@
 import { mutant } from '../../lib/mutants.ts';
 import { hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
-import { groupKeyOf, sortGroup } from '../state/groups.ts';
+import { firstOf, groupKeyOf, sortGroup } from '../state/groups.ts';
 import { originOf, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
@@ -27,7 +27,7 @@ export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent
   const { group } = run;
   if (group === null || mutant(state.hooks, 'imported-run-goes-last')) return;
   const others = [...group.runs].filter((other) => other !== run);
-  const place = others.findIndex((other) => !holdsTurn(other) && isOlder(state, run, other));
+  const place = others.findIndex((other) => !holdsTurn(state, other) && isOlder(state, run, other));
   if (place === -1) return;
   for (const [position, one] of others.toSpliced(place, 0, run).entries())
     editRun(state, one).turn = position + 1;
@@ -60,7 +60,8 @@ function cancelIfOvertaken(
   events: CellEvent[],
 ): void {
   if (!isWanted(run) || state.held.has(run.number)) return;
-  if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(by)) return;
+  if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(state, by))
+    return;
   const names = { run: by.shortId, group: by.spec.concurrency!.group };
   const seconds = Math.round((by.submittedAt - run.submittedAt) / 1000);
   const reason = isOrderDoubtful(state, run, by)
@@ -73,14 +74,14 @@ function cancelIfOvertaken(
  * Whether a run may already have changed something. Any succeeded module may have published
  * something, even if it is not marked `effectful`.
  */
-function hasProgress(run: RunRecord): boolean {
+function hasProgress(state: CellState, run: RunRecord): boolean {
   if (run.startedAt === 0) return false;
   if (countOf(run, 'succeeded') > 0 || run.deferred !== null) return true;
-  return holdsTurn(run) || hasEffects(run);
+  return holdsTurn(state, run) || hasEffects(run);
 }
 
-function holdsTurn(run: RunRecord): boolean {
-  return run.startedAt !== 0 && run.group?.runs.values().next().value === run;
+function holdsTurn(state: CellState, run: RunRecord): boolean {
+  return run.startedAt !== 0 && run.group !== null && firstOf(state, run.group) === run;
 }
 
 /**

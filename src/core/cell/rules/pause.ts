@@ -18,6 +18,8 @@ import { encodeValue } from '../tables/values.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { factsChanged, factValue, pauseOfRun } from '../state/requests/facts.ts';
+import { lastTurn, sortGroup } from '../state/groups.ts';
+import { isHeldByRestore } from '../state/trigger-runs.ts';
 
 /** Pauses or resumes a run. If the run is paused several times, the first reason is kept. */
 export function runPause(
@@ -85,6 +87,11 @@ export function setPaused(state: CellState, run: RunRecord, pause: Pause | null)
   const on = pause !== null;
   const wasOn = run.paused !== null;
   const writable = editRun(state, run);
+  if (run.group !== null && isHeldByRestore(state, run)) {
+    // Later runs of its concurrency group have passed it, and one of them may be in progress.
+    writable.turn = lastTurn(state, run) + 1;
+    sortGroup(run.group);
+  }
   writable.paused = pause;
   if (on === wasOn) return [];
   writable.phase = on ? 'paused' : run.startedAt === 0 ? 'queued' : 'running';

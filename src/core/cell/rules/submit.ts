@@ -9,7 +9,7 @@ import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
-import { joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
+import { firstOf, joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
 import { touchPipeline } from '../state/duration-history.ts';
 import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';
@@ -38,6 +38,7 @@ import { indexRun, runsOfKey } from '../state/requests/duplicates.ts';
 import { hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from '../merge/duplicates.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
+import { isHeldByRestore } from '../state/trigger-runs.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -128,11 +129,13 @@ function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefine
 /**
  * Adds a prepared run to the state. The run's number is the index of this log entry. The key of a
  * refused request may be used again.
+ * @param replaces Whether the run cancels those that it replaces in its concurrency group.
  */
 export function submit(
   state: CellState,
   { type, requestKey, legacyKeys, by }: Submit | SubmitPart | Rerun,
   prepared: PreparedRun | undefined,
+  replaces = true,
 ): Applied {
   const stored = answerForKey(state, requestKey);
   if (stored !== undefined) return refused(stored);
@@ -194,7 +197,7 @@ export function submit(
     ...takenOver(state, run),
   ];
   joinGroup(state, run);
-  replaceOthers(state, run, events);
+  if (replaces) replaceOthers(state, run, events);
   expandFirst(state, run, events);
   // An interrupted merge may have brought a cancel or a pause without its run.
   const isKnown = hasFacts(state, requestKey) || runsOfKey(state, requestKey).length > 1;
@@ -211,7 +214,7 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
   const { concurrency } = run.spec;
   if (concurrency === undefined || run.group === null) return;
   const { group: name, cancelInProgress, queue } = concurrency;
-  const [holder = run] = run.group.runs;
+  const holder = firstOf(state, run.group) ?? run;
   const names = { run: run.shortId, group: name };
   const approval = cancelInProgress ? undefined : openWaitsOf(holder).find(isApproval);
   const reason =
@@ -219,7 +222,7 @@ function replaceOthers(state: CellState, run: RunRecord, events: CellEvent[]): v
       ? sentence('replacedBehindApproval', { ...names, holder: holder.shortId })
       : sentence('replaced', names);
   for (const other of [...run.group.runs].toReversed()) {
-    if (other === run) continue;
+    if (other === run || isHeldByRestore(state, other)) continue;
     const waits = waitsForTurn(state, other);
     const isCancelled = other.flow?.ending?.cancelled === true;
     if (waits && queue === 'single' && approval !== undefined)

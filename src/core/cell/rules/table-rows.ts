@@ -149,7 +149,14 @@ const views: Partial<Record<TableName, View>> = {
   },
 };
 
-const LEVEL_6_TABLES = ['epochs', 'runCancels', 'runPauses', 'removedRuns', 'triggerWithdrawals'];
+const LEVEL_6_TABLES = [
+  'epochs',
+  'runCancels',
+  'runPauses',
+  'removedRuns',
+  'triggerWithdrawals',
+  'triggerHolds',
+];
 
 /** No command writes the tables that nodes of level 5 do not know. */
 function isWritable(name: string): name is TableName {

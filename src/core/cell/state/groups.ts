@@ -9,6 +9,7 @@ import { mutant } from '../../lib/mutants.ts';
 import { ownKey } from '../spec/policy.ts';
 import type { CellState, RunRecord, Permit, Group } from './state.ts';
 import type { CellEvent, Concurrency } from '../spec/types.ts';
+import { isHeldByRestore } from './trigger-runs.ts';
 
 /** The run that another run of the same group is waiting for. */
 export interface Ahead {
@@ -56,7 +57,7 @@ export function lastTurn({ groups }: CellState, { spec: { concurrency } }: RunRe
 export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { group } = run;
   if (group === null) return;
-  const hadItsTurn = firstOf(group) === run;
+  const hadItsTurn = firstOf(state, group) === run;
   group.runs.delete(run);
   (run as { group: Group | null }).group = null;
   if (group.runs.size === 0) state.groups.delete(group.key);
@@ -64,12 +65,15 @@ export function leaveGroup(state: CellState, run: RunRecord, events: CellEvent[]
 }
 
 /** Counts the runs that are waiting in a group. */
-export function waitingIn({ groups }: CellState, { group }: Concurrency): number {
-  return Math.max(0, (groups.get(groupKeyOf(group))?.runs.size ?? 0) - 1);
+export function waitingIn(state: CellState, { group }: Concurrency): number {
+  const runs = [...(state.groups.get(groupKeyOf(group))?.runs ?? [])];
+  return Math.max(0, runs.filter((run) => !isHeldByRestore(state, run)).length - 1);
 }
 
-function firstOf({ runs }: Group): RunRecord | undefined {
-  return runs.values().next().value;
+/** Returns the run whose turn it is. A run that a restore holds lets the others pass. */
+export function firstOf(state: CellState, { runs }: Group): RunRecord | undefined {
+  for (const run of runs) if (!isHeldByRestore(state, run)) return run;
+  return undefined;
 }
 
 /**
@@ -78,7 +82,7 @@ function firstOf({ runs }: Group): RunRecord | undefined {
  */
 export function aheadOf(state: CellState, { group, number }: RunRecord): Ahead | undefined {
   if (group === null || mutant(state.hooks, 'group-ignored')) return undefined;
-  const first = firstOf(group);
+  const first = firstOf(state, group);
   if (first !== undefined && first.number !== number) return { run: first.number };
   for (const seat of state.permits.get(group.key)?.values() ?? [])
     if (seat.run !== number) return { run: seat.run, seat };
@@ -100,7 +104,7 @@ export function waitsForTurn(state: CellState, run: RunRecord): boolean {
  */
 export function announceTurn(state: CellState, key: string, events: CellEvent[]): void {
   const group = state.groups.get(key);
-  const next = group === undefined ? undefined : firstOf(group);
+  const next = group === undefined ? undefined : firstOf(state, group);
   // Skip a run that has already started, unless it is shared with another cell. A run that started
   // in the other cell may have been waiting in this one.
   if (next === undefined || (next.startedAt !== 0 && !next.shared)) return;

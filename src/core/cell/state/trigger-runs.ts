@@ -28,7 +28,7 @@ export function triggerIdOf({ requestKey, spec }: RunRecord): string {
  * Whether a run was created paused after a restore (`triggers/holds.ts`), and has not been resumed.
  * It may be a repetition, so no other run waits for it.
  */
-function isHeldByRestore(state: CellState, run: RunRecord): boolean {
+export function isHeldByRestore(state: CellState, run: RunRecord): boolean {
   return (
     run.paused?.at === run.submittedAt &&
     run.startedAt === 0 &&

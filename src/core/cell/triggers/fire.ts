@@ -240,6 +240,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     state,
     { type: 'submit', now: state.now, ...request },
     Object.assign(run, { shared }),
+    held === undefined,
   );
   if (reply.type === 'error') {
     setOrigins(state, number, []);
