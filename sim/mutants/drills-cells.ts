@@ -36,6 +36,7 @@ import { idleCluster } from '../scenarios/idle-cluster.ts';
 import { offlineListed } from '../scenarios/offline-listed.ts';
 import { schedulesApart } from '../scenarios/schedules-apart.ts';
 import { triggerEditsRace } from '../scenarios/trigger-edits-race.ts';
+import { restoredTriggers } from '../scenarios/restored-triggers.ts';
 import { filesApart } from '../scenarios/files-apart.ts';
 import { imagesApart } from '../scenarios/images-apart.ts';
 import { rowsWithoutRuns } from '../scenarios/rows-without-runs.ts';
@@ -113,6 +114,7 @@ export const cellDrills = {
   gpusApart,
   rowsWithoutRuns,
   filesApart,
+  restoredTriggers,
   imagesApart,
   schedulesApart,
   triggerEditsRace,

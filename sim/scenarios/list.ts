@@ -48,6 +48,7 @@ import { idleCluster } from './idle-cluster.ts';
 import { offlineListed } from './offline-listed.ts';
 import { schedulesApart } from './schedules-apart.ts';
 import { triggerEditsRace } from './trigger-edits-race.ts';
+import { restoredTriggers } from './restored-triggers.ts';
 import { filesApart } from './files-apart.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
 import { cancelResent } from './cancel-resent.ts';
@@ -162,6 +163,7 @@ export const scenarios: readonly Scenario[] = [
   replacedApart,
   rowsWithoutRuns,
   filesApart,
+  restoredTriggers,
   imagesApart,
   schedulesApart,
   triggerEditsRace,
