@@ -43,7 +43,7 @@ scenario('key rotation', { size: 2, profile: 'default' }, async (cluster, step) 
     assert.equal(code, 0, stderr);
     assert.match(
       stdout,
-      /^Rotated the cluster key on 3 nodes.*\nn2 still has .* in SKEIN_KEY.*\n$/,
+      /^Rotated the cluster key on 3 nodes.*\n.*earlier backups need the old key.*\nn2 still has .* in SKEIN_KEY.*\n$/,
     );
     await cluster.check();
     const key = await keyOf(cluster, 'n0');

@@ -33,6 +33,7 @@ function restored(
   bed.wall += 40 * MINUTE;
   const { state } = bed.cell;
   const { triggers } = holdEffects(state, cause, bed.wall);
+  bed.cell.index = state.appliedIndex;
   const { id: row, version } = bed.view();
   const offer = (fileTimes?: FileTimes): RunRecord => {
     const reply = bed.cell.apply({

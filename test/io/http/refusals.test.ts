@@ -4,6 +4,7 @@ import test from 'node:test';
 import { Problems } from '../../../src/pipeline/text/problems.ts';
 import { readText } from '../../../src/pipeline/text/input.ts';
 import { accessCluster, OWNER } from './access-cluster.ts';
+import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 
 function poster() {
   const call = accessCluster('refusals', 1).servers[0]!;
@@ -17,7 +18,6 @@ test('deeply nested JSON is a client error, unless the route ignores it', async 
     const deep = `{"a":${'['.repeat(depth)}${']'.repeat(depth)}}`;
     for (const [path, payload] of [
       ['/jobs', `{"scenario":"x","parameters":${deep}}`],
-      ['/api/v1/runs', `{"pipeline":"modules: {a: {run: x}}","params":${deep}}`],
       ['/api/v1/runs', `{"spec":{"name":"x","modules":[],"params":${deep}}}`],
     ] as const) {
       const { statusCode, body } = await post(path, payload);
@@ -38,8 +38,9 @@ test('a body that is too large is told the limit', async () => {
 
 test('a run with too many waits is not told to retry', async () => {
   const modules = Array.from({ length: 257 }, (_, at) => `  m${at}: { wait: { event: go } }\n`);
-  const pipeline = `modules:\n${modules.join('')}`;
-  const { statusCode, body } = await poster()('/api/v1/runs', JSON.stringify({ pipeline }));
+  const compile = compileTextWith(undefined);
+  const spec = await compile(`modules:\n${modules.join('')}`, 'waits.yaml', {});
+  const { statusCode, body } = await poster()('/api/v1/runs', JSON.stringify({ spec }));
   assert.equal(statusCode, 422, body);
   assert.match(body, /at most 256 modules/);
 });

@@ -47,6 +47,7 @@
  *    - Runs record the `tokenId` that submitted them, and assignments have a `submitter`.
  *    - Nodes may be `roaming`, and a successor records its `earlierLeader`.
  *    - Runs have a `cancelCode`, and there are the tables `runCancels` and `runPauses`.
+ *    - The table `triggerHolds` and the `fileTimes` of `fire` hold effects after a restore.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.
  *    - Image lookups name an architecture, and report a kind of error and a registry digest.
