@@ -4,6 +4,7 @@ import test from 'node:test';
 import { Problems } from '../../../src/pipeline/text/problems.ts';
 import { readText } from '../../../src/pipeline/text/input.ts';
 import { accessCluster, OWNER } from './access-cluster.ts';
+import { sharedBlobs } from '../../support/node-blobs.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';
 
 function poster() {
@@ -38,7 +39,7 @@ test('a body that is too large is told the limit', async () => {
 
 test('a run with too many waits is not told to retry', async () => {
   const modules = Array.from({ length: 257 }, (_, at) => `  m${at}: { wait: { event: go } }\n`);
-  const compile = compileTextWith(undefined);
+  const compile = compileTextWith(sharedBlobs());
   const spec = await compile(`modules:\n${modules.join('')}`, 'waits.yaml', {});
   const { statusCode, body } = await poster()('/api/v1/runs', JSON.stringify({ spec }));
   assert.equal(statusCode, 422, body);

@@ -68,11 +68,15 @@ export function queuedBehind(state: CellState, run: RunRecord): RunRecord | unde
   if (known !== undefined && blocks(known) && state.runs.get(known.number) === known) return known;
   const id = triggerIdOf(run);
   if (id === '' || mutant(state.hooks, 'trigger-queue-ignored')) return undefined;
+  // With `overlap: skip`, a run that has passed a held one does not wait for it after its resume.
+  const hasHold = state.tables.triggerHolds.rows.has(id);
   // A concurrency group orders its own runs. After a merge, a second order could contradict it.
   const ahead = liveRunsOf(state, id).findLast(
     (other) =>
       blocks(other) &&
-      (other.number < run.number || other.startedAt !== 0) &&
+      (other.number < run.number ||
+        other.startedAt !== 0 ||
+        (hasHold && !other.spec.trigger!.queued)) &&
       (run.group === null || other.group !== run.group),
   );
   if (ahead !== undefined) lastAhead.set(run, ahead);
