@@ -22,7 +22,6 @@ import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
 import { replacedLongAgo } from '../scenarios/replaced-long-ago.ts';
 import { threeApart } from '../scenarios/three-apart.ts';
-import { twinComesLate } from '../scenarios/twin-comes-late.ts';
 import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
@@ -87,7 +86,6 @@ export const cellDrills = {
   workGoesAlong,
   doneApart,
   partMeetsStrangers,
-  twinComesLate,
   twinsMoveOn,
   threeApart,
   cancelOnTheWay,

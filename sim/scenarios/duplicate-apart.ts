@@ -9,7 +9,7 @@ export const duplicateApart: Scenario = {
   name: 'duplicate-apart',
   description:
     'duplicate runs share their idempotency keys, and a live one yields to one that succeeded',
-  proof: { mutants: ['live-duplicate-continues'], invariants: ['S50'] },
+  proof: { mutants: ['live-duplicate-continues'], invariants: ['S21'] },
   scenery: TWO_NODES,
   play(scene) {
     const [first, second] = pairOf(scene);

@@ -17,7 +17,11 @@ export const duplicateHeld: Scenario = {
     for (const node of [first, second])
       for (const key of ['held', 'unwanted']) scene.submit(chain(30_000, 5000), { node, key });
     scene.run(500);
-    send(scene, first, { type: 'cancel', run: scene.runOf('unwanted', first)!.number, reason: '' });
+    send(scene, first, {
+      type: 'cancel',
+      run: scene.replica(first).state.requests.get('unwanted')!.run,
+      reason: '',
+    });
     merge(scene);
     const phases = (key: string): string =>
       [...scene.replica(scene.leader).state.runs.values()]

@@ -6,12 +6,13 @@ import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { modulesOf } from '../runner/stage.ts';
 import type { Scenario } from './scenario.ts';
 import { demandOneCell, twoClusters } from './two-clusters.ts';
+import { send } from './apart.ts';
 
 export const twinComesLate: Scenario = {
   name: 'twin-comes-late',
   description:
     'a node that missed a merge returns with a duplicate run that was cancelled and removed',
-  proof: { mutants: ['twins-forgotten'], invariants: ['S44'] },
+  proof: { mutants: ['removal-forgotten'], invariants: ['S103'] },
   scenery: { nodes: 4, absent: 3, takeover: 'two' },
   play(scene) {
     const { senior, junior } = twoClusters(scene);
@@ -27,8 +28,9 @@ export const twinComesLate: Scenario = {
     const late = junior.nodes.find((node) => node !== junior.leader)!;
     scene.healAll();
     scene.isolate(late);
-    scene.until('the duplicate run to be cancelled', () => twin()?.phase === 'cancelled', 20_000);
+    scene.until('the duplicate run to be imported', () => twin() !== undefined, 20_000);
     scene.demandCell(late);
+    send(scene, senior.leader, { type: 'cancel', run: twin()!.number, reason: '' });
     const { process, runtime } = senior.leader.incarnation!;
     process.run(() => runtime.write({ type: 'removeRun', run: twin()!.number }, () => undefined));
     scene.until('the duplicate run to be removed', () => twin() === undefined);
@@ -36,7 +38,7 @@ export const twinComesLate: Scenario = {
     demandOneCell(scene);
     const { state } = scene.newLeader().replica!;
     scene.demand(
-      'S44',
+      'S103',
       findRun(state, runId) === undefined,
       `run ${runId} was removed but has reappeared`,
     );

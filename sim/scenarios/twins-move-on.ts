@@ -9,7 +9,7 @@ import { demandOneCell } from './two-clusters.ts';
 export const twinsMoveOn: Scenario = {
   name: 'twins-move-on',
   description: 'one of two duplicate runs continues, even through a second merge',
-  proof: { mutants: ['twins-end-each-other'], invariants: ['L2'] },
+  proof: { mutants: ['twins-end-each-other'], invariants: ['S107'] },
   scenery: { nodes: 3, absent: 2, takeover: 'two' },
   play(scene) {
     const oldest = scene.newLeader();

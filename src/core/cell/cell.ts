@@ -45,6 +45,7 @@ import { pack, unpack, packLost } from './packs/commands.ts';
 import { commandPart } from './packs/parts.ts';
 import { settleHeld } from './merge/duplicates.ts';
 import { recordCancel } from './state/requests/facts.ts';
+import { overtakeStalled } from './merge/group-order.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -112,8 +113,9 @@ function applyPrepared(
     };
   }
   const applied = applyOnce(state, command, () => applyFounded(state, index, command, prepared));
-  if (state.held.size === 0) return applied;
+  if (state.held.size + state.lineage.divergedCells.size === 0) return applied;
   const events = [...applied.events];
+  if (command.type !== 'adopt') overtakeStalled(state, events);
   settleHeld(state, events);
   return { ...applied, events };
 }

@@ -12,8 +12,9 @@ import { groupReason } from '../../../src/core/plan/explain/reasons.ts';
 import { tables } from '../../../src/records/tables.ts';
 import { queueView } from '../../../src/runtime/client/views/queue-view.ts';
 import { cellName, module, TestCell } from './cells.ts';
-import { chunksOf, copyOf, goOn, importChunks } from './halves.ts';
+import { household, chunksOf, copyOf, goOn, importChunks } from './halves.ts';
 import { perform } from './merge-histories.ts';
+import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 
 const chain = [module('build'), module('test', [0]), module('pack', [1])];
 const concurrency = { group: 'production', cancelInProgress: false, queue: 'max' } as const;
@@ -215,4 +216,39 @@ test('a full table drops its oldest row, but never that of a live run', () => {
     ['k', '1', '2', 'new'].map((key) => rows.has(key)),
     [true, false, true, true],
   );
+});
+
+test('a run whose source vanished during the merge keeps its group for only a minute', () => {
+  const here = founded();
+  const there = split(here, '1');
+  const theirs = submit(there, 'theirs');
+  does(there, theirs, 'succeed 0');
+  const source = cellId(there.state.cellId);
+  importChunks(here, source, chunksOf(there.state, here).with(0, household(['laptop'])));
+  here.now += 5000;
+  const ours = submit(here);
+  assert.ok(!tries(here, ours, 'start 0'));
+  here.now += 60_000;
+  here.open('b');
+  does(here, ours, 'start 0');
+  assert.equal(runOf(here, theirs).cancelCode, 'replaced');
+});
+
+test('a worker without fences does not get work that it may still report for a duplicate', () => {
+  const action = { type: 'worker', workerType: 'mail', with: 'null' } as const;
+  const { here, there, ours, theirs } = sides(LEVEL, [module('mail', [], { action }), chain[0]!]);
+  const settings = { types: [], labels: {}, slots: 1, cpu: 0, memory: 0, silenceMs: 5000 };
+  const rest = { sendsNoFence: true, metadata: 'null', owner: '', registeredAt: 0 };
+  const value = encodeValue('workers', { ...settings, ...rest });
+  for (const key of ['first', 'second'])
+    here.apply({ type: 'put', table: 'workers', key, row: '', value });
+  const claims = (id: string, worker: string): boolean => {
+    const run = runOf(here, id);
+    here.apply({ type: 'workerClaim', run: run.number, module: 0, worker, key: id });
+    return run.modules[0]!.phase === 'claimed';
+  };
+  assert.ok(claims(ours, 'first'));
+  does(there, theirs, 'succeed 1');
+  merge(there, here);
+  assert.deepEqual([claims(theirs, 'first'), claims(theirs, 'second')], [false, true]);
 });

@@ -17,7 +17,13 @@ import {
   isWanted,
   runsOfKey,
 } from '../state/requests/duplicates.ts';
-import { cancelOf, hasFacts, isAimedAt, recordCancel } from '../state/requests/facts.ts';
+import {
+  factsChanged,
+  cancelOf,
+  hasFacts,
+  isAimedAt,
+  recordCancel,
+} from '../state/requests/facts.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 
@@ -47,6 +53,7 @@ export function settleRequests(state: CellState, events: CellEvent[]): void {
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase) && (run.paused !== null || hasFacts(state, run.requestKey)))
       settleRequest(state, run, events);
+  for (const table of ['runCancels', 'runPauses'] as const) factsChanged(state, table);
 }
 
 /** Settles the requests with a held run that the current log entry has changed. */

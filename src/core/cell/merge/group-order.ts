@@ -7,17 +7,20 @@
 import { mutant } from '../../lib/mutants.ts';
 import { hasEffects } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
-import { firstOf, groupKeyOf, sortGroup } from '../state/groups.ts';
+import { aheadOf, firstOf, groupKeyOf, sortGroup } from '../state/groups.ts';
 import { originOf, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
-import { countOf, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { countOf, isRunFinal, type CellState, type Group, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { CLOCKS_DIFFER_MS } from './clock-offset.ts';
 import { isWanted } from '../state/requests/duplicates.ts';
+import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { hasExclusiveDivergedCell, yieldProblem } from '../state/remote-executions.ts';
+import { isSilent } from '../rules/diverged-cells.ts';
 
-/** The level from which triggered runs are ordered by time, and a doubtful order is reported. */
-const CLOCK_ORDER_LEVEL = 6;
+/** How long the runs of an unfinished merge may keep this cell's runs of their group waiting. */
+const STALLED_MERGE_MS = 60_000;
 
 /**
  * Moves an imported run from the end of its concurrency group's queue to its position by submission
@@ -28,9 +31,39 @@ export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent
   if (group === null || mutant(state.hooks, 'imported-run-goes-last')) return;
   const others = [...group.runs].filter((other) => other !== run);
   const place = others.findIndex((other) => !holdsTurn(state, other) && isOlder(state, run, other));
-  if (place === -1) return;
-  for (const [position, one] of others.toSpliced(place, 0, run).entries())
-    editRun(state, one).turn = position + 1;
+  if (place !== -1) reorder(state, group, others.toSpliced(place, 0, run), events);
+}
+
+/**
+ * Lets this cell's runs overtake those of a source that has vanished during its merge, as they would
+ * have if the merge had never begun. Otherwise the group would wait until the source returns.
+ */
+export function overtakeStalled(state: CellState, events: CellEvent[]): void {
+  if (state.groups.size === 0 || state.queuePaused !== null || hasExclusiveDivergedCell(state))
+    return;
+  for (const source of state.lineage.divergedCells.values()) {
+    const { imports, yields, since } = source;
+    if (!imports || !yields || isSilent(source) || state.now < since + STALLED_MERGE_MS) continue;
+    for (const number of imports.runs) {
+      const first = state.runs.get(number);
+      if (first?.group == null || aheadOf(state, first) !== undefined) continue;
+      const runs = [...first.group.runs];
+      const place = runs.findIndex((run) => yieldProblem(state, run) === '');
+      const next = runs[place];
+      if (place === 0 || next?.paused !== null) continue;
+      reorder(state, first.group, [next, ...runs.toSpliced(place, 1)], events);
+      for (const run of runs.slice(0, place)) cancelIfOlder(state, run, next, events);
+    }
+  }
+}
+
+function reorder(
+  state: CellState,
+  group: Group,
+  runs: readonly RunRecord[],
+  events: CellEvent[],
+): void {
+  for (const [position, one] of runs.entries()) editRun(state, one).turn = position + 1;
   sortGroup(group);
   events.push({ type: 'rivals', at: state.now });
 }
@@ -44,24 +77,23 @@ export function cancelOvertaken(state: CellState, run: RunRecord, events: CellEv
   if (concurrency === undefined || mutant(state.hooks, 'overtaken-run-continues')) return;
   const key = groupKeyOf(concurrency.group);
   const live = [...(state.groups.get(key)?.runs ?? [])];
-  for (const other of live.toReversed()) cancelIfOvertaken(state, other, run, events);
+  for (const other of live.toReversed())
+    if (hasProgress(state, run)) cancelIfOlder(state, other, run, events);
   if (isRunFinal(run.phase)) return;
   for (const other of state.runs.values()) {
     const name = other.spec.concurrency?.group;
-    if (name?.length === concurrency.group.length && groupKeyOf(name) === key)
-      cancelIfOvertaken(state, run, other, events);
+    if (
+      name?.length === concurrency.group.length &&
+      groupKeyOf(name) === key &&
+      hasProgress(state, other)
+    )
+      cancelIfOlder(state, run, other, events);
   }
 }
 
-function cancelIfOvertaken(
-  state: CellState,
-  run: RunRecord,
-  by: RunRecord,
-  events: CellEvent[],
-): void {
+function cancelIfOlder(state: CellState, run: RunRecord, by: RunRecord, events: CellEvent[]): void {
   if (!isWanted(run) || state.held.has(run.number)) return;
-  if (run.requestKey === by.requestKey || !isOlder(state, run, by) || !hasProgress(state, by))
-    return;
+  if (run.requestKey === by.requestKey || !isOlder(state, run, by)) return;
   const names = { run: by.shortId, group: by.spec.concurrency!.group };
   const seconds = Math.round((by.submittedAt - run.submittedAt) / 1000);
   const reason = isOrderDoubtful(state, run, by)
@@ -106,7 +138,7 @@ function knownOrder(state: CellState, run: RunRecord, other: RunRecord): number 
 
 /** Whether any of the runs has the origin of a trigger, whose number is a hash and gives no order. */
 function hasTriggered(state: CellState, ...runs: readonly RunRecord[]): boolean {
-  if (state.level < CLOCK_ORDER_LEVEL) return false;
+  if (state.level < MERGE_FACTS_LEVEL) return false;
   return runs.some(({ number }) => originOf(state, number).number >= TRIGGER_ORIGIN_MIN);
 }
 

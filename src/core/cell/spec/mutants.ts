@@ -235,12 +235,6 @@ export const cellMutants = [
     breaks: 'A successor keeps run ids that its predecessor may have given to other runs.',
   },
   {
-    name: 'twins-forgotten',
-    rule: 'merges: import',
-    breaks:
-      'A duplicate run that was cancelled and removed continues when another side merges later.',
-  },
-  {
     name: 'twins-end-each-other',
     rule: 'merges: import',
     breaks: 'Two duplicate runs are each cancelled in favour of the other.',

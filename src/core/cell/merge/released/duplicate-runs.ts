@@ -4,7 +4,6 @@
  * removed run has ended (`import.ts`). A removed duplicate therefore leaves a marker among the
  * request keys.
  */
-import { mutant } from '../../../lib/mutants.ts';
 import { cancelledFor, findRun } from '../../state/accessors.ts';
 import { originsOf, isSameOrigin } from '../../state/lineage.ts';
 import type { Origin } from '../../state/lineage-state.ts';
@@ -32,7 +31,6 @@ export function isDuplicateKey({ level }: CellState, key: string): boolean {
 export function rememberIfDuplicate(state: CellState, { number, requestKey }: RunRecord): void {
   const request = state.requests.get(requestKey);
   if (state.level < DUPLICATES_LEVEL || request === undefined || request.run === number) return;
-  if (mutant(state.hooks, 'twins-forgotten')) return;
   const named = (home: Origin): Duplicate => ({
     ...home,
     key: duplicateKey(requestKey, home),
@@ -61,8 +59,8 @@ export function isForgottenDuplicate(
  * Whether a run was cancelled in favour of its duplicate. The cancelled run must never cause the
  * surviving run to be cancelled too.
  */
-export function isCancelledAsDuplicate({ level, hooks }: CellState, run: RunRecord): boolean {
-  if (level < DUPLICATES_LEVEL || mutant(hooks, 'twins-end-each-other')) return false;
+export function isCancelledAsDuplicate({ level }: CellState, run: RunRecord): boolean {
+  if (level < DUPLICATES_LEVEL) return false;
   return beginsAs(cancelledFor(run) ?? '', 'duplicate');
 }
 
