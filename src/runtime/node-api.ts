@@ -715,7 +715,9 @@ export class RuntimeNodeApi implements NodeApi {
         if (events.some(({ type, phase }) => type === 'run' && isFinalPhase(phase))) finish();
       };
       ends.push(
-        followers.follow(run, 0, told, 'end'),
+        followers.follow(run, 0, told, 'end', () =>
+          finish(new SkeinError('RUN_NOT_FOUND', `run ${run.runId} has been removed`)),
+        ),
         context.onStop(() => finish(new SkeinError('NODE_STOPPING', 'the node is shutting down'))),
       );
       signal?.addEventListener('abort', aborted);

@@ -211,6 +211,10 @@ export class NodeRuntime {
         this.read('resolve', runId, true, (_error, found) =>
           done((found as { readonly number: RunNumber } | undefined)?.number),
         ),
+      areRemoved: (runs, done) =>
+        this.read('removedRuns', runs, false, (_error, flags) =>
+          done(Array.isArray(flags) ? flags : []),
+        ),
     });
     this.#leaver = new Leaver(this.context, {
       target: () => this.#finder.target(),

@@ -21,6 +21,7 @@ import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import type { Json, RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { answerNeeds } from '../blobs/needs.ts';
+import { answerRemovedRuns } from './events/removed-runs.ts';
 import { blobHolders } from '../blobs/offline-holders.ts';
 import { queueExplanation } from './views/queue-groups.ts';
 import { dryRun } from './views/dry-run.ts';
@@ -291,10 +292,13 @@ function answerAtOnce(
       return withRun(state, argument, (run) =>
         plain({
           number: run.number,
+          requestKey: run.requestKey,
           final: isRunFinal(run.phase),
           summary: runSummary(state, run),
         }),
       );
+    case 'removedRuns':
+      return answerRemovedRuns(state, argument);
     case 'placeClaims':
       return placedClaims(state, argument);
     case 'counts':

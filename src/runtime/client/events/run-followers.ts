@@ -7,9 +7,12 @@ import type { RunEvent } from '../../api.ts';
 import type { NodeContext } from '../../context.ts';
 import type { Routine } from '../../routine.ts';
 import { endTopicOf } from './event-feed.ts';
+import { SEEN_RUNS_PER_QUERY_MAX, type SeenRun } from './removed-runs.ts';
 import type { WatchClient } from './watch.ts';
 
 const LOOK_EVERY_MS = 250;
+/** The interval between two checks of whether a followed run has been removed. */
+const REMOVAL_CHECK_MS = 5000;
 
 /** A run, and its number in one cell. */
 export interface RunPlace {
@@ -17,6 +20,8 @@ export interface RunPlace {
   /** Where the number is valid (`NodeRuntime.numbering`). */
   readonly cell: string;
   readonly number: RunNumber;
+  /** Identifies the run's tombstone. Older leaders do not report it. */
+  readonly requestKey?: string;
 }
 
 export interface RunFollowersParts {
@@ -27,11 +32,18 @@ export interface RunFollowersParts {
    * @param done Receives undefined if the leader does not have the run or is unreachable.
    */
   numberOf(runId: RunId, done: (number: RunNumber | undefined) => void): void;
+  /** @param done Receives whether each run has been removed, or nothing if that is unknown. */
+  areRemoved(runs: readonly SeenRun[], done: (flags: readonly unknown[]) => void): void;
 }
 
 interface Follower {
   readonly runId: RunId;
   readonly listener: (events: readonly RunEvent[]) => void;
+  readonly requestKey: string;
+  readonly onRemoved: (() => void) | undefined;
+  /** The run's place at the last subscription. */
+  seen: SeenRun;
+  checkedAt: number;
   readonly scope: 'all' | 'end';
   /**
    * The last sequence number delivered. Sequence numbers keep increasing when a run moves between
@@ -44,11 +56,14 @@ interface Follower {
 }
 
 export class RunFollowers {
+  readonly #context: NodeContext;
   readonly #parts: RunFollowersParts;
   readonly #followers = new Set<Follower>();
   readonly #looks: Routine;
+  #isChecking = false;
 
   constructor(context: NodeContext, parts: RunFollowersParts) {
+    this.#context = context;
     this.#parts = parts;
     this.#looks = context.routine(
       () => LOOK_EVERY_MS,
@@ -60,14 +75,28 @@ export class RunFollowers {
    * Follows a run. Returns a function that unsubscribes.
    * @param scope With `end`, the local feed delivers only the final event. A remote feed still
    * sends all events.
+   * @param onRemoved Called if the run has been removed. Its final event may then never arrive,
+   * because this node can learn of the removal from a snapshot or a merge.
    */
   follow(
-    { runId, cell, number }: RunPlace,
+    { runId, cell, number, requestKey = '' }: RunPlace,
     after: number | undefined,
     listener: Follower['listener'],
     scope: Follower['scope'] = 'all',
+    onRemoved?: () => void,
   ): () => void {
-    const follower: Follower = { runId, listener, scope, last: after, cell, end: undefined };
+    const follower: Follower = {
+      runId,
+      requestKey,
+      listener,
+      onRemoved,
+      seen: [runId, requestKey, cell, number],
+      checkedAt: this.#context.now(),
+      scope,
+      last: after,
+      cell,
+      end: undefined,
+    };
     this.#followers.add(follower);
     this.#looks.wake();
     this.#attach(follower, cell, number);
@@ -79,6 +108,7 @@ export class RunFollowers {
 
   #attach(follower: Follower, cell: string, number: RunNumber): void {
     follower.cell = cell;
+    follower.seen = [follower.runId, follower.requestKey, cell, number];
     const topic = follower.scope === 'end' ? endTopicOf(number) : number;
     follower.end = this.#parts.watches.follow(topic, follower.last, (events) => {
       // Ignore events once this node has changed cells, because the run number may belong to a
@@ -94,7 +124,31 @@ export class RunFollowers {
     const cell = this.#parts.cell();
     for (const follower of this.#followers)
       if (cell !== '' && follower.cell !== cell) this.#find(follower, cell);
+    if (!this.#isChecking) this.#checkRemovals();
     return this.#followers.size > 0;
+  }
+
+  #checkRemovals(): void {
+    const now = this.#context.now();
+    const due = [...this.#followers]
+      .filter(
+        ({ onRemoved, checkedAt }) =>
+          onRemoved !== undefined && now - checkedAt >= REMOVAL_CHECK_MS,
+      )
+      .sort((a, b) => a.checkedAt - b.checkedAt)
+      .slice(0, SEEN_RUNS_PER_QUERY_MAX);
+    if (due.length === 0) return;
+    this.#isChecking = true;
+    this.#parts.areRemoved(
+      due.map(({ seen }) => seen),
+      (flags) => {
+        this.#isChecking = false;
+        for (const [at, follower] of due.entries()) {
+          follower.checkedAt = now;
+          if (flags[at] === true && this.#followers.has(follower)) follower.onRemoved?.();
+        }
+      },
+    );
   }
 
   #find(follower: Follower, cell: string): void {
