@@ -7,6 +7,7 @@ import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import { nodeOfMember, type MemberId, type SessionId } from '../../src/core/lib/ids.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Core } from '../runner/core-heal.ts';
+import { countStationary } from '../runner/formation.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Workload } from '../workload/workload.ts';
 
@@ -197,7 +198,7 @@ export class LivenessChecker {
     const voters = (): readonly MemberId[] => this.leader()?.replica?.config.voters ?? [];
     const living = (): number =>
       voters().filter((member) => alive.has(nodeOfMember(member))).length;
-    const wanted = [5, 3].find((size) => size <= this.#core.nodes.length) ?? 1;
+    const wanted = [5, 3].find((size) => size <= countStationary(this.#core.nodes)) ?? 1;
     const within = (ms: number): number =>
       Math.max(0, start + this.#settleMs + this.#pace * ms - kernel.now);
     const describe = (): string =>
