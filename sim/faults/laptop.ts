@@ -8,6 +8,8 @@ import { bothWays } from './partitions.ts';
 export interface LaptopMix {
   /** The index of the node. */
   readonly laptop: number;
+  /** Whether it runs with `--roaming`. */
+  readonly isRoaming: boolean;
   /** How long the node is away each time; 0 if it stays. */
   readonly nightMs: number;
   /** The longest time for which the node is back. */

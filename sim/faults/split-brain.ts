@@ -52,7 +52,7 @@ export function drawParting(
   if (mode === false) return undefined;
   const basic = drawBasic(random, nodes);
   if (mode === 'basic') return basic;
-  const extras = drawExtras(random.fork('extras'), nodes);
+  const extras = drawExtras(random.fork('extras'), nodes, basic.takeover);
   // Nights replace the random long partitions, whose ends would cut them short.
   return { ...basic, ...(extras.nightMs > 0 && { longCutEveryMs: 0 }), extras };
 }
@@ -71,7 +71,7 @@ function drawBasic(random: Prng, nodes: number): PartingMix {
   };
 }
 
-function drawExtras(random: Prng, nodes: number): PartingExtras {
+function drawExtras(random: Prng, nodes: number, takeover: Takeover): PartingExtras {
   return {
     laptop: random.int(0, nodes - 1),
     nightMs: sometimes(random, 0.35, 18_000, 30_000),
@@ -83,6 +83,8 @@ function drawExtras(random: Prng, nodes: number): PartingExtras {
     departureAfterMs: sometimes(random, nodes === 2 ? 0.08 : 0.2, 30_000, 90_000),
     oldLevel: random.pick([0, LEVEL - 1, LEVEL - 1]),
     clients: { minorityRate: random.pick([0, 0.5, 1]), hangUpRate: random.pick([0, 0.3, 0.9]) },
+    // A node refuses `--roaming` together with `--takeover always`.
+    isRoaming: random.chance(0.25) && takeover !== 'always',
   };
 }
 

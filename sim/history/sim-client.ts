@@ -7,6 +7,7 @@ import { isRunFinal } from '../../src/core/cell/state/state.ts';
 import type { Json, RunPhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId, RunNumber } from '../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../src/errors.ts';
+import type { RunEvent } from '../../src/runtime/api.ts';
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Call, Reply } from './events.ts';
@@ -33,18 +34,26 @@ export class SimClient {
     this.#recorder = recorder;
   }
 
-  submit(node: SimNode, spec: RunSpec, key: string, told: ReplyCallback<KnownRun>): boolean {
+  submit(
+    node: SimNode,
+    spec: RunSpec,
+    key: string,
+    told: ReplyCallback<KnownRun>,
+    hasHungUp?: () => boolean,
+  ): boolean {
     const replaceable = spec.concurrency === undefined ? {} : ({ replaceable: true } as const);
     const cleansUp = hasConditions(spec.modules) ? ({ cleansUp: true } as const) : {};
     return this.#at(
       node,
       { type: 'submit', key, ...replaceable, ...cleansUp },
       (runtime, pending) => {
-        runtime.submit(spec, key, (error, value) => {
+        const done: Parameters<NodeRuntime['submit']>[2] = (error, value) => {
+          if (hasHungUp?.() === true) return pending.lost('the client hung up');
           if (value === undefined) pending.lost(codeOf(error));
           else pending.returned({ type: 'accepted', run: value.runId, duplicate: value.duplicate });
           told(error, value);
-        });
+        };
+        runtime.submit(spec, key, done, undefined, hasHungUp);
       },
     );
   }
@@ -101,14 +110,22 @@ export class SimClient {
     );
   }
 
-  /** Waits for the run to end by following its events on this node. */
-  result(node: SimNode, known: KnownRun, ended: () => void): boolean {
+  /**
+   * Waits for the run to end by following its events on this node.
+   * @param requestKey If given, the wait also ends when the run has been removed.
+   */
+  result(node: SimNode, known: KnownRun, ended: () => void, requestKey?: string): boolean {
     const { runId } = known;
     const run = numberAt(node, known);
     if (run === undefined) return false;
     return this.#at(node, { type: 'result', run: runId }, (runtime, pending) => {
-      const place = { runId, cell: runtime.cell, number: run };
-      const end = runtime.followers.follow(place, 0, (events) => {
+      const place = { runId, cell: runtime.cell, number: run, requestKey: requestKey ?? '' };
+      const removed = (): void => {
+        end();
+        ended();
+        pending.returned({ type: 'unknownRun' });
+      };
+      const listener = (events: readonly RunEvent[]): void => {
         const event = events.find(
           ({ type, phase }) => type === 'run' && isRunFinal(phase as RunPhase),
         );
@@ -118,7 +135,9 @@ export class SimClient {
         pending.returned(
           observeRun({ phase: event.phase as RunPhase, reason: event.note, moduleList: [] }),
         );
-      });
+      };
+      const onRemoved = requestKey === undefined ? undefined : removed;
+      const end = runtime.followers.follow(place, 0, listener, 'all', onRemoved);
     });
   }
 

@@ -149,6 +149,12 @@ export class Simulation {
       const random = this.#cluster.random.fork('devices');
       for (const node of this.#cluster.nodes) node.capabilities = drawNodeGpus(random, slots);
     }
+    const { extras } = options.parting ?? {};
+    // Earlier versions have no `--roaming`.
+    if (extras?.isRoaming === true && faults.upgradeEveryMs === 0) {
+      const laptop = this.#cluster.nodes[extras.laptop]!;
+      laptop.capabilities = { ...laptop.capabilities, roaming: true };
+    }
     this.#injector = new FaultInjector(this.#cluster, faults, this.#cluster.random.fork('faults'));
     this.#workload = new Workload(this.#cluster, workload, this.#cluster.random.fork('workload'));
     this.#notifying = new Notifying(this.#cluster, this.#cluster.random.fork('notifying'));
@@ -385,6 +391,7 @@ export class Simulation {
       overflows,
       stalledByCut,
       ...this.#injector.figures,
+      ...(this.#workload.hangUps > 0 && { hangUps: this.#workload.hangUps }),
       unsyncedLost: unsynced.lost,
       torn: unsynced.torn,
       ...(excused === undefined ? {} : { [`excused-${excused}`]: 1 }),

@@ -190,8 +190,8 @@ export class Triggering {
   }
 
   #clearLater(mustMerge: boolean): void {
-    const { kernel, nodes } = this.#cluster;
-    kernel.after(CLEAR_EVERY_MS, undefined, () => {
+    const nodes = this.#cluster.remaining();
+    this.#cluster.kernel.after(CLEAR_EVERY_MS, undefined, () => {
       for (const node of nodes) {
         const { replica } = node;
         if (replica?.leads !== true) continue;

@@ -16,7 +16,7 @@ import type { Cluster } from '../cluster.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check-history.ts';
 import { Recorder } from '../history/recorder.ts';
 import { observeRun, type ObservableRun } from '../history/run-seen.ts';
-import { SimClient, type KnownRun } from '../history/sim-client.ts';
+import { SimClient, type KnownRun, type ReplyCallback } from '../history/sim-client.ts';
 import { Fleet, type HttpWorkerMix } from '../http-workers/fleet.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { drawPipeline, type PipelineMix } from './pipelines.ts';
@@ -76,7 +76,7 @@ export interface PartitionedClientMix {
    * is one. Such a member founds a cell only for a client.
    */
   readonly minorityRate: number;
-  /** Probability that a client closes its connection before it tries another node. */
+  /** Probability that a client closes its connection after `answerTimeoutMs`. */
   readonly hangUpRate: number;
 }
 
@@ -173,6 +173,8 @@ export class Workload {
   answered = 0;
   retries = 0;
   cancels = 0;
+  /** Number of submits whose client hung up before the reply. */
+  hangUps = 0;
   /** Number of permanent rejections, by error code. */
   readonly refused = new Map<string, number>();
 
@@ -364,7 +366,7 @@ export class Workload {
     if (asked.size === nodes.length) asked.clear();
     let node = this.#random.pick(nodes);
     if (attempt === 1 && this.#partitioned.chance(this.#mix.partitioned?.minorityRate ?? 0))
-      node = this.#partitioned.shuffle(this.#cluster.up()).find(isStalledMember) ?? node;
+      node = this.#partitioned.shuffle(this.#cluster.up()).find(isCutOff) ?? node;
     while (asked.has(node)) node = nodes[(node.index + 1) % nodes.length]!;
     asked.add(node);
     return node;
@@ -376,13 +378,33 @@ export class Workload {
    */
   #ask(request: Request, node: SimNode, failed: () => void = () => {}): boolean {
     if (!uploadRunFiles(node, request.spec)) return false;
-    return request.client.submit(node, request.spec, request.key, (error, value) => {
+    let connection: 'open' | 'answered' | 'closed' = 'open';
+    const done: ReplyCallback<KnownRun> = (error, value) => {
+      connection = 'answered';
       if (value !== undefined) this.#cluster.checkers.requests.answered(request.key, value.runId);
       if (request.answered) return;
       if (value !== undefined) this.#answered(request, value);
       else if (error !== undefined && isFinalRefusal(error)) this.#refused(request, error);
       else failed();
-    });
+    };
+    const isSent = request.client.submit(
+      node,
+      request.spec,
+      request.key,
+      done,
+      () => connection === 'closed',
+    );
+    if (
+      isSent &&
+      !this.#stopped &&
+      this.#partitioned.chance(this.#mix.partitioned?.hangUpRate ?? 0)
+    )
+      this.#after(this.#mix.answerTimeoutMs, () => {
+        if (connection !== 'open') return;
+        connection = 'closed';
+        this.hangUps += 1;
+      });
+    return isSent;
   }
 
   #answered(request: Request, known: KnownRun): void {
@@ -394,18 +416,21 @@ export class Workload {
         this.#curious.exponential(SECOND_THOUGHT_MS),
         () => void this.#ask(request, this.#curious.pick(this.#cluster.nodes)),
       );
-    if (this.#happens('resultRate')) this.#wait(request.client, known);
+    if (this.#happens('resultRate')) this.#wait(request, known);
     if (!this.#random.chance(this.#mix.cancelRate)) return;
     this.#after(this.#random.exponential(SECOND_THOUGHT_MS), () =>
       this.#cancel(request.client, known, 1),
     );
   }
 
-  #wait(client: SimClient, known: KnownRun): void {
+  #wait({ client, key }: Request, known: KnownRun): void {
     const node = this.#homeOf(client);
     const wait = { node, boot: node.boot, runId: known.runId };
     this.#waits.add(wait);
-    if (!client.result(node, known, () => this.#waits.delete(wait))) this.#waits.delete(wait);
+    // Runs are removed only in the seeds that have such clients.
+    const removable = this.#mix.partitioned && key;
+    if (!client.result(node, known, () => this.#waits.delete(wait), removable))
+      this.#waits.delete(wait);
   }
 
   /** Returns the runs that clients are still waiting for on a node that has not restarted since. */
@@ -505,8 +530,8 @@ export class Workload {
   }
 }
 
-function isStalledMember({ runtime, replica }: SimNode): boolean {
-  return replica !== undefined && runtime?.phase === 'stalled';
+function isCutOff({ runtime }: SimNode): boolean {
+  return runtime?.isCutOff === true;
 }
 
 /** Whether a retry would get the same error. */
