@@ -22,6 +22,10 @@ import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
 import { replacedLongAgo } from '../scenarios/replaced-long-ago.ts';
 import { threeApart } from '../scenarios/three-apart.ts';
+import { longApart } from '../scenarios/long-apart.ts';
+import { withdrawnApart } from '../scenarios/withdrawn-apart.ts';
+import { removedApart } from '../scenarios/removed-apart.ts';
+import { shutMidMerge } from '../scenarios/shut-mid-merge.ts';
 import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
 import { workGoesAlong } from '../scenarios/work-goes-along.ts';
 import { wrongClocksMeet } from '../scenarios/wrong-clocks-meet.ts';
@@ -86,6 +90,10 @@ export const cellDrills = {
   workGoesAlong,
   doneApart,
   partMeetsStrangers,
+  removedApart,
+  withdrawnApart,
+  longApart,
+  shutMidMerge,
   twinsMoveOn,
   threeApart,
   cancelOnTheWay,

@@ -243,6 +243,12 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'voter-sleeps', invariants: ['S98'], drill: 'nodesSleep', seed: '1' },
   { mutant: 'sole-copy-sleeps', invariants: ['S99'], drill: 'sleepApart', seed: '1' },
   { mutant: 'works-while-resting', invariants: ['S100'], drill: 'sleepApart', seed: '1' },
+  { mutant: 'removal-forgotten', invariants: ['S103'], drill: 'removedApart', seed: '1' },
+  { mutant: 'removed-run-stays', invariants: ['S103'], drill: 'removedApart', seed: '1' },
+  { mutant: 'removed-success-forgotten', invariants: ['S103'], drill: 'removedApart', seed: '1' },
+  { mutant: 'stale-run-continues', invariants: ['S103'], drill: 'longApart', seed: '1' },
+  { mutant: 'withdrawn-time-runs', invariants: ['S105'], drill: 'withdrawnApart', seed: '1' },
+  { mutant: 'merge-holds-schedules', invariants: ['L12'], drill: 'shutMidMerge', seed: '1' },
   { mutant: 'removed-trigger-returns', invariants: ['S63'], drill: 'schedulesApart', seed: '1' },
   {
     mutant: 'trigger-progress-not-merged',

@@ -17,6 +17,10 @@ import { abandonedRequests } from './abandoned-requests.ts';
 import { twoApart } from './two-apart.ts';
 import { cableForAMoment } from './cable-for-a-moment.ts';
 import { threeApart } from './three-apart.ts';
+import { longApart } from './long-apart.ts';
+import { withdrawnApart } from './withdrawn-apart.ts';
+import { removedApart } from './removed-apart.ts';
+import { shutMidMerge } from './shut-mid-merge.ts';
 import { twinComesLate } from './twin-comes-late.ts';
 import { twinsMoveOn } from './twins-move-on.ts';
 import { workerFailover } from './worker-failover.ts';
@@ -140,6 +144,10 @@ export const scenarios: readonly Scenario[] = [
   doneApart,
   partMeetsStrangers,
   twinComesLate,
+  removedApart,
+  withdrawnApart,
+  longApart,
+  shutMidMerge,
   twinsMoveOn,
   threeApart,
   cancelOnTheWay,

@@ -33,6 +33,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'large-results-apart',
   'large-run',
   'large-snapshot',
+  'long-apart',
   'nodes-sleep',
   'queue-at-holder',
   'removed-returns',

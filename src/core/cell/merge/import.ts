@@ -16,7 +16,7 @@ import { mergeAuditLog, readAuditEntries } from '../state/audit.ts';
 import { advanceEvents, eventPosition } from '../state/lineage.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { addPart, lastPartOf, rememberForeignKeys } from '../state/requests.ts';
-import { isRunFinal, type CellState } from '../state/state.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { findTombstone, settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
 import { readWrites, rememberWrites } from '../state/writes.ts';
 import { readTables } from '../tables/snapshot.ts';
@@ -200,7 +200,7 @@ function takeRun(
       throw new ValuesNeeded(own);
     mergeRun(state, withOrigins(state, own.number, free), own, fate, events);
   }
-  const merged = state.runs.get(known ?? number) ?? run;
+  const merged = state.runs.get(known ?? number)!;
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
   endIfDuplicateRemoved(state, merged, events);
