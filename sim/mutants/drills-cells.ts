@@ -17,6 +17,7 @@ import { retentionApart } from '../scenarios/retention-apart.ts';
 import { workerLosesPower } from '../scenarios/worker-loses-power.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { minorityWaits } from '../scenarios/minority-waits.ts';
+import { damagedLeftBehind } from '../scenarios/damaged-left-behind.ts';
 import { abandonedRequests } from '../scenarios/abandoned-requests.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
@@ -87,6 +88,7 @@ export const cellDrills = {
   halves,
   minorityWaits,
   abandonedRequests,
+  damagedLeftBehind,
   workGoesAlong,
   doneApart,
   partMeetsStrangers,

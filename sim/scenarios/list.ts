@@ -13,6 +13,7 @@ import { damagedLog } from './damaged-log.ts';
 import { cellsMeet } from './cells-meet.ts';
 import { minorityWorks } from './minority-works.ts';
 import { minorityWaits } from './minority-waits.ts';
+import { damagedLeftBehind } from './damaged-left-behind.ts';
 import { abandonedRequests } from './abandoned-requests.ts';
 import { twoApart } from './two-apart.ts';
 import { cableForAMoment } from './cable-for-a-moment.ts';
@@ -195,6 +196,7 @@ export const scenarios: readonly Scenario[] = [
   minorityWorks,
   minorityWaits,
   abandonedRequests,
+  damagedLeftBehind,
   lostIdentity,
   wipedVoter,
   removedReturns,

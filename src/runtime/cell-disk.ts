@@ -14,6 +14,7 @@ import { LogStore } from './storage/log-store.ts';
 import {
   finishSettingAside,
   isLeaving,
+  keepDamaged,
   previousFiles,
   readPrevious,
   removePrevious,
@@ -23,6 +24,8 @@ import {
 } from './storage/previous-log.ts';
 import { recoverLog, type Damage, type Recovered } from './storage/recover.ts';
 import { LogReserve } from './storage/reserve.ts';
+import { damagedLogOf, type DamagedLog } from './cluster/log-heir.ts';
+import { salvageLog } from './member/salvage.ts';
 
 type Identity = Omit<StorageIdentity, 'nodeId'>;
 
@@ -37,7 +40,9 @@ export class CellDisk {
    */
   #identityLost = false;
   /** Set if the log is corrupt. `damageText` is the description shown to the operator. */
-  #damaged: { readonly damage: Damage; readonly damageText: string } | undefined;
+  #damaged:
+    | { readonly damage: Damage; readonly damageText: string; readonly log: DamagedLog }
+    | undefined;
   #keepsRuns = false;
   #previous: PreviousLog | undefined;
 
@@ -71,6 +76,10 @@ export class CellDisk {
 
   get damaged(): Damage | undefined {
     return this.#damaged?.damage;
+  }
+
+  get damagedLog(): DamagedLog | undefined {
+    return this.#damaged?.log;
   }
 
   /** Describes what is corrupt, what is still readable and what to do; '' if nothing is corrupt. */
@@ -163,8 +172,9 @@ export class CellDisk {
    */
   markDamaged(damage: Damage, keepsRuns: boolean): void {
     this.#keepsRuns = keepsRuns;
-    const trouble = describeDamage(damage, this.#context, this.#identity.cellId);
-    this.#damaged = { damage, damageText: trouble };
+    const salvaged = salvageLog(this.#context.ports.disk, this.cell, this.#context.self);
+    const trouble = describeDamage(damage, this.#context, salvaged);
+    this.#damaged = { damage, damageText: trouble, log: damagedLogOf(salvaged, this.cell) };
     this.#context.note('error', 'log-damaged', trouble, { ...damage });
   }
 
@@ -194,6 +204,11 @@ export class CellDisk {
   *keepAsPrevious(previous: PreviousLog): Flow {
     yield* setAside(this.#context.ports.disk, this.#guard, previous);
     this.#previous = previous;
+  }
+
+  /** Moves a damaged log out of the way. The caller must call `renew` next. */
+  *keepDamaged(): Flow {
+    yield* keepDamaged(this.#context.ports.disk, this.#guard);
   }
 
   *updatePrevious(previous: PreviousLog): Flow {

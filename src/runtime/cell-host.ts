@@ -32,6 +32,7 @@ import type { PreviousLog } from './storage/previous-log.ts';
 import type { Damage, Recovered } from './storage/recover.ts';
 import type { LastKnown } from './cluster/cut-off.ts';
 import { inTurns } from './turns.ts';
+import type { DamagedLog } from './cluster/log-heir.ts';
 
 const QUIET_POLL_MS = 10;
 
@@ -107,6 +108,10 @@ export class CellHost {
 
   get damaged(): Damage | undefined {
     return this.#disk.damaged;
+  }
+
+  get damagedLog(): DamagedLog | undefined {
+    return this.#disk.damagedLog;
   }
 
   /** Describes what is corrupt, what is still readable and what to do; '' if nothing is corrupt. */
@@ -721,6 +726,21 @@ export class CellHost {
       'the other nodes have everything that was in the damaged log; discarding it and rejoining as a new member',
     );
     this.renewStorage(() => {});
+  }
+
+  /**
+   * Gives up a damaged log whose voters have continued in another cell. Its files are kept, because
+   * the damage may hide a later change of voters.
+   */
+  leaveDamagedLog(done: () => void): void {
+    if (this.busy) return;
+    this.#context.note(
+      'warn',
+      'storage-renewed',
+      'the other voters have continued in another cell; keeping the damaged log as `damaged-*` files and joining them as a new member',
+    );
+    this.#task = 'renewing';
+    run(this.#disk.keepDamaged(), { done: () => run(this.#renew(done, undefined)) });
   }
 
   tick(): void {

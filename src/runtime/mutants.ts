@@ -59,6 +59,11 @@ export const runtimeMutants = [
     breaks: 'A minority reports the nodes of the majority as offline.',
   },
   {
+    name: 'damaged-log-has-no-heir',
+    rule: 'merges: takeover',
+    breaks: 'A node with a damaged log waits for ever for a cell that has been succeeded.',
+  },
+  {
     name: 'secrets-not-given',
     rule: 'secrets',
     breaks: 'A module is started without the secrets that it names.',

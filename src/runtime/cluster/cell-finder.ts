@@ -20,6 +20,7 @@ import { MERGE_LEVEL, type MergeSource } from './merge-source.ts';
 import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
 import type { CutOff, DueTakeover } from './cut-off.ts';
+import { isHeir } from './log-heir.ts';
 
 /**
  * How long a member waits before it abandons its cell for another visible cell. This applies only
@@ -450,6 +451,18 @@ export class CellFinder {
     const needsMember = !host.holdsRuns && this.leaderSilentMs > this.#context.timing.sessionTtlMs;
     this.#cutOffMember = needsMember ? cutOff.visibleMember() : '';
     this.#maybeAbandon(now);
+    this.#maybeJoinHeir(cell, now);
+  }
+
+  #maybeJoinHeir(cell: CellId, now: number): void {
+    const { host, discovery } = this.#parts();
+    const { init, timing } = this.#context;
+    const log = host.damagedLog;
+    if (log === undefined || this.#silentMs(now) <= timing.stalledMs) return;
+    if (discovery.leaderOf(cell) !== undefined || mutant(init, 'damaged-log-has-no-heir')) return;
+    const other = discovery.bestCell(cell);
+    if (other !== undefined && isHeir(other, log, discovery))
+      host.leaveDamagedLog(() => this.#goOver(other.id));
   }
 
   #dueTakeover(cell: CellId, now: number): DueTakeover | undefined {
@@ -520,7 +533,11 @@ export class CellFinder {
     const { discovery } = this.#parts();
     const known = discovery.node(node);
     if (node === this.#context.self) return true;
-    return known !== undefined && discovery.isFresh(known) && known.beacon.cell?.id === this.#cell;
+    if (known === undefined || !discovery.isFresh(known)) return false;
+    const { cell } = known.beacon;
+    if (cell?.id !== this.#cell) return false;
+    // A node whose log is damaged reports no term. It must not keep this one from a successor.
+    return cell.term > 0 || discovery.successorOf(cell.id) === undefined;
   }
 
   /**

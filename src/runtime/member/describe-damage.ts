@@ -1,14 +1,11 @@
 /** Builds the one-line message that describes a corrupt log and what the operator should do. */
-import type { CellId } from '../../core/lib/ids.ts';
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import type { NodeContext } from '../context.ts';
-import { salvageLog } from './salvage.ts';
+import type { Salvaged } from './salvage.ts';
 import type { Damage } from '../storage/recover.ts';
 
-export function describeDamage(damage: Damage, context: NodeContext, cell: CellId | ''): string {
-  const { ports, init, self } = context;
+export function describeDamage(damage: Damage, { init }: NodeContext, { state }: Salvaged): string {
   const { file, offset, reason } = damage;
-  const { state } = salvageLog(ports.disk, cell, self);
   const runs = `${state.runs.size} run${state.runs.size === 1 ? '' : 's'}`;
   const folder = init.dataDir === undefined ? '' : ` ${shellQuoteFile(init.dataDir)}`;
   return (

@@ -23,6 +23,8 @@ import { encodeSmall, readSmall } from './small-file.ts';
 import { removeFiles } from './snapshot-store.ts';
 import { storeWhole } from './whole-file.ts';
 
+const DAMAGED_PREFIX = 'damaged-';
+
 export interface PreviousLog {
   /** The cell that the log belongs to. */
   readonly cell: CellId;
@@ -70,6 +72,18 @@ export function* setAside(disk: Disk, guard: DiskGuard, previous: PreviousLog): 
  * because a member that kept its identity but lost its log could vote twice in one term.
  */
 export function* finishSettingAside(disk: Disk, guard: DiskGuard): Flow {
+  yield* renameLog(disk, guard, PREVIOUS_PREFIX);
+  yield* rename(disk, guard, [[LEAVING_FILE, PREVIOUS_FILE]]);
+}
+
+/** Keeps a damaged log's files for the operator, in place of those of an earlier one. */
+export function* keepDamaged(disk: Disk, guard: DiskGuard): Flow {
+  const earlier = disk.list().filter((name) => name.startsWith(DAMAGED_PREFIX));
+  if (earlier.length > 0) yield* wait((done) => removeFiles(disk, guard, earlier, done));
+  yield* renameLog(disk, guard, DAMAGED_PREFIX);
+}
+
+function* renameLog(disk: Disk, guard: DiskGuard, prefix: string): Flow {
   if (disk.list().includes(IDENTITY_FILE))
     yield* rename(disk, guard, [[IDENTITY_FILE, DROPPED_FILE]]);
   const { segments, snapshots } = listStorage(disk);
@@ -77,9 +91,8 @@ export function* finishSettingAside(disk: Disk, guard: DiskGuard): Flow {
   yield* rename(
     disk,
     guard,
-    files.map((file) => [file, PREVIOUS_PREFIX + file]),
+    files.map((file) => [file, prefix + file]),
   );
-  yield* rename(disk, guard, [[LEAVING_FILE, PREVIOUS_FILE]]);
 }
 
 export function* updatePrevious(disk: Disk, guard: DiskGuard, previous: PreviousLog): Flow {
