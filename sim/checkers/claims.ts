@@ -83,8 +83,8 @@ function usesConditions(modules: readonly ModuleSpec[]): boolean {
 
 /** Whether a run keeps a success of this module, to record it when the run ends. */
 function isDeferred({ run, template, item }: ModuleRecord): boolean {
-  return (
-    run.deferred?.values().some((one) => one.template === template && one.item === item) === true
+  return [...(run.deferred?.values() ?? [])].some(
+    (one) => one.template === template && one.item === item,
   );
 }
 

@@ -29,7 +29,7 @@ export function idsOf(state: CellState, run: RunRecord): RunId[] {
 
 /** Whether the cell says that its exclusive modules wait for another cell. */
 export function waitsForAnotherCell({ lineage }: CellState): boolean {
-  return lineage.divergedCells.values().some(({ exclusive }) => exclusive);
+  return [...lineage.divergedCells.values()].some(({ exclusive }) => exclusive);
 }
 
 /** Returns the modules for which an entry has granted a new claim. */

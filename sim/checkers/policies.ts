@@ -106,7 +106,7 @@ export class PolicyChecker implements Checker {
 
   #inherit(cell: FollowedCell, state: CellState, runs: readonly RunRecord[]): void {
     cell.queuePaused = state.queuePaused !== null;
-    const removed = cell.runs.keys().filter((number) => !state.runs.has(number));
+    const removed = [...cell.runs.keys()].filter((number) => !state.runs.has(number));
     for (const number of [...removed, ...runs.map((run) => run.number)]) {
       cell.runs.delete(number);
       for (const holders of cell.holders.values())

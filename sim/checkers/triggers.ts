@@ -247,7 +247,7 @@ function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
 
 /** Whether a run was sent by a merge source that has not closed, and so is not this cell's yet. */
 function belongsToSource({ lineage }: CellState, { number }: RunRecord): boolean {
-  return lineage.divergedCells
-    .values()
-    .some(({ yields, over, imports }) => yields && !over && imports?.runs.has(number) === true);
+  return [...lineage.divergedCells.values()].some(
+    ({ yields, over, imports }) => yields && !over && imports?.runs.has(number) === true,
+  );
 }

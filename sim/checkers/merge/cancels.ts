@@ -1,14 +1,23 @@
-/** S102: once an acknowledged cancel has reached a cell, no run of that request continues there. */
+/**
+ * S102: once an acknowledged cancel has reached a cell, no run of that request continues there. The
+ * cancelled run does not end up as failed either, unless it was rejected or had been aborted.
+ */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { isRejected } from '../../../src/core/cell/waits/status.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
 import { positionOf, type Knowledge, type Position } from './knowledge.ts';
+
+interface Cancel extends Position {
+  readonly runId: string;
+}
 
 export class CancelChecker implements Checker {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
   /** The acknowledged cancels, by request key. */
-  readonly #cancels = new Map<string, Position[]>();
+  readonly #cancels = new Map<string, Cancel[]>();
   readonly #writes = new Set<string>();
 
   constructor(report: Report, knowledge: Knowledge) {
@@ -24,19 +33,30 @@ export class CancelChecker implements Checker {
       // A resent write gets its first reply, which may be from a lower level.
       const isResent = command.write !== undefined && this.#writes.has(command.write);
       if (command.write) this.#writes.add(command.write);
-      const key = state.runs.get(command.run)?.requestKey;
-      if (key !== undefined && !isResent && state.level >= MERGE_FACTS_LEVEL)
-        this.#cancels.set(key, [...(this.#cancels.get(key) ?? []), positionOf(applied)]);
+      const run = state.runs.get(command.run);
+      if (run !== undefined && !isResent && state.level >= MERGE_FACTS_LEVEL) {
+        const { requestKey: key, runId } = run;
+        this.#cancels.set(key, [
+          ...(this.#cancels.get(key) ?? []),
+          { ...positionOf(applied), runId },
+        ]);
+      }
     }
     for (const run of this.#knowledge.affected) {
       const cancel = this.#cancels
         .get(run.requestKey)
         ?.find((one) => this.#knowledge.knows(cell, one));
-      if (cancel !== undefined && continues(run))
+      if (cancel === undefined) continue;
+      if (continues(run) || (run.runId === cancel.runId && hasMerelyFailed(run)))
         this.#report(
           'S102',
           `run ${run.runId} is ${run.phase} although cell ${cancel.cell.slice(0, 8)} acknowledged a cancel of its request`,
         );
     }
   }
+}
+
+/** An aborted run stays failed if it is cancelled during its clean-up, but records the cancel. */
+function hasMerelyFailed({ phase, cancelCode, modules }: RunRecord): boolean {
+  return phase === 'failed' && cancelCode === '' && !modules.some(isRejected);
 }

@@ -69,7 +69,7 @@ export class Confirmations implements Checker {
   /** Whether a confirmation let this cell continue without a success that has not reached it. */
   excusesRepeat(cell: CellId | undefined, success: Success): boolean {
     if (cell !== undefined && this.#knowledge.knows(cell, success)) return false;
-    return this.#recorded.values().some(({ backAt }) => success.at <= backAt);
+    return [...this.#recorded.values()].some(({ backAt }) => success.at <= backAt);
   }
 
   /** Whether different cells granted these executions because a confirmed node had restarted. */
@@ -80,8 +80,8 @@ export class Confirmations implements Checker {
 
   /** Whether a node that was confirmed to be off has restarted, and was not back at this time. */
   isContradicted(since: number = this.#now()): boolean {
-    return this.#recorded
-      .values()
-      .some(({ node, boot, backAt }) => node.boot > boot && since <= backAt);
+    return [...this.#recorded.values()].some(
+      ({ node, boot, backAt }) => node.boot > boot && since <= backAt,
+    );
   }
 }

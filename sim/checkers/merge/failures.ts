@@ -83,7 +83,7 @@ export class FailureChecker implements Checker {
       // A side may still list a claim whose execution has already failed or been killed.
       return this.#ledger.under(runId, fence).some(({ end, ok }) => ok || end === 'running');
     };
-    if (failure.work.entries().every(isOverruled))
+    if ([...failure.work].every(isOverruled))
       this.#report(
         'S104',
         `a merge failed ${[...failure.work.keys()].join(' and ')} of run ${runId}, which one side was still running or had completed`,

@@ -19,8 +19,7 @@ const IDLE_MS_MAX = 10_000;
 /** Cuts off the nodes outside the majority's cell, and requires it to start a triggered run. */
 export function demandMajorityProgress(cluster: Cluster, nodes: readonly SimNode[]): void {
   const sides = Map.groupBy(nodes, ({ replica }) => replica?.cell);
-  const [cell, majority = []] =
-    sides.entries().find(([, side]) => 2 * side.length > nodes.length) ?? [];
+  const [cell, majority = []] = [...sides].find(([, side]) => 2 * side.length > nodes.length) ?? [];
   if (cell === undefined || majority.length === nodes.length) return;
   // A successor has not had the majority all along, so it must wait for its predecessor.
   if (!cluster.checkers.partitionChecker.hasStoodAlone(cell)) return;
@@ -48,7 +47,7 @@ export function demandMajorityProgress(cluster: Cluster, nodes: readonly SimNode
 
 /** Returns the triggered run, or sends the next request that is needed to create it. */
 function probe(client: TriggerClient, leader: SimNode, state: CellState): RunRecord | undefined {
-  const run = state.runs.values().find(({ spec }) => spec.trigger?.name === TRIGGER);
+  const run = [...state.runs.values()].find(({ spec }) => spec.trigger?.name === TRIGGER);
   if (!state.tables.triggers.rows.has(TRIGGER)) client.put(leader, TRIGGER, {}, scheduledRun(10));
   else if (run === undefined) client.fire(leader, TRIGGER, 'webhook', 'probe');
   return run;

@@ -92,7 +92,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     if (time <= after) return false;
     const endsPause = ([key, { row, wall }]: readonly [string, Write]): boolean =>
       row === write.row && wall <= time && !earlier.has(key);
-    return write.action === 'remove' || !this.#resumes.entries().some(endsPause);
+    return write.action === 'remove' || ![...this.#resumes].some(endsPause);
   }
 }
 
