@@ -1016,7 +1016,10 @@ export class RuntimeNodeApi implements NodeApi {
     if (phase === 'seeking') return { advice: 'looking for other nodes', safer: '' };
     if (phase === 'damaged') return { advice: host.damageText, safer: '' };
     if (this.#runtime.isCutOff)
-      return { advice: 'none while this node is cut off from the other voters', safer: '' };
+      return {
+        advice: 'this node is cut off from the other voters, and tolerates no failure',
+        safer: '',
+      };
     const alive = (seats: ClusterStatus['voters']): number =>
       seats.filter((seat) => seat.alive).length;
     const online = nodes.filter((node) => !isOffline(this.#runtime, node));

@@ -74,9 +74,7 @@ for (const kind of ['member', 'restarted member', 'node without a log'])
     );
     for (const consistency of ['local', 'strong'] as const)
       assert.equal((await office.ask(node, (api) => api.runs({ consistency }))).length, 2);
-    assert.ok(
-      (await office.ask(node, (api) => Array.fromAsync(api.log(finished, 'm0')))).length > 0,
-    );
+    assert.equal((await office.ask(node, (api) => api.log(finished, 'm0').next())).done, false);
     await assert.rejects(
       office.ask(node, (api) => api.run('zzzz')),
       { code: 'RUN_NOT_FOUND' },

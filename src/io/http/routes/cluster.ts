@@ -235,7 +235,7 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       answer: view.statusSchema,
     },
     async ({ headers, body }) => {
-      await api.recoverCluster({ ...keyOf(headers), vouchedBy: body?.by ?? 'somebody' });
+      await api.recoverCluster({ ...writeOf(headers, request), vouchedBy: body?.by ?? 'somebody' });
       return view.presentStatus(api.status(), httpUrl());
     },
   );
