@@ -50,12 +50,13 @@ export class HttpWorkerChecker implements Checker {
   /** Number of attempts that timed out. A node would have reported each of them as a result. */
   timedOut = 0;
   readonly #report: Report;
+  readonly #ledger: Ledger;
   readonly #workers = new Map<string, WorkerRegistration>();
   /** The hashed poll keys of the committed claims, by `claimName`. Cells may use the same fences. */
   readonly #issued = new Map<string, Set<string>>();
   /** The latest fence of each module for workers, by cell, run and module name. */
   readonly #latest = new Map<string, Fence>();
-  /** For workers without fences, the names of their claims on each module of each request. */
+  /** For workers without fences, the names of their claims on each module of each run. */
   readonly #unfenced = new Map<string, string[]>();
   /** The claims whose results cannot be told from those of another claim, by `claimName`. */
   readonly #ambiguous = new Set<string>();
@@ -69,6 +70,7 @@ export class HttpWorkerChecker implements Checker {
 
   constructor(report: Report, ledger: Ledger) {
     this.#report = report;
+    this.#ledger = ledger;
     const others = ledger.onExecution;
     ledger.onExecution = (execution, node) => {
       others?.(execution, node);
@@ -199,7 +201,7 @@ export class HttpWorkerChecker implements Checker {
   #claimedUnfenced({ now }: CellState, cell: CellId, module: ModuleRecord): void {
     const { nodeId, run, fence } = module;
     const name = moduleName(module);
-    const work = `${nodeId} ${run.requestKey} ${name}`;
+    const work = `${nodeId} ${this.#ledger.canonicalId(run.runId)} ${name}`;
     const claims = [...(this.#unfenced.get(work) ?? []), claimName(nodeId, name, fence)];
     this.#unfenced.set(work, claims);
     if (claims.length === 1) return;
