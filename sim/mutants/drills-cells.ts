@@ -2,6 +2,7 @@
 import { cancelOnTheWay } from '../scenarios/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
+import { failureApart } from '../scenarios/failure-apart.ts';
 import { replacedKey } from '../scenarios/replaced-key.ts';
 import { cleanShutdown } from '../scenarios/clean-shutdown.ts';
 import { roamingLaptop } from '../scenarios/roaming-laptop.ts';
@@ -91,6 +92,7 @@ export const cellDrills = {
   damagedLeftBehind,
   workGoesAlong,
   doneApart,
+  failureApart,
   partMeetsStrangers,
   removedApart,
   withdrawnApart,

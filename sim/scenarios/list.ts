@@ -30,6 +30,7 @@ import { workerPollClosed } from './worker-poll-closed.ts';
 import { workersApart } from './workers-apart.ts';
 import { workGoesAlong } from './work-goes-along.ts';
 import { doneApart } from './done-apart.ts';
+import { failureApart } from './failure-apart.ts';
 import { partMeetsStrangers } from './part-meets-strangers.ts';
 import { cancelOnTheWay } from './cancel-on-the-way.ts';
 import { wrongClocksMeet } from './wrong-clocks-meet.ts';
@@ -143,6 +144,7 @@ export const scenarios: readonly Scenario[] = [
   workerLosesPower,
   workGoesAlong,
   doneApart,
+  failureApart,
   partMeetsStrangers,
   twinComesLate,
   removedApart,

@@ -196,4 +196,7 @@ test('items are counted in place of their module, from the event that brings the
     ],
   });
   assert.deepEqual([tracker.share, late.share], [0.5, 1]);
+  // A merge replaces the list.
+  tracker.apply(event(5, 'b', 'running', { items: 1 }));
+  assert.deepEqual(tracker.counts, { total: 2, running: 0, done: 1, ready: 1, waiting: 0 });
 });

@@ -168,6 +168,21 @@ test('a merge brings only what is still owed, under the same ID', () => {
   assert.deepEqual(keysOf(target), []);
 });
 
+test('a run that fails again after a merge has reopened it counts as one failure', () => {
+  const source = newCell();
+  add(source, 'ops', ['failure', 'recovery']);
+  const run = start(source);
+  const target = copyOf(source);
+  goOn(target, ['a'], { agreed: source.index });
+  const fence = source.claim(run, 0, source.open('b'));
+  end(target, failed(), run);
+  handOver(source.state, target);
+  const restored = copyOf(target);
+  assert.equal(restored.result(run, 0, fence, failed(), { generation: 2 }), 'accepted');
+  end(restored, succeeded());
+  assert.deepEqual(deliver(restored), ['ops failure 1', 'ops recovery 1']);
+});
+
 test('an approval is owed once, and a replaced run names the holder', () => {
   const cell = newCell();
   add(cell, 'ops', ['approval']);

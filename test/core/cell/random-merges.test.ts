@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { cancelledFor, findRun, moduleName } from '../../../src/core/cell/state/accessors.ts';
+import { hasFault } from '../../../src/core/cell/state/conditions.ts';
 import { apply } from '../../../src/core/cell/cell.ts';
 import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
 import { moduleTitle } from '../../../src/core/cell/state/item-names.ts';
@@ -208,6 +209,57 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
     },
   );
   assert.ok(corrected > 0);
+});
+
+/** Returns where a run is heading. Whether it has arrived depends on which results were kept. */
+function outlook({ state }: TestCell): string {
+  const run = [...state.runs.values()][0]!;
+  if (run.phase === 'succeeded') return 'healthy';
+  if (cancelledFor(run) !== undefined) return 'cancelled';
+  return run.phase === 'failed' || run.flow?.ending || hasFault(run) ? 'failed' : 'healthy';
+}
+
+function merged(target: TestCell, source: TestCell): TestCell {
+  const cell = copyOf(target);
+  handOver(source.state, cell);
+  assert.deepEqual(derived(cell.state), derived(copyOf(cell).state));
+  return cell;
+}
+
+test('a random shared run has the same outlook in every order and grouping [both]', () => {
+  const seed = Number(process.env['MERGE_SEED'] ?? 1);
+  const histories = fc.tuple(fc.nat(539), steps(20), steps(50), steps(50), steps(50));
+  const problems: string[] = [];
+  let disputes = 0;
+  for (const [round, [kind, shared, ...rest]] of fc
+    .sample(histories, { seed, numRuns: byTier(ROUNDS / 8, ROUNDS / 2) })
+    .entries()) {
+    const advance = (cell: TestCell, list: readonly Step[]): TestCell => {
+      const log = newLog(kind);
+      for (const step of list) {
+        const command = nextCommand(log, cell.state, kind, step);
+        const isRare = command.type === 'cancel' && step[1] % 4 !== 0;
+        if (!isRare && !['submit', 'rerun', 'remove', 'retire'].includes(command.type))
+          cell.apply(command);
+      }
+      return cell;
+    };
+    const origin = founded();
+    origin.open('a');
+    origin.apply({ type: 'submit', requestKey: 'k', spec: newLog(kind).spec(kind) });
+    if (advance(origin, shared).state.runs.size === 0) continue;
+    const sides = [origin, successorOf(origin, '1', false), successorOf(origin, '2', true)];
+    if (new Set(sides.map((side, at) => outlook(advance(side, rest[at]!)))).size > 1) disputes++;
+    else continue;
+    const outlooks = ['012', '021', '102', '120', '201', '210'].flatMap((order) => {
+      const [a, b, c] = Array.from(order, (at) => sides[Number(at)]!);
+      const both = merged(a!, b!);
+      return [merged(both, c!), merged(c!, both)].map(outlook);
+    });
+    if (new Set(outlooks).size > 1) problems.push(`round ${round}: ${outlooks.join()}`);
+  }
+  assert.ok(problems.length === 0, problems.join('\n'));
+  assert.ok(disputes > 0);
 });
 
 /** The snapshot without the positions in the log at which things last changed. */

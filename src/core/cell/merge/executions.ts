@@ -8,8 +8,8 @@ import { PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
 import { executionsOf } from '../state/execution-history.ts';
-import { dropClaim, editModule, keepExecution, keepPast } from '../state/mutate.ts';
-import type { CellState, ModuleRecord } from '../state/state.ts';
+import { dropClaim, editModule, keepExecution, keepPast, setOutcome } from '../state/mutate.ts';
+import { isFinal, type CellState, type ModuleRecord } from '../state/state.ts';
 import { areOfOneCell } from './fences.ts';
 import { isInProgress } from './pairs.ts';
 
@@ -20,13 +20,13 @@ const certainty = { running: 0, lost: 0, stopped: 1, returned: 2, failed: 2, suc
 function certaintyOf(module: ModuleRecord, fence: Fence): number {
   const known = executionsOf(module).find((one) => one.fence === fence);
   if (known !== undefined) return certainty[known.end];
-  const { past, lostFence, countedFence } = module;
-  // A full history has dropped the executions that came before it in the same cell.
-  const isDropped =
-    past.length >= PAST_EXECUTIONS_MAX &&
-    fence !== lostFence &&
-    past.every((one) => fence < one.fence && areOfOneCell(fence, one.fence));
-  return isDropped || fence === countedFence ? certainty.returned : 0;
+  return isDropped(module, fence) || fence === module.countedFence ? certainty.returned : 0;
+}
+
+/** A full history has dropped the executions that came before it in the same cell. */
+function isDropped({ past, lostFence }: ModuleRecord, fence: Fence): boolean {
+  if (past.length < PAST_EXECUTIONS_MAX || fence === lostFence) return false;
+  return past.every((one) => fence < one.fence && areOfOneCell(fence, one.fence));
 }
 
 function isRunning(module: ModuleRecord, other: ModuleRecord): boolean {
@@ -39,28 +39,28 @@ function isRunning(module: ModuleRecord, other: ModuleRecord): boolean {
  */
 export function outlives(module: ModuleRecord, failed: ModuleRecord): boolean {
   if (module.phase === 'succeeded' && !isOutdated(module)) return true;
-  if (module.phase === 'failed' || module.phase === 'cancelled') return false;
+  if (module.phase === 'failed') return false;
   if (isRunning(module, failed) || module.hedge !== null) return true;
-  return executionsOf(module).some(
+  return (module.phase === 'cancelled' ? module.past : executionsOf(module)).some(
     ({ fence, end }) =>
       (end === 'stopped' || end === 'succeeded') && certaintyOf(failed, fence) === 0,
   );
 }
 
-function failedFences(module: ModuleRecord): Set<Fence> {
-  const failed = executionsOf(module).filter(
-    ({ end, fence }) => end === 'failed' && fence > module.staleFence,
-  );
-  return new Set(
-    failed.slice(Math.max(0, failed.length - module.failures)).map(({ fence }) => fence),
-  );
+/** Counts distinct failed attempts. A history also lists failures that were none, such as a hedge's. */
+function countFailures(...modules: readonly ModuleRecord[]): number {
+  const fences = modules.flatMap((module) => {
+    const failed = executionsOf(module).filter(({ end }) => end === 'failed');
+    return failed.slice(Math.max(0, failed.length - module.failures)).map(({ fence }) => fence);
+  });
+  return Math.max(new Set(fences).size, ...modules.map(({ failures }) => failures));
 }
 
 /** Whether the failed attempts of both sides together leave none, although each side had some left. */
 export function isExhausted(module: ModuleRecord, theirs: ModuleRecord): boolean {
   if (theirs.outcome?.ok !== false || outlives(module, theirs) || outlives(theirs, module))
     return false;
-  return failedFences(module).union(failedFences(theirs)).size >= specOf(module).retry.attempts;
+  return countFailures(module, theirs) >= specOf(module).retry.attempts;
 }
 
 /**
@@ -74,9 +74,12 @@ export function takeAttempts(
   mayContinue: boolean,
   events: CellEvent[],
 ): void {
-  if (theirs.fence === 0) return;
+  if (theirs.fence === 0 && theirs.failures === 0) return;
+  // A later merge may find the attempts used up, and then needs the last failure.
+  if (module.outcome === null && theirs.outcome?.ok === false && !isFinal(theirs.phase))
+    setOutcome(state, module, theirs.outcome, 0);
   const writable = editModule(state, module);
-  const failures = Math.max(module.failures, failedFences(module).union(failedFences(theirs)).size);
+  const failures = countFailures(module, theirs);
   writable.failures = Math.min(failures, specOf(module).retry.attempts - 1);
   if (isInProgress(module) && module.hedge === null && !isRunning(module, theirs)) {
     dropClaim(state, module, module.fence, true);
@@ -97,6 +100,7 @@ export function takeAttempts(
 
 /** Adds the other cell's executions to a module's history, and the ends that only it has seen. */
 export function mergeHistory(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
+  if (isDropped(module, theirs.acceptedFence || theirs.fence)) return;
   keepHistory(state, module, theirs);
   if (module.past.length === 0) return;
   const ended = executionsOf({ ...theirs, finishedAt: theirs.finishedAt || state.now });

@@ -5,7 +5,7 @@
 import { mutant } from '../../lib/mutants.ts';
 import { isMixed } from '../images/pins.ts';
 import { fullSpecOf } from '../rules/reopen.ts';
-import { cancelledFor } from '../state/accessors.ts';
+import { cancelledFor, specOf } from '../state/accessors.ts';
 import { isOutdated } from '../rules/foreign-results.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
@@ -20,14 +20,14 @@ import {
 } from '../state/state.ts';
 import { isRejected, waitsOf } from '../waits/status.ts';
 import { outlives } from './executions.ts';
-import { counterpart, hasBegun, isInProgress, ancestorsOfAll } from './pairs.ts';
+import { counterpart, hasBegun, isInProgress, sameResults, ancestorsOfAll } from './pairs.ts';
 
 export interface Fate {
   /** The record that is kept. */
   readonly base: RunRecord;
   readonly other: RunRecord;
-  /** The full spec, unless neither record has it or the run has succeeded. */
   readonly spec: RunSpec;
+  readonly hasFullSpec: boolean;
   /** If the base has to continue, the positions of its modules whose failures are taken back. */
   readonly reopened: ReadonlySet<number> | undefined;
   /** The positions of the modules in the other record whose failures do not count. */
@@ -51,12 +51,14 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     one.run.phase === 'succeeded',
     one.run.cancelCode !== 'duplicate',
     cancelled === undefined && one.prevails && !rival.fails,
-    !one.run.summary &&
-      rival.run.summary &&
-      (cancelled === undefined
-        ? rival.continues
-        : one.run.flow !== null &&
-          (rival.run.phase === 'failed' || hasGoneFurther(one.run, rival.run))),
+    // A list or a condition that could not be evaluated would fail again with the same inputs.
+    cancelled === undefined &&
+      !one.run.modules.some((module) => one.overruled.has(module.index) && isUnevaluable(module)),
+    cancelled === undefined
+      ? !one.run.summary && rival.continues && !rival.run.modules.some(isInProgress)
+      : one.run.flow !== null &&
+        rival.run.summary &&
+        (rival.run.phase === 'failed' || hasGoneFurther(one.run, rival.run)),
   ];
   const [ourMerits, theirMerits] = [merits(ours, theirs), merits(theirs, ours)];
   const isTheirs = theirMerits.find((merit, at) => merit !== ourMerits[at]) === true;
@@ -66,6 +68,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     base: base.run,
     other: other.run,
     spec,
+    hasFullSpec: full !== undefined,
     reopened: continues && base.run.phase !== 'cancelled' ? base.overruled : undefined,
     overruled: other.overruled,
     spared: [...new Set([...base.run.spared, ...sparedBy(other.run, base.run, spec)])],
@@ -94,7 +97,9 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
   );
   const cleanUps = effects.filter(({ template }) => followsFailure(spec.modules[template]!));
   const [actedOn, cleanedUp] = [ancestorsOfAll(effects), ancestorsOfAll(cleanUps)];
-  const spared = new Set(sparedBy(other, run, spec)).difference(new Set(run.spared));
+  const spared = new Set(sparedBy(other, run, spec));
+  // A module that fails although its record has spared it has had its second chance.
+  for (const at of run.spared) spared.delete(at);
   const [overruled, behind] = [new Set<number>(), new Set<number>()];
   const standing: ModuleRecord[] = [];
   for (const position of topologicalOrder(spec.modules)) {
@@ -133,9 +138,17 @@ function weigh({ hooks }: CellState, run: RunRecord, other: RunRecord, spec: Run
   };
 }
 
-/** Whether a module has ended in the other record, or is an item of a list that it does not have. */
+function isUnevaluable({ run, index, outcome }: ModuleRecord): boolean {
+  const code = outcome?.error?.code;
+  return code === 'MODULE_CONDITION' || (code === 'MODULE_FOREACH' && !run.expansions.has(index));
+}
+
+/** Whether a module has ended in the other record, or has another list or condition there. */
 function hasNoPlace(module: ModuleRecord, other: RunRecord): boolean {
-  const { template } = module;
+  const { run, template } = module;
+  const differs = (at: number): boolean =>
+    isFinal(other.modules[at]!.phase) && !sameResults(run, other, at);
+  if (isUnevaluable(module) && specOf(module).needs.some(differs)) return true;
   const theirs = other.expansions.has(template)
     ? counterpart(module, other)
     : other.modules[template];

@@ -20,6 +20,7 @@ import type { Origin } from '../state/lineage-state.ts';
 import { setOrigins } from '../state/lineage.ts';
 import { clip, editRun } from '../state/mutate.ts';
 import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { keepSource } from '../state/stored-specs.ts';
 import { isRejected, waitsOf } from '../waits/status.ts';
 import { settleRequest } from './duplicates.ts';
 import { isComplete, type Fate } from './fate.ts';
@@ -93,6 +94,9 @@ export function mergeRun(
   failIfValuesDropped(state, run, events);
   maybeEndRun(state, run, events);
   if (run.phase !== 'succeeded') correctEnding(state, fate, wasComplete);
+  // A third side may overrule the failure, and the run then needs its spec.
+  if (run.phase === 'failed' && run.source === null && fate.hasFullSpec)
+    keepSource(state, run, spec);
   if (isReplaced) keepGenerations(state, run, other);
   settle(state, run, isNew, events);
 }

@@ -19,13 +19,13 @@ import { childrenOf, moduleName, specOf } from '../state/accessors.ts';
 import { isFault } from '../state/conditions.ts';
 import { keepHolders } from '../state/copies.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
-import { editModule, setNote, setOutcome } from '../state/mutate.ts';
+import { editModule, keepPast, setNote, setOutcome } from '../state/mutate.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { ancestorsOf, isApproval, waitsOf } from '../waits/status.ts';
 import { warnOfDiscardedItems } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
 import { keepPinsOf } from './images.ts';
-import { ancestorsOfAll, canonical, hasBegun, pairs, sameResults } from './pairs.ts';
+import { ancestorsOfAll, canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
 
 /** Ends or reserves the unfinished modules of a live run according to the other record. */
@@ -42,6 +42,7 @@ export function takeResults(
   const stands = (one: ModuleRecord): boolean =>
     one.phase === 'failed' && !overruled.has(one.index);
   const settled = mutant(state.hooks, 'effects-not-taken') ? new Set() : settledThere(own, other);
+  const running = own.modules.filter(isInProgress);
   const unanswered = waitsOf(own).filter((module) => isApproval(module) && !isFinal(module.phase));
   for (const at of own.waves?.list ?? topologicalOrder(own.spec.modules)) {
     const [template, theirTemplate] = [own.modules[at]!, other.modules[at]!];
@@ -72,16 +73,22 @@ export function takeResults(
       )
         take(state, module, asFailed(theirs), events);
       else takeAttempts(state, module, theirs, counts, events);
+      if (isInProgress(module)) running.push(module);
     }
     if (sameResults(own, other, at)) same.add(at);
   }
+  // An execution that an imported failure has stopped still overrules its module's failure elsewhere.
+  for (const one of running)
+    if (one.phase === 'cancelled' && one.fence !== one.countedFence)
+      keepPast(state, one, one.fence, 'stopped');
   for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);
 }
 
 /** Returns a module that was waiting for a retry, as if its last attempt had been the final one. */
 function asFailed(module: ModuleRecord): ModuleRecord {
   const note = module.outcome?.error?.code ?? '';
-  return { ...module, phase: 'failed', acceptedFence: module.countedFence, note };
+  const { fence, nodeId } = module.past.findLast(({ end }) => end === 'failed') ?? module;
+  return { ...module, phase: 'failed', acceptedFence: fence, nodeId, note };
 }
 
 /**
@@ -93,7 +100,7 @@ function settledThere(own: RunRecord, other: RunRecord): ReadonlySet<number> {
     .filter(hasBegun)
     .map(({ template }) => own.modules[template]!)
     .filter((module) => specOf(module).effectful && !isFinal(module.phase));
-  return ancestorsOfAll(effects).union(new Set(effects.map(({ index }) => index)));
+  return new Set([...ancestorsOfAll(effects), ...effects.map(({ index }) => index)]);
 }
 
 /** Gives a `foreach` module the other cell's items, even if its list is not known here yet. */

@@ -11,8 +11,8 @@ import type { CellState, RunRecord } from './state.ts';
  * Stores a finishing run's full spec, and evicts the oldest specs if needed. Call it before the
  * spec is reduced to a summary.
  */
-export function keepSource(state: CellState, run: RunRecord): void {
-  const source = state.hooks.encodeSubmit(run.spec);
+export function keepSource(state: CellState, run: RunRecord, spec = run.spec): void {
+  const source = state.hooks.encodeSubmit(spec);
   if (source.length === 0 || source.length > SOURCE_BYTES_MAX) return;
   editRun(state, run).source = source;
   addSource(state, run);

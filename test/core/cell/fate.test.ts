@@ -1,0 +1,147 @@
+/** Tests the fate of a shared run for chosen histories, in every order and grouping of merges. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
+import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
+import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { awaitsCondition } from '../../../src/core/cell/state/waves.ts';
+import { cellId } from '../../../src/core/lib/ids.ts';
+import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
+import { copyOf, goOn, handOver } from './halves.ts';
+
+const runOf = ({ state }: TestCell): RunRecord => [...state.runs.values()][0]!;
+
+/** @param steps Each is `VERB MODULE LENGTH`, with the length of the list that a success returns. */
+function play(cell: TestCell, steps: string): TestCell {
+  for (const step of steps.split(', ').filter(Boolean)) {
+    const [verb, position, length = 1] = step.split(' ');
+    const [record, at] = [runOf(cell), Number(position)];
+    const run = record.number;
+    cell.now += 60_000;
+    if (verb === 'cancel') cell.apply({ type: 'cancel', run, reason: '' });
+    else if (verb === 'evict') Object.assign(record, { source: null });
+    else if (verb === 'true' || verb === 'false') {
+      const decision = { under: Number(verb === 'true'), items: new Uint8Array(), problem: '' };
+      const inputsHash = inputsHashOf(cell.state, run, at);
+      cell.apply({ type: 'decide', items: [{ run, module: at, inputsHash, ...decision }] });
+    } else {
+      const { session, fence, generation } = record.modules[at]!;
+      const claim =
+        session === 0 ? cell.claim(run, at, [...cell.state.sessions.keys()][0]!) : fence;
+      assert.notEqual(claim, 0, step);
+      const outcome =
+        verb === 'fail' ? failed() : succeeded({ list: Array<number>(Number(length)).fill(0) });
+      if (verb !== 'start') cell.result(run, at, claim, outcome, { generation });
+    }
+  }
+  return cell;
+}
+
+function merge(target: TestCell, source: TestCell): TestCell {
+  const cell = copyOf(target);
+  handOver(source.state, cell);
+  assert.equal(runOf(cell).runId, runOf(target).runId);
+  return cell;
+}
+
+/** Returns how the run ends if everything that can still run succeeds. */
+function finish(cell: TestCell): string {
+  for (const other of Array.from(cell.state.lineage.divergedCells.keys()))
+    for (const to of ['over', 'gone'] as const) cell.apply({ type: 'rival', cell: other, to });
+  for (let round = 0; round < 3; round++)
+    for (const one of runOf(cell).modules)
+      if (awaitsCondition(one)) play(cell, `true ${one.index}`);
+      else if (one.phase === 'ready' || one.phase === 'claimed') play(cell, `ok ${one.index}`);
+  return runOf(copyOf(cell)).phase;
+}
+
+const source = { type: 'value', module: 0, output: 'list' } as const;
+const when = (under: number, open = false) => ({ condition: { text: 'x', under, open } });
+const first = module('first');
+const pair = [first, module('second')];
+const fanIn = [...pair, module('last', [0, 1])];
+const chain = [first, module('next', [0])];
+const list = [first, module('each', [0], { foreach: { source, failFast: true, parallelMax: 2 } })];
+const branch = [first, module('maybe', [0], when(1, true)), module('other')];
+const undo = (effectful: boolean) => [
+  first,
+  module('undo', [0], { ...when(2), effectful }),
+  module('other'),
+];
+const retried = (attempts: number) => [module('flaky', [], { retry: { attempts, backoffMs: 0 } })];
+
+/** The history is what preceded the partition, and then what each of three sides did. */
+const cases: Record<string, [modules: ModuleSpec[], history: string, fate: string]> = {
+  'a running execution overrules a failure': [chain, '|fail 0|start 0|', 'succeeded'],
+  'a failure reaches an idle side': [chain, '|fail 0||', 'failed'],
+  'an execution with other inputs overrules a failure': [
+    chain,
+    '|ok 0, fail 1|ok 0 2, start 1|ok 0',
+    'succeeded',
+  ],
+  'an execution does not overrule its own failure': [chain, 'start 0|fail 0||', 'failed'],
+  'a stale copy adds no attempt': [retried(12), `start 0|${'fail 0, '.repeat(12)}||`, 'failed'],
+  'many failures yield to a running execution': [
+    retried(12),
+    `|start 0|${'fail 0, '.repeat(12)}|`,
+    'succeeded',
+  ],
+  'the attempts of all sides add up': [retried(3), '|fail 0|fail 0|fail 0', 'failed'],
+  'a shared attempt counts once': [retried(3), 'fail 0|fail 0||', 'succeeded'],
+  'two failed runs continue together': [
+    fanIn,
+    '|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1',
+    'succeeded',
+  ],
+  'a third side supplies an evicted spec': [
+    fanIn,
+    '|ok 0, fail 1, evict|fail 0, ok 1, evict|',
+    'succeeded',
+  ],
+  'one failure stands although another is overruled': [fanIn, '|fail 0, fail 1|ok 0|', 'failed'],
+  'two sides overrule one failure each': [fanIn, '|fail 0, fail 1|ok 0|start 1', 'succeeded'],
+  'a cancel outranks a failure': [chain, '|fail 0|cancel|start 0', 'cancelled'],
+  'a joint success outranks a cancel': [pair, '|ok 0|ok 1|cancel', 'succeeded'],
+  'items that succeeded apart outrank a cancel': [list, 'ok 0 2|ok 2|ok 3|cancel', 'succeeded'],
+  'fail-fast is taken back': [list, 'ok 0 3|fail 2|ok 2, fail 3|start 3', 'succeeded'],
+  'progress on another list overrules a failed item': [
+    list,
+    '|ok 0, fail 2|ok 0 2, start 2|ok 0',
+    'succeeded',
+  ],
+  'a failed item reaches an idle side with another list': [list, '|ok 0, fail 2|ok 0 2|', 'failed'],
+  'a false condition overrules a failure': [
+    branch,
+    '|ok 0, true 1, fail 1|ok 0 2, false 1|ok 0',
+    'succeeded',
+  ],
+  'an ordinary cleanup does not seal a failure': [
+    undo(false),
+    '|fail 0, ok 1|ok 0|fail 0, start 1',
+    'succeeded',
+  ],
+  'an effectful cleanup seals a failure': [undo(true), '|fail 0, start 1|ok 0|start 0', 'failed'],
+};
+
+for (const [title, [modules, history, fate]] of Object.entries(cases))
+  test(title, () => {
+    const [before, ...steps] = history.split('|');
+    const origin = new TestCell();
+    origin.apply({ type: 'level', level: LEVEL });
+    origin.open('a');
+    origin.submit(modules);
+    play(origin, before!);
+    const sides = steps.map((own, at) => {
+      const cell = copyOf(origin);
+      if (at === 0) return play(cell, own);
+      goOn(cell, [], { agreed: origin.index, name: cellId(String(at).repeat(32)) });
+      cell.apply({ type: 'rival', cell: cellName, to: 'gone' });
+      return play(copyOf(cell), own);
+    });
+    for (const order of ['012', '021', '102', '120', '201', '210']) {
+      const [a, b, c] = Array.from(order, (at) => sides[Number(at)]!);
+      const both = merge(a!, b!);
+      assert.deepEqual([merge(both, c!), merge(c!, both)].map(finish), [fate, fate], order);
+    }
+  });
