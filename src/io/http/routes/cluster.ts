@@ -234,7 +234,7 @@ function writeRoutes(app: FastifyInstance, api: NodeApi, httpUrl: () => string):
       body: vouchBodySchema,
       answer: view.statusSchema,
     },
-    async ({ headers, body }) => {
+    async ({ headers, body, request }) => {
       await api.recoverCluster({ ...writeOf(headers, request), vouchedBy: body?.by ?? 'somebody' });
       return view.presentStatus(api.status(), httpUrl());
     },
