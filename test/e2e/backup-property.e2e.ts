@@ -63,6 +63,11 @@ async function populate(cluster: Cluster, random: Prng): Promise<void> {
     writeFileSync(join(directory, 'pipeline.yaml'), JSON.stringify(pipeline));
     return join(directory, 'pipeline.yaml');
   };
+  // No route shows a checkpoint, so this module runs until the other work has finished.
+  const run = `echo ${random.int(1, 1e9)} > a; mv a "$SKEIN_CHECKPOINT_DIR"; sleep 600`;
+  const training = await submit({ train: { run, checkpoint: 'state every 1s' } });
+  for (const node of cluster.alive)
+    await until('a copy of the checkpoint', async () => (await stored([node])).size >= 2);
   for (let at = random.int(1, 3); at > 0; at--) {
     await send('PUT', `/secrets/S${at}`, { value: `value-${random.int(1e8, 1e9)}` });
     await send('POST', '/tokens', { name: `t${at}`, role: random.pick(['viewer', 'admin']) });
@@ -76,12 +81,6 @@ async function populate(cluster: Cluster, random: Prng): Promise<void> {
     const first = random.pick(modulesOf(random).slice(0, 3));
     await cluster.final(await submit({ first, last: { ...last, needs: ['first'] } }));
   }
-  const run = `echo ${random.int(1, 1e9)} > a; mv a "$SKEIN_CHECKPOINT_DIR"; sleep 600`;
-  const training = await submit({ train: { run, checkpoint: 'state every 1s' } });
-  const train = `${API}/runs/${training}/modules/train`;
-  await until('a checkpoint', async () =>
-    Boolean((await cluster.node('n0').get<Fields>(train))['checkpoint']),
-  );
   await send('POST', `/runs/${training}:cancel`);
   await cluster.final(training);
   const waiting = await submit({ gate: { wait: { event: 'go' } } });
