@@ -203,7 +203,7 @@ test('a merge keeps every success, orders groups, ends duplicates, and can be re
         assert.ok(!isRunFinal(run.phase) || run.modules.every(({ phase }) => isFinal(phase)));
     }),
     {
-      numRuns: byTier(ROUNDS / 4, ROUNDS),
+      numRuns: byTier(ROUNDS / 2, ROUNDS),
       seed: Number(process.env['MERGE_SEED'] ?? 1),
       endOnFailure: true,
     },
