@@ -34,6 +34,11 @@ test('a wait fails if a snapshot no longer has its run', async () => {
   scene.isolate(second);
   scene.run(10_000);
   removeOn(first);
+  for (let runs = 0; runs < 5; runs++) scene.submit(chain(10, 10), { node: first });
+  scene.run(2000);
+  // The restart drops the events that the leader could still have replayed.
+  scene.crash(first);
+  scene.boot(first);
   scene.healAll();
   assert.equal(await within(scene.cluster, code), 'RUN_NOT_FOUND');
 });
