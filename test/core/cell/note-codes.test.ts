@@ -35,7 +35,13 @@ for (const level of [5, 6])
     assert.equal(stateHash(restored), stateHash(cell.state));
     for (const state of [cell.state, restored]) {
       cell.state = state;
-      const rerun = cell.apply({ type: 'rerun', run, requestKey: 'rerun', failedOnly: true });
+      const rerun = cell.apply({
+        type: 'rerun',
+        run,
+        requestKey: 'rerun',
+        failedOnly: true,
+        modules: [],
+      });
       assert.match(JSON.stringify(rerun), /does not have that result/);
     }
   });
