@@ -24,7 +24,7 @@ const API = '/api/v1';
 const SKIPPED =
   /^\/api\/v1\/(?:activity|blobs|caches|claims|health|join|key|nodes|openapi|session|status|uploads)|\/(?:events|files|progress|hits|\{key\})$/;
 /** The fields that depend on the nodes, and the event number, which jumps in a new cell. */
-const LOCAL_FIELDS = new Set(['holders', 'slots', 'sequence']);
+const LOCAL_FIELDS = new Set(['holders', 'nodes', 'slots', 'sequence']);
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -102,10 +102,12 @@ async function pathsOf(node: TestNode, route: string): Promise<string[]> {
 
 function comparable(key: string, value: unknown): unknown {
   if (LOCAL_FIELDS.has(key)) return undefined;
-  if (key === 'summary' && typeof value === 'string') return value.replaceAll(/ for \d[^;]*/g, '');
+  if (typeof value === 'string') return value.replaceAll(/paused for [^;]*/g, 'paused');
   // A backup may or may not contain its own audit entry.
   const { entries } = (value ?? {}) as { entries?: Fields[] };
-  return entries?.filter(({ action }) => action !== 'cluster.backup') ?? value;
+  return Array.isArray(entries)
+    ? entries.filter(({ action }) => action !== 'cluster.backup')
+    : value;
 }
 
 async function shown(node: TestNode): Promise<Map<string, unknown>> {
