@@ -50,9 +50,14 @@ async function assertBanner(page: Page, heading: string): Promise<void> {
   });
 }
 
-/** Returns the leader of a two-node cluster, and the standby once it is able to take over. */
-async function pairOf(cluster: Cluster): Promise<[TestNode, TestNode]> {
+/**
+ * Returns the leader of a two-node cluster, and the standby once it is able to take over.
+ * @param earlier The leader before a takeover, which gets its vote back.
+ */
+async function pairOf(cluster: Cluster, earlier?: TestNode): Promise<[TestNode, TestNode]> {
   await cluster.ready();
+  if (earlier !== undefined)
+    await until('the vote has returned', async () => (await cluster.leader()) === earlier);
   const leader = await cluster.leader();
   const standby = cluster.others(leader)[0]!;
   await until('the standby has the log', async () => {
@@ -123,7 +128,7 @@ scenario('open pages follow takeovers', { size: 2, skip: noBrowser }, async (clu
 
   await step('after a split, both pages show the work of both sides', async () => {
     // The nodes are frozen in turn, so each one continues without knowing of the other.
-    const [leader, standby] = await pairOf(cluster);
+    const [leader, standby] = await pairOf(cluster, first);
     await freezeUntilTakeover(leader, standby);
     await finish('left', standby, 3);
     standby.kill('SIGSTOP');
@@ -134,7 +139,7 @@ scenario('open pages follow takeovers', { size: 2, skip: noBrowser }, async (clu
   });
 
   await step('one banner reports a takeover, and releases exclusive modules', async () => {
-    const [leader, standby] = await pairOf(cluster);
+    const [leader, standby] = await pairOf(cluster, first);
     const { page } = tabs[standby === first ? 0 : 1]!;
     await page
       .getByRole('link', { name: /^Nodes/ })
