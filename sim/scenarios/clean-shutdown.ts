@@ -42,13 +42,16 @@ export const cleanShutdown: Scenario = {
     scene.boot(second);
     merge(scene);
 
-    for (const through of [first, second]) {
-      shutDown(scene, [[first], [second], [last]]);
-      scene.bootAll([first, second]);
-      demandAdvice(scene, [first, second], last);
-      recover(scene, through, last);
-      demandScheduledEffect(scene, `after ${COMMAND} on ${through.name}`);
-      scene.boot(last);
+    for (const position of [0, 1]) {
+      // The first node's log names the second as the only voter, although the vote has moved on.
+      const [leader, early, late] = scene.three();
+      const pair = [early, leader];
+      shutDown(scene, [[early], [leader], [late]]);
+      scene.bootAll(pair);
+      demandAdvice(scene, pair, late);
+      recover(scene, pair[position]!, late);
+      demandScheduledEffect(scene, `after ${COMMAND} on ${pair[position]!.name}`);
+      scene.boot(late);
       merge(scene);
     }
   },

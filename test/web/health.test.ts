@@ -83,7 +83,7 @@ test('a problem says what happened and what still works', () => {
       'warning|Reconnecting…|1 of 3 nodes reachable|Can’t reach b or c|No new modules start until enough nodes are in contact.',
       'offline|b is offline|1 of 2 nodes online|b is offline. This node has taken over.|Runs continue here. Exclusive modules that may still be running on b are on hold.',
       'warning|2 nodes online|Merging…|b is back online|The runs of both sides are being merged.',
-      'offline|This node is cut off|1 of 3 nodes reachable|This node is cut off from b and c|They may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. No schedule fires here without b and c. If they are off, and their latest work may be repeated: skein cluster recover --vouch',
+      'offline|This node is cut off|1 of 3 nodes reachable|This node is cut off from b and c|They may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. No schedule fires here until then.',
     ],
   );
 });

@@ -514,10 +514,14 @@ export class CellFinder {
     // Do not count a voter whose node also appears as a standby. That node rejoined with a new
     // disk, so its old vote is lost.
     const anew = new Set(config.standbys.map(nodeOfMember));
+    // A single voter would elect itself. If it is cut off instead, it has passed the vote on.
+    const hasPassedOn = (voter: NodeId): boolean =>
+      config.voters.length + config.outgoing.length === 1 &&
+      discovery.node(voter)?.beacon.cell?.cutOff === true;
     const lacksMajority = [config.voters, config.outgoing].some((voters) => {
       const there = voters
         .map(nodeOfMember)
-        .filter((voter) => !anew.has(voter) && this.#isThere(voter));
+        .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#isThere(voter));
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
     return lacksMajority && replica.levelInLog >= MERGE_LEVEL;

@@ -33,9 +33,7 @@ export function* recoverAndVouch(
   if (runtime.replica === undefined && runtime.host.restorable === undefined && !runtime.host.busy)
     return withoutLog();
   const recovery = writeId(key, ['recover']);
-  const refusal = yield* wait<Problem>((done) =>
-    runtime.recoverCluster(done, recovery, isAbandoned),
-  );
+  const refusal = yield* recover(runtime, recovery, isAbandoned);
   // After an earlier takeover there is nothing to recover, but there may be nodes to confirm.
   if (refusal !== undefined && refusal.code !== 'REQUEST_INVALID') return refusal;
   // A takeover has only begun. This write waits until the new cell has a leader.
@@ -50,6 +48,15 @@ export function* recoverAndVouch(
     if (error !== undefined && error.code !== 'NODE_NOT_FOUND') return error;
   }
   return yield* record(writeId(key, VOUCHED_RECOVERY));
+}
+
+function* recover(runtime: NodeRuntime, write: string, isAbandoned?: IsAbandoned): Flow<Problem> {
+  const { host, cutOff } = runtime;
+  if (!cutOff.isWaiting || host.busy || host.restorable !== undefined || host.hasLiveLeader())
+    return yield* wait<Problem>((done) => runtime.recoverCluster(done, write, isAbandoned));
+  // A cell that yielded at first could merge into a neighbour's before the nodes are confirmed.
+  host.takeOver(false);
+  return undefined;
 }
 
 /** A node that is running joins by itself, and brings the results that only its log has. */

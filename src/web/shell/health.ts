@@ -1,5 +1,4 @@
 /** Describes the health of the cluster for the sidebar and the banners. This file has no side effects. */
-import { rejoinAdvice, scheduleAdvice } from '../../core/plan/explain/health.ts';
 import type { NodeJson, StatusJson } from '../../io/http/views/cluster.ts';
 import { amount, clock } from '../ui/format.ts';
 
@@ -102,7 +101,7 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
         ...down,
         title: 'This node is cut off',
         note: `${share} reachable`,
-        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. ${scheduleAdvice(apart)} ${dataFrom(status.asOf)}`.trimEnd(),
+        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. No schedule fires here until then. ${dataFrom(status.asOf)}`.trimEnd(),
       };
     case 'taken-over': {
       const hold = `Exclusive modules that may still be running on ${listed(apart, 'or')} are on hold.`;
@@ -189,7 +188,12 @@ function tolerance(
 
 /** Says what to do about the offline nodes. */
 export function remedy({ offline, leftOut = [] }: Health): string {
-  return rejoinAdvice(offline, leftOut).join(' ');
+  if (leftOut.length > 0)
+    return `The cluster key was rotated without ${listed(leftOut)}, which must join again with \`skein join\`.`;
+  const isOne = offline.length === 1;
+  if (offline.every(({ stopped }) => stopped))
+    return `${isOne ? 'It was' : 'They were'} shut down, and will rejoin when started.`;
+  return `Check ${isOne ? 'its' : 'their'} power and network. ${isOne ? 'It' : 'They'} will rejoin automatically.`;
 }
 
 export function onlineNames({ offline }: Health, nodes: readonly HealthNode[]): string[] {

@@ -104,10 +104,7 @@ export function scheduleAdvice(names: readonly string[]): string {
 }
 
 /** Says how the offline nodes, and those that a key rotation left out, will rejoin. */
-export function rejoinAdvice(
-  offline: HealthFacts['offline'],
-  leftOut: readonly string[],
-): string[] {
+function rejoinAdvice(offline: HealthFacts['offline'], leftOut: readonly string[]): string[] {
   if (leftOut.length > 0)
     return [
       `The cluster key was rotated without ${listed(leftOut)}, which cannot rejoin with the old key. Run \`skein invite\` here and \`skein join\` there.`,
