@@ -15,7 +15,12 @@
  */
 import type { Command, ModuleSpec, ResultItem } from '../../src/core/cell/spec/types.ts';
 import { findRun, moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
-import { isRunFinal, type CellState, type ModuleRecord } from '../../src/core/cell/state/state.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../src/core/cell/state/state.ts';
 import { Hasher } from '../../src/core/lib/hash.ts';
 import type { CellId, Fence } from '../../src/core/lib/ids.ts';
 import { holderOf, isWorkerHolder } from '../../src/core/lib/worker-ids.ts';
@@ -146,6 +151,7 @@ export class HttpWorkerChecker implements Checker {
       this.#changes.set(command.key, (this.#changes.get(command.key) ?? 0) + 1);
     for (const module of inherited.flatMap(({ modules }) => modules))
       if (isWorkerHolder(module.nodeId)) this.#inherited(cell, module);
+    if (command?.type !== 'adopt') for (const run of inherited) this.#tookOverResults(cell, run);
     for (const event of events) {
       if (event.type !== 'module' || command === undefined) continue;
       const module = state.runs.get(event.run)?.modules[event.module];
@@ -170,6 +176,14 @@ export class HttpWorkerChecker implements Checker {
     const claim = claimName(nodeId, moduleName(module), fence);
     if (phase === 'claimed' && workerClaim !== null && !this.#issued.has(claim))
       this.#issued.set(claim, new Set([workerClaim.key]));
+  }
+
+  /** A takeover commits the results at the end of the old log in the same way. */
+  #tookOverResults(cell: CellId, { modules }: RunRecord): void {
+    for (const { outcome } of modules) {
+      const result = this.#results.get(outcome?.tail.match(TICKET)?.at(-1) ?? '');
+      if (result?.ok === outcome?.ok) result?.cells.add(cell);
+    }
   }
 
   #claimed(state: CellState, cell: CellId, command: Command, module: ModuleRecord): void {
