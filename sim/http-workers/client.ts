@@ -73,11 +73,7 @@ export class WorkerClient {
     const { id, runId: run, module } = result.claim;
     const observe = checker.sending(result);
     const answered = (error: SkeinError | undefined, reply?: ResultReply): void => {
-      // A cut-off node refuses from its own copy of the log, as the cell that it would found does.
-      // A node without a log may pass that refusal on.
-      const asked = node.replica === undefined ? this.#cluster.nodes : [node];
-      if (error === undefined || !asked.some(({ runtime }) => runtime?.isCutOff === true))
-        observe(error?.code ?? reply!.recorded);
+      observe(error?.code ?? reply!.recorded);
       done(error, reply);
     };
     this.#call(node, (api) => {

@@ -17,6 +17,7 @@ import { lateNetwork } from '../scenarios/late-network.ts';
 import { retentionApart } from '../scenarios/retention-apart.ts';
 import { workerLosesPower } from '../scenarios/worker-loses-power.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
+import { workerAtMinority } from '../scenarios/worker-at-minority.ts';
 import { minorityWaits } from '../scenarios/minority-waits.ts';
 import { damagedLeftBehind } from '../scenarios/damaged-left-behind.ts';
 import { abandonedRequests } from '../scenarios/abandoned-requests.ts';
@@ -88,6 +89,7 @@ export const cellDrills = {
   cable,
   halves,
   minorityWaits,
+  workerAtMinority,
   abandonedRequests,
   damagedLeftBehind,
   workGoesAlong,

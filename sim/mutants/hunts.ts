@@ -144,6 +144,13 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'orphans-live', invariants: ['S20'], drill: 'killedWorker', seed: '1' },
   { mutant: 'rivals-ignored', invariants: ['S42', 'S20'], drill: 'cable', seed: '1' },
   { mutant: 'yield-ignored', invariants: ['S42'], drill: 'halves', seed: '1' },
+  { mutant: 'unknown-claim-ended', invariants: ['S93'], drill: 'workerAtMinority', seed: '1' },
+  {
+    mutant: 'uncommitted-claim-answered',
+    invariants: ['S93'],
+    drill: 'workerAtMinority',
+    seed: '1',
+  },
   { mutant: 'minority-founds-at-once', invariants: ['L5'], drill: 'minorityWaits', seed: '1' },
   { mutant: 'write-founds-no-cell', invariants: ['L9'], drill: 'minorityWaits', seed: '1' },
   { mutant: 'minority-reports-others', invariants: ['L24'], drill: 'minorityWaits', seed: '1' },

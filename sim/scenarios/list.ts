@@ -12,6 +12,7 @@ import { damagedAlone } from './damaged-alone.ts';
 import { damagedLog } from './damaged-log.ts';
 import { cellsMeet } from './cells-meet.ts';
 import { minorityWorks } from './minority-works.ts';
+import { workerAtMinority } from './worker-at-minority.ts';
 import { minorityWaits } from './minority-waits.ts';
 import { damagedLeftBehind } from './damaged-left-behind.ts';
 import { abandonedRequests } from './abandoned-requests.ts';
@@ -197,6 +198,7 @@ export const scenarios: readonly Scenario[] = [
   temporaryNodes,
   minorityWorks,
   minorityWaits,
+  workerAtMinority,
   abandonedRequests,
   damagedLeftBehind,
   lostIdentity,

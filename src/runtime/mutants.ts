@@ -29,6 +29,16 @@ export const runtimeMutants = [
     breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',
   },
   {
+    name: 'unknown-claim-ended',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A minority tells an HTTP worker that a claim which the majority granted has ended.',
+  },
+  {
+    name: 'uncommitted-claim-answered',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A cut-off node acknowledges the result of an HTTP worker from an uncommitted entry.',
+  },
+  {
     name: 'minority-founds-at-once',
     rule: 'merges: cut-off nodes',
     breaks: 'A minority founds a cell although no client wants to write.',

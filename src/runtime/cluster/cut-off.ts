@@ -169,6 +169,7 @@ export class CutOff {
         },
       },
       record: write,
+      foundCell: () => context.defer(() => this.demand()),
       couldKeep: () => [],
       planSoon: () => undefined,
     });

@@ -17,6 +17,7 @@ import { mayReturn, WORKER_LOG_TAIL_LENGTH_MAX } from '../../core/cell/worker-cl
 import { workerOf } from '../../core/cell/workers/registrations.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { holderOf, isWorkerHolder } from '../../core/lib/worker-ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { WorkerValue } from '../../records/http-workers.ts';
@@ -61,6 +62,8 @@ export interface ClaimCallsInit {
   record(item: ResultItem, done: (verdict: ResultVerdict | undefined) => void): void;
   /** Returns the nodes that could store a copy of files that `holder` has. */
   couldKeep(holder: NodeId): readonly NodeId[];
+  /** Only a cut-off node has this. Its state may lack entries, and include uncommitted ones. */
+  readonly foundCell?: () => void;
 }
 
 export function claimOf({ run, index, fence }: ModuleRecord): RunningClaim {
@@ -128,6 +131,17 @@ export class ClaimCalls {
     }
     const named = this.#named(call);
     if (named instanceof SkeinError) return named;
+    // The worker acts on any answer other than "continue", so a cell must commit the state first.
+    const { foundCell, context } = this.#init;
+    const continues = call.op === 'progress' && typeof named !== 'string' && isLive(named);
+    if (
+      foundCell !== undefined &&
+      !continues &&
+      !mutant(context.init, 'uncommitted-claim-answered')
+    ) {
+      foundCell();
+      return undefined;
+    }
     if (typeof named === 'string')
       return call.op === 'progress' ? { cancelled: true, reason: named } : stale(named);
     this.#heard(named, call);
@@ -154,12 +168,30 @@ export class ClaimCalls {
     if (!isClaimId(claim))
       return new SkeinError('CLAIM_NOT_FOUND', `${JSON.stringify(claim)} is not the ID of a claim`);
     const found = resolveClaimId(this.#state, claim);
-    if (found === undefined) return 'its run is not known';
+    if (found === undefined) return this.#minorityProblem(claim) ?? 'its run is not known';
     const id = workerOfFence(found.module, found.fence);
-    if (id === undefined) return 'the module has no such claim';
+    if (id === undefined) return this.#minorityProblem(claim) ?? 'the module has no such claim';
     const worker = workerOf(this.#state, id);
     if (worker === undefined) return `worker ${id} was removed`;
     return ownerProblem(id, worker, owner) ?? { ...found, id, worker };
+  }
+
+  /**
+   * Returns an error if a claim that is unknown here may be live on the majority's side.
+   * @param id The ID of the claim or its run. Both name the cell that accepted the run.
+   */
+  #minorityProblem(id: string): SkeinError | undefined {
+    const { cellId, lineage } = this.#state;
+    const isYielding = [...lineage.divergedCells.values()].some(
+      ({ yields, over, after }) => yields && !over && after === 0,
+    );
+    const isInDoubt = this.#init.foundCell !== undefined || (isYielding && !id.includes(cellId));
+    if (!isInDoubt || mutant(this.#init.context.init, 'unknown-claim-ended')) return undefined;
+    return new SkeinError(
+      'NO_QUORUM',
+      'this node is cut off from the majority, which may have granted the claim',
+      { hint: 'Repeat the request later, or send it to another node.' },
+    );
   }
 
   #heard(named: Named, call: CallOf<ClaimOp>): void {
@@ -270,15 +302,18 @@ export class ClaimCalls {
   #find({ worker, run: runId, module: name, owner }: CallOf<'find'>): Answer<'find'> {
     const run = findRun(this.#state, runId);
     if (run === undefined)
-      return new SkeinError(
-        'RUN_NOT_FOUND',
-        `no run has the id ${JSON.stringify(runId.slice(0, 200))}`,
+      return (
+        this.#minorityProblem(runId) ??
+        new SkeinError('RUN_NOT_FOUND', `no run has the id ${JSON.stringify(runId.slice(0, 200))}`)
       );
     const module = run.modules.find((one) => moduleName(one) === name);
     if (module === undefined)
-      return new SkeinError(
-        'MODULE_NOT_FOUND',
-        `run ${run.shortId} has no module called ${JSON.stringify(name.slice(0, 200))}`,
+      return (
+        this.#minorityProblem(runId) ??
+        new SkeinError(
+          'MODULE_NOT_FOUND',
+          `run ${run.shortId} has no module called ${JSON.stringify(name.slice(0, 200))}`,
+        )
       );
     if (worker === '' && hadSeveralWorkers(module))
       return new SkeinError(
@@ -290,9 +325,12 @@ export class ClaimCalls {
     const isLast = module.workerClaim !== null && isWanted(module);
     const fence = isLast ? module.fence : executionsOf(module).findLast(isWanted)?.fence;
     if (fence === undefined)
-      return new SkeinError(
-        'CLAIM_NOT_FOUND',
-        `${worker === '' ? 'no worker has' : `worker ${worker} has not`} claimed ${name} of run ${run.shortId}`,
+      return (
+        this.#minorityProblem(runId) ??
+        new SkeinError(
+          'CLAIM_NOT_FOUND',
+          `${worker === '' ? 'no worker has' : `worker ${worker} has not`} claimed ${name} of run ${run.shortId}`,
+        )
       );
     const claim = claimIdOf(module, fence);
     const named = this.#named({ claim, owner });

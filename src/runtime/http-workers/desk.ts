@@ -42,7 +42,7 @@ const REVIEW_EVERY_MS = 500;
 /** Undefined makes the caller repeat its call, possibly at another leader. */
 type Answer<Op extends Call['op'] = Call['op']> = Replies[Op] | SkeinError | undefined;
 
-export interface WorkerDeskInit extends Pick<ClaimCallsInit, 'record' | 'couldKeep'> {
+export interface WorkerDeskInit extends Pick<ClaimCallsInit, 'record' | 'couldKeep' | 'foundCell'> {
   readonly context: NodeContext;
   readonly replica: DeskReplica;
   planSoon(): void;
