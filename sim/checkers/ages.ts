@@ -50,7 +50,7 @@ export class AgeChecker implements Checker {
     for (const event of events) {
       if (event.type === 'runFinal') this.#endedAt.set(event.runId, now);
       if (event.type !== 'runRetired' || event.asked || this.expired.has(event.runId)) continue;
-      // A merge only passes on the removals of other cells, which S44 checks.
+      // A merge only passes on the removals of other cells, which `RemovalChecker` checks.
       if (command?.type === 'adopt') continue;
       const endedAt = this.#endedAt.get(event.runId);
       if (endedAt === undefined || now - endedAt >= FINISHED_AGE_MAX_MS) continue;

@@ -110,6 +110,7 @@ export class Checkers {
     this.logs.listen(withdrawnTimes);
     this.confirmations = confirmations;
     this.removals = new RemovalChecker(report, knowledge);
+    this.logs.listen(this.removals);
     this.partitionChecker = new PartitionChecker(report, {
       ledger,
       knowledge,

@@ -17,8 +17,6 @@ export class RetryChecker implements Checker {
   readonly #now: () => number;
   /** When a claim was last planned for each session. */
   readonly #planned = new Map<SessionId, number>();
-  /** The requirements for which each process has been chosen. */
-  readonly #met = new Set<string>();
   /** Number of retries checked. */
   judged = 0;
 
@@ -41,7 +39,6 @@ export class RetryChecker implements Checker {
       const chosen = state.sessions.get(session);
       // A hedge is not a retry: it runs beside the first execution, on a different node.
       if (module === undefined || chosen === undefined || module.phase !== 'ready') continue;
-      this.#met.add(`${chosen.nodeId} ${chosen.bootId} ${module.requirement.key}`);
       const failedOn = new Set(
         module.executions
           .filter(({ fence }) => fence > module.staleFence)
@@ -58,7 +55,7 @@ export class RetryChecker implements Checker {
           offer.slots * 1000 < module.requirement.milliCpu ||
           now - (this.#planned.get(other.id) ?? -Infinity) < UNAPPLIED_MS_MAX ||
           state.drained.has(other.nodeId) ||
-          !this.#suits(other, module, chosen)
+          !suits(other, module, chosen)
         )
           continue;
         this.#report(
@@ -69,15 +66,22 @@ export class RetryChecker implements Checker {
       }
     }
   }
+}
 
-  /** Whether an idle node can evidently run a module for which `chosen` is suitable. */
-  #suits(node: SessionRecord, { requirement }: ModuleRecord, chosen: SessionRecord): boolean {
-    const { nodeId, bootId, capabilities, memoryUsed } = node;
-    if (memoryUsed + requirement.memory > capabilities.memory) return false;
-    return (
-      requirement.anywhere ||
-      this.#met.has(`${nodeId} ${bootId} ${requirement.key}`) ||
-      JSON.stringify(capabilities) === JSON.stringify(chosen.capabilities)
-    );
-  }
+/** Whether an idle node meets a module's requirements. Tools must have the versions of `chosen`. */
+function suits(node: SessionRecord, { requirement }: ModuleRecord, chosen: SessionRecord): boolean {
+  const { os, arch, labels, tools, memory, gpu } = requirement.requires;
+  const has = node.capabilities;
+  const offered = Object.entries(has.labels).flatMap(([name, value]) => [name, `${name}=${value}`]);
+  if (has.gpus.length > 0) offered.push('gpu');
+  const devices = (has.gpuDevices ?? []).filter((device) => device.memory >= (gpu?.memory ?? 0));
+  return (
+    node.memoryUsed + memory <= has.memory &&
+    devices.length >= (gpu?.count ?? 0) &&
+    (os.length === 0 || os.includes(has.os)) &&
+    (arch.length === 0 || arch.includes(has.arch)) &&
+    labels.every((label) => offered.includes(label)) &&
+    Object.keys(tools).every((tool) => has.tools[tool] === chosen.capabilities.tools[tool]) &&
+    (requirement.function === '' || has.functions.includes(requirement.function))
+  );
 }

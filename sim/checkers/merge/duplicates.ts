@@ -3,11 +3,17 @@
  * - S21: a cell creates no run for a request that has one there, and none continues beside one that
  *   has succeeded. Two runs can therefore succeed only in cells that do not have each other's result.
  *   The key resolves to a run that has succeeded, or else to one that continues.
- * - S106: a run starts no module while a duplicate has one running.
+ * - S106: a run starts no module while a duplicate has one running. A held run has none
+ *   running, and waits for a live duplicate that is not held. S41, S49 and S62 rely on this.
  * - S107: no request is lost. A run gives way only after a duplicate has ended for another reason.
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { countOf, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
+import {
+  countOf,
+  isRunFinal,
+  type CellState,
+  type RunRecord,
+} from '../../../src/core/cell/state/state.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 import { continues, gaveWay, newClaims } from '../observed.ts';
@@ -59,6 +65,16 @@ export class DuplicateChecker implements Checker {
           `the duplicates ${running.map(({ runId }) => runId).join(' and ')} both run modules`,
         );
     }
+    for (const number of state.held.keys()) this.#checkHold(state, state.runs.get(number)!);
+  }
+
+  #checkHold(state: CellState, run: RunRecord): void {
+    const isFree = ({ number, phase }: RunRecord): boolean =>
+      !isRunFinal(phase) && !state.held.has(number);
+    if (!this.#runsOf(state, run).some(isFree))
+      this.#report('S106', `run ${run.runId} is held although no duplicate continues in its place`);
+    if (run.modules.some(({ session }) => session !== 0))
+      this.#report('S106', `run ${run.runId} is held, but still runs a module`);
   }
 
   #runsOf({ cellId, runs }: CellState, { requestKey }: RunRecord): RunRecord[] {

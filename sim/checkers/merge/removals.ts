@@ -1,12 +1,16 @@
 /**
  * S103: once the deletion or expiry of a run has reached a cell, the run does not exist there. If
- * the run had succeeded, no duplicate repeats its effects.
+ * the run had succeeded, no duplicate repeats its effects. S35: a merge removes no other run.
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { CellId, RunId } from '../../../src/core/lib/ids.ts';
-import type { Applied, Checker, Report } from '../checker.ts';
+import type { Entry } from '../../../src/core/raft/types.ts';
+import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
+import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
+import type { LogListener, LogTrack } from '../logs.ts';
 import { continues, idsOf, newClaims } from '../observed.ts';
 import { positionOf, type Knowledge, type Position } from './knowledge.ts';
 
@@ -20,7 +24,7 @@ interface Removal extends SeenRun, Position {
   readonly level: number;
 }
 
-export class RemovalChecker implements Checker {
+export class RemovalChecker implements Checker, LogListener {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
   /** Each run by cell and number, because its record is gone when its removal is observed. */
@@ -28,6 +32,8 @@ export class RemovalChecker implements Checker {
   /** The removals, by request key. */
   readonly #removals = new Map<string, Removal[]>();
   readonly #removedIds = new Set<string>();
+  /** The runs whose removal is in any log. A takeover commits entries that no replica applies. */
+  readonly #loggedIds = new Set<string>();
   /** The other IDs of each run that has several. */
   readonly #aliases = new Map<string, readonly RunId[]>();
 
@@ -41,15 +47,26 @@ export class RemovalChecker implements Checker {
     return (this.#aliases.get(runId) ?? [runId]).some((id) => this.#removedIds.has(id));
   }
 
+  appended(_node: NodeView, { cell }: ReplicaView, _track: LogTrack, { kind, data }: Entry): void {
+    const type = kind === 'command' && commandType(data);
+    if (type !== 'remove' && type !== 'retire') return;
+    const command = decodeCommand(data) as Extract<Command, { type: typeof type }>;
+    for (const number of command.type === 'remove' ? [command.run] : command.runs)
+      for (const id of this.#seen.get(`${cell} ${number}`)?.ids ?? []) this.#loggedIds.add(id);
+  }
+
   applied(applied: Applied): void {
     const { node, cell, command, events, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    if (command?.type !== 'adopt')
-      for (const event of events) {
-        const run = event.type === 'runRetired' && this.#seen.get(`${cell} ${event.run}`);
-        if (run) this.#removed({ ...run, ...positionOf(applied), level: state.level });
-      }
+    for (const event of events) {
+      const run = event.type === 'runRetired' && this.#seen.get(`${cell} ${event.run}`);
+      if (!run) continue;
+      if (command?.type !== 'adopt')
+        this.#removed({ ...run, ...positionOf(applied), level: state.level });
+      else if (!run.ids.some((id) => this.has(id) || this.#loggedIds.has(id)))
+        this.#report('S35', `a merge removed run ${run.ids[0]}, which no cell had removed`);
+    }
     for (const run of this.#knowledge.affected) {
       const { requestKey, runId, number, phase } = run;
       const ids = state.lineage.origins.has(number) ? idsOf(state, run) : [runId];

@@ -3,6 +3,7 @@ import test from 'node:test';
 import type { Applied, Checker } from '../../../sim/checkers/checker.ts';
 import { CancelChecker } from '../../../sim/checkers/merge/cancels.ts';
 import { Confirmations } from '../../../sim/checkers/merge/confirmations.ts';
+import { DuplicateChecker } from '../../../sim/checkers/merge/duplicates.ts';
 import { FailureChecker } from '../../../sim/checkers/merge/failures.ts';
 import { Knowledge } from '../../../sim/checkers/merge/knowledge.ts';
 import { RemovalChecker } from '../../../sim/checkers/merge/removals.ts';
@@ -111,6 +112,7 @@ function partition(effectful = false): {
     new PartitionChecker(report, { ledger, knowledge, confirmations, conditions }),
     new CancelChecker(report, knowledge),
     new RemovalChecker(report, knowledge),
+    new DuplicateChecker(report, knowledge),
     new FailureChecker(report, knowledge, ledger),
   ];
   succeed(laptop.state, {
@@ -147,6 +149,28 @@ for (const type of ['remove', 'retire'] as const)
     server.mergeInto(laptop);
     reports.only('S103');
   });
+
+test('S35 reports a merge that removes a run which no cell has removed', () => {
+  for (const isRemoved of [true, false]) {
+    const { server, laptop, reports } = partition();
+    for (const side of [server, laptop]) side.cancel();
+    const { number: run, runId } = server.state.runs.get(server.run)!;
+    if (isRemoved) server.apply({ type: 'remove', run });
+    laptop.show(
+      { type: 'adopt', cell: server.id },
+      { events: [{ type: 'runRetired', run, runId, asked: true, blobs: [] }] },
+    );
+    if (isRemoved) reports.none();
+    else reports.only('S35');
+  }
+});
+
+test('S106 reports a run that is held without a duplicate', () => {
+  const { server, reports } = partition();
+  server.state.held.set(server.run, server.run + 1);
+  server.show({ type: 'sessionOpen' });
+  reports.only('S106');
+});
 
 test('S104 reports a failure only if the other side was still running the module', () => {
   for (const outcome of [undefined, failed()]) {
