@@ -1,4 +1,4 @@
-/** Appends the times of each top-level test to the file that `TEST_TIMES` names. See times.ts. */
+/** Appends the times of each top-level test and failed subtest to the file that `TEST_TIMES` names. See times.ts. */
 import { appendFileSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach } from 'node:test';
@@ -21,10 +21,11 @@ let previous = { cpu: 0, elapsed: 0 };
 // Workers and forked processes inherit `--import`, but run no tests.
 if (isMainThread && /test[\\/]unit\.ts$|\.(?:test|e2e|group)\.ts$/.test(process.argv[1] ?? ''))
   afterEach((t) => {
-    if (!('fullName' in t) || t.fullName !== t.name) return;
+    if (!('fullName' in t) || (t.fullName !== t.name && t.passed)) return;
     const now = { cpu: cpuSeconds(), elapsed: process.uptime() };
     const times = [now.cpu - previous.cpu, now.elapsed - previous.elapsed];
     const fields = [...times.map((time) => time.toFixed(2)), path.relative('.', t.filePath ?? '')];
-    appendFileSync(target, `${[...fields, t.name].join('\t')}\n`);
+    const outcome = t.passed ? [] : ['FAILED'];
+    appendFileSync(target, `${[...fields, t.name, ...outcome].join('\t')}\n`);
     previous = now;
   });
