@@ -8,6 +8,12 @@ tests:
         values: 1x9 0x60
       - series: up{job="skein",instance="b"}
         values: 1x70
+      - series: up{job="skein",instance="laptop"}
+        values: 1x9 0x60
+      - series: skein_roaming{job="skein",instance="laptop"}
+        values: 1x9 stale
+      - series: skein_roaming{job="skein",instance="a"}
+        values: 0x9 stale
       - series: up{job="other",instance="c"}
         values: 0x70
     alert_rule_test:
@@ -78,6 +84,12 @@ tests:
         values: 3x9 2x60
       - series: skein_nodes{job="skein",instance="a",state="offline"}
         values: 0x9 1x60
+      - series: skein_losses_tolerated{job="skein-3",instance="d"}
+        values: 0x70
+      - series: skein_nodes{job="skein-3",instance="d",state="online"}
+        values: 3x70
+      - series: skein_roaming_nodes{job="skein-3",instance="d"}
+        values: 1x70
       - series: skein_losses_tolerated{job="skein-2",instance="c"}
         values: 0x70
       - series: skein_nodes{job="skein-2",instance="c",state="online"}
@@ -213,3 +225,21 @@ tests:
             exp_annotations:
               summary: A run failed in the last hour
               description: Run `skein runs list --phase failed`.
+
+  - interval: 1m
+    input_series:
+      - series: skein_cut_off{job="skein",instance="a"}
+        values: 0x9 1x60
+      - series: skein_cut_off{job="skein",instance="laptop"}
+        values: 0x9 1x60
+      - series: skein_roaming{job="skein",instance="laptop"}
+        values: 1x70
+    alert_rule_test:
+      - { alertname: SkeinCutOff, eval_time: 10m }
+      - alertname: SkeinCutOff
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { job: skein, instance: a, severity: critical }
+            exp_annotations:
+              summary: a is cut off from the majority
+              description: Schedules and earlier runs wait on its side. Run `skein status` there.

@@ -3,7 +3,9 @@ groups:
   - name: skein
     rules:
       - alert: SkeinTargetDown
-        expr: up{job=~"skein.*"} == 0
+        expr: |
+          up{job=~"skein.*"} == 0
+          unless on (job, instance) last_over_time(skein_roaming[15d]) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -34,10 +36,21 @@ groups:
           summary: The cluster has more than one leader
           description: The sides merge when they can reach each other. Run `skein status` on each side.
 
+      - alert: SkeinCutOff
+        expr: skein_cut_off == 1 unless on (job, instance) skein_roaming == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} is cut off from the majority'
+          description: Schedules and earlier runs wait on its side. Run `skein status` there.
+
       - alert: SkeinNoFaultTolerance
         expr: |
           min by (job) (skein_losses_tolerated) == 0
-          and max by (job) (sum by (job, instance) (skein_nodes)) >= 3
+          and max by (job) (
+            sum by (job, instance) (skein_nodes) - on (job, instance) skein_roaming_nodes
+            or sum by (job, instance) (skein_nodes)
+          ) >= 3
         for: 15m
         labels: { severity: warning }
         annotations:

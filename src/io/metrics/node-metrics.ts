@@ -148,8 +148,19 @@ export class NodeMetrics {
     this.#set('skein_leader', 'Whether this node is the leader', [
       [{}, Number(leaderId === node.nodeId)],
     ]);
-    this.#set('skein_quorum', 'Whether this node is in contact with a leader that has a quorum', [
+    this.#set('skein_quorum', 'Whether this node accepts writes: it has a quorum, or is cut off', [
       [{}, Number(status.quorum)],
+    ]);
+    this.#set(
+      'skein_cut_off',
+      'Whether this node is on a side of a partition that accepts only new runs',
+      [[{}, Number(status.health?.code === 'cut-off')]],
+    );
+    this.#set('skein_roaming', 'Whether this node is roaming', [
+      [{}, Number(self?.capabilities.roaming === true)],
+    ]);
+    this.#set('skein_roaming_nodes', 'Number of online nodes that are roaming', [
+      [{}, nodes.filter((one) => isThere(one) && one.capabilities.roaming).length],
     ]);
     this.#set('skein_term', 'Current Raft term, which increases with each election', [[{}, term]]);
     this.#set('skein_commit_index', 'Index of the last committed Raft log entry', [
