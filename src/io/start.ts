@@ -492,6 +492,7 @@ function createRuntime(
       imageEngine: realImageEngine(blobStore, stopped.signal),
       sealer: new KeyringSealer(keyring),
       ...(!keyring.isConfirmed && { newKey: newKeyOf(keyring, observer) }),
+      isRejectedBy: (node) => transport.isRejectedBy(node),
       leftOutAt: (node) => keyring.leftOutAt(node),
       compressor: zstdCompressor(),
       ...(!isRehearsal && { notifier: realNotifier, sendWakePacket }),

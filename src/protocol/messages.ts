@@ -284,6 +284,7 @@ export const workMessage = union({
         offlineBytes: count,
         checking: flag,
         outOfSpace: flag,
+        awayFiles: added(6, count),
       }),
     ),
     /** The nodes that went offline most recently, if any. Only nodes without a log receive it. */

@@ -80,6 +80,8 @@ export interface NodePorts {
   readonly newKey?: NewKey;
   /** Returns when a key rotation last left out the named node, in wall-clock ms. */
   readonly leftOutAt?: (name: string) => number | undefined;
+  /** Whether a node's address responds but rejects the handshake, as it does with another key. */
+  readonly isRejectedBy?: (node: NodeId) => boolean;
   readonly observer: Observer;
   /**
    * Terminates the process after a disk error or a violated assumption. The simulator treats it as

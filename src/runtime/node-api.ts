@@ -1032,6 +1032,7 @@ export class RuntimeNodeApi implements NodeApi {
         .length,
       roaming: online.filter(({ role, capabilities }) => role === 'standby' && capabilities.roaming)
         .length,
+      hasAway: nodes.some(({ away }) => away),
       hasNonVoter: online.some(({ nodeId, self }) =>
         self ? !context.init.vote : discovery.node(nodeId)?.beacon.votes === false,
       ),

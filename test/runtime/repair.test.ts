@@ -186,6 +186,23 @@ test('a node that leaves right after another joined hands over its logs, too', (
   );
 });
 
+test('files that only an absent roaming node has are counted apart, and the cluster is healthy', () => {
+  const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
+  const { first: laptop, second: server } = lab;
+  lab.produce();
+  lab.crash(laptop, 'process');
+  laptop.capabilities = { roaming: true };
+  lab.boot(laptop);
+  server.blobs.bytesReported = 1;
+  lab.boot(server);
+  lab.run(15_000);
+  lab.crash(laptop, 'power');
+  lab.run(30_000);
+  const { replication, health, safer } = lab.status(server);
+  assert.deepEqual([replication?.offlineFiles, health?.summary, safer], [0, '1 node online', '']);
+  assert.ok(replication!.awayFiles! >= 8);
+});
+
 test('files on an offline node are counted, and a failed download names that node', () => {
   const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first, second } = lab;

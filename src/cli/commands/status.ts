@@ -174,11 +174,18 @@ function describeStatus(
 }
 
 function files(replication: NonNullable<StatusJson['replication']>, paint: Paint): string {
-  const { singleCopyFiles, singleCopyBytes, offlineFiles, offlineBytes } = replication;
+  const {
+    singleCopyFiles,
+    singleCopyBytes,
+    offlineFiles,
+    offlineBytes,
+    awayFiles = 0,
+  } = replication;
   const parts = [
     singleCopyFiles > 0 && `${singleCopyFiles} (${sizeText(singleCopyBytes)}) with only one copy`,
     replication.outOfSpace && 'no other node has space',
     offlineFiles > 0 && `${offlineFiles} (${sizeText(offlineBytes)}) only on offline nodes`,
+    awayFiles > 0 && `${awayFiles} only on roaming nodes that are away`,
     replication.checking && 'still counting',
   ].filter((part) => part !== false);
   return parts.length === 0 ? 'none with only one copy' : paint('yellow', parts.join(', '));

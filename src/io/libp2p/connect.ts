@@ -2,7 +2,7 @@
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { bareAddress } from './addresses.ts';
-import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS, PROMPT_NONCE_MS } from './limits.ts';
+import { DIAL_TIMEOUT_MS, KEY_PROVEN_MS, PROMPT_NONCE_MS, REJECTION_KEPT_MS } from './limits.ts';
 import { SOCKET_OPEN } from './protector.ts';
 import type { TransportLog } from './transport-log.ts';
 import { dialFailure, type DialFailure } from './dial-failure.ts';
@@ -27,6 +27,8 @@ export class Connector {
   readonly #stuck = new Set<string>();
   /** When each recently connected peer ID and dialled address was last connected, oldest first. */
   readonly #connectedAt = new Map<string, number>();
+  /** When each address rejected the handshake of its latest dial, oldest first. */
+  readonly #rejectedAt = new Map<string, number>();
 
   constructor(node: Pick<Libp2p, 'dial'>, notes: TransportLog) {
     this.#node = node;
@@ -45,6 +47,11 @@ export class Connector {
       if (now - at < KEY_PROVEN_MS) break;
       this.#connectedAt.delete(name);
     }
+  }
+
+  /** Whether a node runs at this address, but the latest handshake with it failed. */
+  isRejectedAt(address: string): boolean {
+    return performance.now() - (this.#rejectedAt.get(address) ?? -Infinity) < REJECTION_KEPT_MS;
   }
 
   /**
@@ -73,6 +80,7 @@ export class Connector {
         },
       );
       this.#stuck.delete(address);
+      this.#rejectedAt.delete(address);
       return { connection };
     } catch (error) {
       if (isSocketOpen) options.onHandshakeFailed?.();
@@ -89,6 +97,8 @@ export class Connector {
         failure === 'key'
           ? performance.now() - startedAt < DIAL_TIMEOUT_MS / 2
           : nonceMs < PROMPT_NONCE_MS;
+      if (failure !== 'key' && failure !== 'stuck') this.#rejectedAt.delete(address);
+      else if (isPrompt) this.#noteRejection(address);
       if (isPrompt) this.#explain(address, peer, failure);
       else this.#stuck.delete(address);
       return { failure };
@@ -113,6 +123,15 @@ export class Connector {
       if (worst === 'unreachable' || result.failure === 'refused') worst = result.failure;
     }
     return { failure: worst };
+  }
+
+  #noteRejection(address: string): void {
+    this.#rejectedAt.delete(address);
+    this.#rejectedAt.set(address, performance.now());
+    for (const oldest of this.#rejectedAt.keys()) {
+      if (this.isRejectedAt(oldest)) break;
+      this.#rejectedAt.delete(oldest);
+    }
   }
 
   #explain(address: string, peer: string, failure: DialFailure): void {

@@ -239,3 +239,6 @@ export const KEY_REQUEST_TIMEOUT_MS = 7000;
 export const KEY_MESSAGE_BYTES_MAX = 1024 * 1024;
 /** A peer that takes longer to accept a connection and send its nonce may be overloaded. */
 export const PROMPT_NONCE_MS = 100;
+
+/** How long a rejected handshake is remembered if the address is not dialled again. */
+export const REJECTION_KEPT_MS = 2 * REFUSED_BACKOFF_MS;

@@ -124,6 +124,8 @@ export interface Libp2pTransport extends Transport {
   setSeeking(on: boolean): void;
   /** Returns the addresses for join commands, best first. */
   joinAddresses(): string[];
+  /** Whether a node responds at an address of this unconnected peer, but the handshake fails. */
+  isRejectedBy(peer: NodeId): boolean;
   /** Resolves when a stopped transport has closed its sockets and timers. */
   stopped(): Promise<void>;
 }
@@ -410,6 +412,13 @@ class TransportOnLibp2p implements Libp2pTransport {
 
   addressesOf(peer: NodeId): string[] {
     return this.#running?.dialer.addressesOf(peer) ?? [];
+  }
+
+  isRejectedBy(peer: NodeId): boolean {
+    return (
+      !this.isConnected(peer) &&
+      this.#lastPlaces(peer).some((address) => this.#connector.isRejectedAt(address))
+    );
   }
 
   joinAddresses(): string[] {

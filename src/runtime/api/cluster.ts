@@ -140,6 +140,8 @@ export interface ClusterHealth extends Health {
   readonly away?: readonly string[];
   /** The names of the unreachable nodes that a key rotation left out, if any. */
   readonly leftOut?: readonly string[];
+  /** The names of the offline nodes whose address responds but rejects the handshake, if any. */
+  readonly rejecting?: readonly string[];
   /** How long this node waits before it continues without a quorum. Absent if it never does. */
   readonly takeoverMs?: number;
   /** Set during that wait. If `yields` is true, the node will leave earlier runs to the others. */
@@ -250,6 +252,8 @@ export interface Replication {
   /** The number of files that are stored only on offline nodes. */
   readonly offlineFiles: number;
   readonly offlineBytes: number;
+  /** The number of files that only absent roaming nodes have, if any. They are not offline files. */
+  readonly awayFiles?: number;
   /**
    * Whether the leader is still recounting after nodes joined or left. If so, the counts may be too
    * low.

@@ -24,6 +24,7 @@ export interface HealthView {
 }
 
 const NAMES_SHOWN_MAX = 3;
+const partitionCodes = new Set<Health['code']>(['no-quorum', 'cut-off', 'taken-over']);
 
 export const connecting: HealthView = {
   state: 'warning',
@@ -73,8 +74,15 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
     ...warning,
     title: 'This node is away',
     note: `${share} reachable`,
-    text: health.details.join(' '),
+    text: `Schedules and earlier runs stay with the other nodes, and everything merges when this node is back. ${dataFrom(status.asOf)}`.trimEnd(),
   };
+  if (health.rejecting !== undefined && partitionCodes.has(health.code))
+    return {
+      ...down,
+      title: 'Connection rejected',
+      text: health.details.join(' '),
+      ...(health.code === 'no-quorum' && { isStale: true }),
+    };
   switch (health.code) {
     case 'healthy':
       return { state: 'online', title: online, heading: '', ...tolerance(status, health, nodes) };
@@ -160,10 +168,15 @@ function outOfContact(
 
 function tolerance(
   { lossesTolerated, standbys, replication }: HealthStatus,
-  { online, takeoverMs }: Health,
+  { online, away, takeoverMs }: Health,
   nodes: readonly HealthNode[],
 ): Pick<HealthView, 'note' | 'text'> {
   const note = 'Ready to run';
+  if (online === 1 && away !== undefined)
+    return {
+      note: `${listed(away)} ${away.length === 1 ? 'is' : 'are'} away`,
+      text: 'If this node fails, runs wait until it returns.',
+    };
   if (online === 1) return { note, text: 'Add a second node to keep running if this one fails.' };
   const single = replication?.singleCopyFiles ?? 0;
   const risk =
@@ -210,7 +223,7 @@ export function unconfirmed(
   { health, apart }: HealthStatus,
   nodes: readonly HealthNode[],
 ): NonNullable<StatusJson['apart']>['nodes'] {
-  if (health?.code !== 'taken-over') return [];
+  if (health?.code !== 'taken-over' || health.rejecting !== undefined) return [];
   const online = onlineNames(health, nodes);
   return (apart?.nodes ?? []).filter(({ name }) => !online.includes(name));
 }

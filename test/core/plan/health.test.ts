@@ -72,3 +72,18 @@ test('a node that is left alone is not advised to add a second node', () => {
   // The second node is leaving or joining, so `--no-vote` is not the reason.
   assert.equal(safetyOf({ ...alone, machines: 2 }).safer, '');
 });
+
+test('never suggests confirming that a node is off while it rejects connections', () => {
+  for (const side of [
+    { apart: { names: ['c'], yields: false } },
+    { apart: { names: ['c'], yields: true } },
+    { quorum: false, isStalled: true },
+    { quorum: false, isRoaming: true },
+  ]) {
+    const facts = { ...healthy, offline: offline('c'), ...side };
+    assert.match(healthOf(facts).details.join(), /vouch/);
+    const advice = healthOf({ ...facts, rejecting: ['c'] }).details.join();
+    assert.match(advice, /skein join/);
+    assert.doesNotMatch(advice, /vouch|recover/);
+  }
+});

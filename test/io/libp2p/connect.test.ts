@@ -7,6 +7,7 @@ import {
   DIAL_TIMEOUT_MS,
   KEY_PROVEN_MS,
   PROMPT_NONCE_MS,
+  REJECTION_KEPT_MS,
   WARN_INTERVAL_MS,
 } from '../../../src/io/libp2p/limits.ts';
 import { TransportLog } from '../../../src/io/libp2p/transport-log.ts';
@@ -82,4 +83,19 @@ test('a dial that keeps failing in the same way is logged once a minute', async 
   assert.deepEqual(await failuresLogged(ADDRESS), ['unreachable']);
   now = WARN_INTERVAL_MS;
   assert.deepEqual(await failuresLogged(ADDRESS), ['unreachable']);
+});
+
+test('a rejected handshake is remembered until it expires or the address stops responding', async (t) => {
+  const now = t.mock.method(performance, 'now', () => 0);
+  const notes = { limited: () => undefined, warn: () => undefined } as unknown as TransportLog;
+  const node = { dial: resetHandshake };
+  const connector = new Connector(node, notes);
+  await connector.dial(ADDRESS, PEER);
+  assert.equal(connector.isRejectedAt(ADDRESS), true);
+  now.mock.mockImplementation(() => REJECTION_KEPT_MS);
+  assert.equal(connector.isRejectedAt(ADDRESS), false);
+  await connector.dial(ADDRESS, PEER);
+  node.dial = () => Promise.reject(new Error('EHOSTUNREACH'));
+  await connector.dial(ADDRESS, PEER);
+  assert.equal(connector.isRejectedAt(ADDRESS), false);
 });

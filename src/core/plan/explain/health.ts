@@ -49,6 +49,8 @@ export interface HealthFacts {
   readonly isRoaming?: boolean;
   /** The names of the unreachable nodes that a key rotation left out. */
   readonly leftOut?: readonly string[];
+  /** The names of the offline nodes whose address responds but rejects the handshake. */
+  readonly rejecting?: readonly string[];
   /** The names of the reachable nodes, including this one. */
   readonly online: readonly string[];
   readonly offline: readonly { readonly name: string; readonly stopped: boolean }[];
@@ -63,16 +65,7 @@ export interface HealthFacts {
 const NAMES_SHOWN_MAX = 3;
 
 export function healthOf(facts: HealthFacts): Health {
-  const {
-    damage,
-    apart,
-    online,
-    offline,
-    problems,
-    keyWait = '',
-
-    leftOut = [],
-  } = facts;
+  const { damage, online, offline, problems, keyWait = '', rejecting = [], leftOut = [] } = facts;
   if (damage !== '')
     return error('log-damaged', 'The log of this node is damaged', [
       'See what can be recovered: skein log check',
@@ -84,10 +77,9 @@ export function healthOf(facts: HealthFacts): Health {
       'To continue with this key without them: skein key accept',
     ]);
   if (facts.isStarting) return warning('starting', 'This node is looking for its cluster', []);
-  if (facts.isRoaming === true && (!facts.quorum || apart?.yields === true)) return away(facts);
-  if (!facts.quorum) return withoutQuorum(facts);
-  if (apart !== undefined)
-    return apart.yields ? cutOff(apart.names) : takenOver(facts, apart.names);
+  const partition = partitioned(facts);
+  if (partition !== undefined)
+    return rejecting.length === 0 ? partition : rejected(partition.code, rejecting);
   if (offline.length > 0) return nodesOffline(facts);
   const summary = `${formatCount(online.length, 'node')} online`;
   const details = rejoinAdvice([], leftOut);
@@ -116,6 +108,22 @@ function rejoinAdvice(offline: HealthFacts['offline'], leftOut: readonly string[
   return [
     `Check ${isOne ? 'its' : 'their'} power and network. ${isOne ? 'It' : 'They'} will rejoin automatically.`,
   ];
+}
+
+function partitioned(facts: HealthFacts): Health | undefined {
+  const { isRoaming, quorum, apart } = facts;
+  if (isRoaming === true && (!quorum || apart?.yields === true)) return away(facts);
+  if (!quorum) return withoutQuorum(facts);
+  return apart && (apart.yields ? cutOff(apart.names) : takenOver(facts, apart.names));
+}
+
+/** The named nodes are running, so the advice must not suggest confirming that they are off. */
+function rejected(code: Health['code'], names: readonly string[]): Health {
+  return error(code, `${listed(names)} ${verb(names)} rejecting this node's connections`, [
+    'Most likely the cluster keys differ, as they do after a rotation that left a node out.',
+    'Run `skein invite` on a node with the current key. Run `skein join` on the other, and restart it.',
+    'To check the network and the key: skein doctor',
+  ]);
 }
 
 function away({ quorum }: HealthFacts): Health {

@@ -18,6 +18,11 @@ export interface ClusterCounts {
    * @default 0
    */
   readonly roaming?: number;
+  /**
+   * Whether a roaming node is away.
+   * @default false
+   */
+  readonly hasAway?: boolean;
   /** Number of responding nodes of any kind. */
   readonly machines: number;
   /**
@@ -116,7 +121,7 @@ function queueSafety(seats: ClusterCounts): Safety {
 
 function oneVoter(seats: ClusterCounts): Safety {
   const { standbys, machines, oneCopy, offline = 0, hasNonVoter = false } = seats;
-  if (machines === 1 && offline > 0)
+  if (machines === 1 && (offline > 0 || seats.hasAway === true))
     return { losses: 'no other node is online: if this one fails, all work waits', safer: '' };
   if (machines === 1)
     return {

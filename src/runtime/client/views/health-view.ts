@@ -20,6 +20,9 @@ export function healthView(
   const offline = nodes
     .filter((one) => isOffline(runtime, one) && !one.asleep && !one.away)
     .map(({ nodeId, name, stopped = false }) => ({ nodeId, name, stopped }));
+  const rejecting = offline
+    .filter(({ nodeId }) => runtime.context.ports.isRejectedBy?.(nodeId) === true)
+    .map(({ name }) => name);
   const coming = quorum ? undefined : runtime.comingTakeover(offline.map(({ nodeId }) => nodeId));
   const health = healthOf({
     isStarting: node.phase === 'seeking' || (node.phase === 'joining' && offline.length === 0),
@@ -29,6 +32,7 @@ export function healthView(
     isStalled: node.phase === 'stalled',
     isRoaming: runtime.context.init.roaming === true,
     leftOut,
+    rejecting,
     online,
     offline,
     takeover: coming,
@@ -44,6 +48,7 @@ export function healthView(
     ...(asleep.length > 0 && { asleep }),
     ...(away.length > 0 && { away: away.map(({ name }) => name) }),
     ...(leftOut.length > 0 && { leftOut }),
+    ...(rejecting.length > 0 && { rejecting }),
     ...(init.takeover !== 'never' && { takeoverMs: timing.stalledMs }),
     ...(coming && {
       takeover: { inSeconds: Math.max(1, Math.ceil(coming.inMs / 1000)), yields: coming.yields },

@@ -20,6 +20,7 @@ import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { retainedBy } from '../../blobs/retained.ts';
 import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/blob-refs.ts';
 import { TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
+import { isRoaming } from '../../cluster/roaming.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, wait, type Flow } from '../../flow.ts';
 import type { Shortfall } from './shortfall.ts';
@@ -202,12 +203,13 @@ export class Audit {
   }
 
   #count(item: Item, blob: BlobRoot): void {
-    const { context, shortfall, ageOf } = this.#init;
+    const { context, state, shortfall, ageOf } = this.#init;
     if (!this.#isShort(item, blob)) return shortfall.delete(blob);
     const known = shortfall.get(blob);
     const [online, ...coHolders] = holdersOf(item, blob);
     const suspects = known === undefined ? blob.holders : [known.holder, ...blob.holders];
-    const holder = online ?? suspects.find((node) => !item.answers.has(node));
+    const silent = suspects.filter((node) => !item.answers.has(node));
+    const holder = online ?? silent[0];
     const ageMs = item.run === undefined || blob.isPack ? 0 : ageOf(item.run);
     // Every node that had the blob has removed it, so there is nothing left to protect.
     if (holder === undefined) {
@@ -228,6 +230,7 @@ export class Audit {
       holder,
       coHolders,
       offline: online === undefined,
+      away: online === undefined && silent.every((node) => isRoaming(state(), node, undefined)),
       run,
       module,
       shared:

@@ -113,7 +113,7 @@ export class Repair {
   /** The replication totals; undefined until all members run a version that supports audits. */
   get replication(): Replication | undefined {
     if (!this.#isActive) return undefined;
-    const { single, offline } = this.#shortfall;
+    const { single, offline, away } = this.#shortfall;
     // Count at least one file if any blob is affected, because the blob of an empty directory
     // contains no files.
     const filesOf = ({ blobs, files }: typeof single): number => Math.max(files, Math.sign(blobs));
@@ -125,6 +125,7 @@ export class Repair {
       singleCopyBytes: bytesOf(single),
       offlineFiles: filesOf(offline),
       offlineBytes: bytesOf(offline),
+      ...(away.blobs > 0 && { awayFiles: filesOf(away) }),
       checking: isUncertain && this.#init.state().runs.size + this.#triggerBlobs.size > 0,
       outOfSpace: single.blobs > 0 && (this.#lastRound?.noSpace ?? 0) > 0,
     };

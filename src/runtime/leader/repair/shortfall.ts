@@ -14,6 +14,8 @@ export interface ShortBlob extends BlobRef {
   readonly coHolders: readonly NodeId[];
   /** Whether the holder could not be queried, so there is no source to copy from. */
   readonly offline: boolean;
+  /** Whether the blob is offline and all its holders are roaming, so its absence is expected. */
+  readonly away: boolean;
   /** The newest run that refers to the blob, or TRIGGERS. `module` is the referring module. */
   readonly run: RunNumber;
   readonly module: number;
@@ -38,6 +40,7 @@ interface Total {
 export class Shortfall {
   readonly single: Total = { blobs: 0, files: 0, bytes: 0 };
   readonly offline: Total = { blobs: 0, files: 0, bytes: 0 };
+  readonly away: Total = { blobs: 0, files: 0, bytes: 0 };
   readonly #blobs = new Map<string, ShortBlob>();
   readonly #byRun = new Map<RunNumber, Set<ShortBlob>>();
   readonly #countByHolder = new Map<NodeId, number>();
@@ -81,8 +84,8 @@ export class Shortfall {
     this.#count(blob, -1);
   }
 
-  #count({ offline, holder, coHolders, files, size }: ShortBlob, sign: 1 | -1): void {
-    const total = offline ? this.offline : this.single;
+  #count({ offline, away, holder, coHolders, files, size }: ShortBlob, sign: 1 | -1): void {
+    const total = away ? this.away : offline ? this.offline : this.single;
     total.blobs += sign;
     total.files += sign * files;
     total.bytes += sign * size;
