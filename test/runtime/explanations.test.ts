@@ -224,3 +224,16 @@ test('a run of which all is cached says what it waits for', () => {
     ],
   );
 });
+
+test('a wait that has not opened lists no nodes', async () => {
+  const cluster = steadyCluster({ seed: 'closed-wait', nodes: 1 });
+  const api = apiOf(cluster.nodes[0]!);
+  const wait = { kind: 'event', event: 'go', message: '', durationMs: 0 } as const;
+  const runId = await submit(cluster, spec([work('a', 2_000), module('gate', [0], { wait })]));
+  await within(cluster, api.pause(runId, ''));
+  for (const expected of ['needs', 'run-paused']) {
+    const { reasons, nodes } = await within(cluster, api.explain(runId, 'gate'));
+    assert.deepEqual([reasons[0]!.code, nodes], [expected, []]);
+    cluster.run(3_000);
+  }
+});

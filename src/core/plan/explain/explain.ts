@@ -55,7 +55,7 @@ import { formatList, nodeName, onNode, formatSpan } from './format.ts';
 import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '../limits.ts';
 import { gpuListText } from '../../lib/gpus/text.ts';
 import { triedNodes } from '../tried.ts';
-import { openWaitsOf } from '../../cell/waits/status.ts';
+import { isOpen, openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
 
@@ -78,6 +78,8 @@ export interface Explanation {
   readonly placement: PlacementView | null;
   /** Set for a module that only HTTP workers run. It has no verdicts of nodes. */
   readonly isForWorkers?: true;
+  /** Set for a wait that has not opened. No node runs it, so it has no verdicts either. */
+  readonly isUnopenedWait?: true;
 }
 
 /** Ready modules of a run that are blocked for the same reasons. */
@@ -153,12 +155,15 @@ export class Explainer {
 
   module(module: ModuleRecord): Explanation {
     const reasons = this.#reasons(module);
+    const isUnopenedWait =
+      !isFinal(module.phase) && specOf(module).wait !== undefined && !isOpen(module);
     return {
       summary: inOneLine(reasons),
       reasons,
       nodes: this.#nodes(module),
       placement: this.#placement(module),
       ...(isForWorkers(module) && { isForWorkers: true }),
+      ...(isUnopenedWait && { isUnopenedWait }),
     };
   }
 

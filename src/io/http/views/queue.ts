@@ -383,6 +383,7 @@ export function presentRunPaused(run: Paused<RunSummary>): RunSummaryJson & { ch
 
 export function presentModuleExplanation({
   cache,
+  isUnopenedWait: _,
   ...explanation
 }: ModuleExplanation): ModuleExplanationJson {
   return {

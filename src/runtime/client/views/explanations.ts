@@ -79,10 +79,12 @@ export function withGossip<
     readonly nodes: readonly NodeExplanation[];
     readonly reasons: readonly Reason[];
     readonly isForWorkers?: true;
+    readonly isUnopenedWait?: true;
   },
 >(explained: E, members: readonly NodeView[]): E {
   if (
     explained.isForWorkers === true ||
+    explained.isUnopenedWait === true ||
     explained.reasons.some(
       ({ code }) => code === 'executing' || code === 'items' || code === 'ended' || code === 'wait',
     )
