@@ -116,10 +116,12 @@ export class RotationMember {
     const { channel, observer } = this.#init;
     const { dataDir, key: old } = this.#keyring;
     if (isKeyAccepted(dataDir, old)) clearAcceptedKey(dataDir);
+    // This comes first, because nothing would repeat it after a crash.
+    this.#keepRetired(old);
     this.#keyring.commit(rotation);
     this.#admitKeys();
     channel.disconnectAllBut(rotation.nodes);
-    this.#staleSource = this.#updateKeyFile(old);
+    this.#staleSource = this.#updateKeyFile();
     observer.notify({
       level: 'info',
       event: 'key-rotated',
@@ -141,16 +143,20 @@ export class RotationMember {
       this.#timer = setInterval(() => void this.#poll(), POLL_EVERY_MS).unref();
   }
 
-  /**
-   * Saves the old key beside the key file. Then writes the current key to the key file, if that
-   * holds a key that was rotated out.
-   * @returns The variable or file that still holds such a key, or ''.
-   */
-  #updateKeyFile(old: string): string {
+  #keepRetired(old: string): void {
     const { path } = this.#init.key;
-    if (path === '') return 'SKEIN_KEY';
+    if (path === '') return;
     const retired = retiredKeyFile(path, old);
     this.#tryTo(`keep the old key in ${retired}`, () => replaceSecretFile(retired, old));
+  }
+
+  /**
+   * Writes the current key to the key file, if that holds a key that was rotated out.
+   * @returns The variable or file that still holds such a key, or ''.
+   */
+  #updateKeyFile(): string {
+    const { path } = this.#init.key;
+    if (path === '') return 'SKEIN_KEY';
     const isDone = this.#tryTo(`write the new key to ${path}`, () => {
       if (this.#keyring.wasRotatedOut(readFileSync(path, 'utf8').trim()))
         replaceSecretFile(realpathSync(path), this.#keyring.key);

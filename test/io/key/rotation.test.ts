@@ -1,6 +1,6 @@
 /** Key rotations between real transports, with faults at chosen moments. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -37,10 +37,12 @@ class World {
     });
   }
 
-  async start(name: string, level?: number): Promise<Node> {
+  async start(name: string, level?: number, hasKeyFile = false): Promise<Node> {
     const dataDir = join(this.#root, name);
     mkdirSync(dataDir, { recursive: true });
-    const chosen = chooseKey(dataDir, { key: OLD });
+    const keyFile = join(dataDir, 'cluster.key');
+    if (hasKeyFile) writeFileSync(keyFile, OLD);
+    const chosen = chooseKey(dataDir, hasKeyFile ? { keyFile } : { key: OLD });
     const privateKey = this.#identities.get(name) ?? (await generateKeyPair('Ed25519'));
     this.#identities.set(name, privateKey);
     const { psk } = chosen.key;
@@ -127,6 +129,20 @@ test('a rotation keeps the connections, and a repeated request changes nothing',
     assert.equal(node.transport.peers().length, 2);
   }
   assert.ok(await admits(c, a.keyring.key));
+});
+
+test('the old key is saved privately before a rotation takes effect', async (t) => {
+  const { keyring, rotator } = await new World(t).start('a', undefined, true);
+  const retired = `${keyring.keyFile}.retired-${fingerprintOf(OLD)}`;
+  const commit = keyring.commit.bind(keyring);
+  let saved = '';
+  t.mock.method(keyring, 'commit', (...values: Parameters<typeof commit>) => {
+    saved = readFileSync(retired, 'utf8').trim();
+    commit(...values);
+  });
+  const { oldKey } = await rotator.rotate(plain);
+  assert.deepEqual([saved, oldKey?.file], [OLD, retired]);
+  if (process.platform !== 'win32') assert.equal(statSync(retired).mode & 0o077, 0);
 });
 
 test('a node accepts both keys during a rotation, and no other key [full]', async (t) => {
