@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '../../sim/kernel/prng.ts';
 import type { AcceptedJson } from '../../src/io/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
@@ -16,6 +17,7 @@ import type { TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
 
 const SEEDS = Number(process.env['BACKUP_SEEDS'] ?? 1);
+const BACKUPS_MAX = 3;
 const API = '/api/v1';
 /**
  * The routes that describe the nodes or transfers in progress, event streams, searches, single rows,
@@ -83,6 +85,11 @@ async function populate(cluster: Cluster, random: Prng): Promise<void> {
   }
   await send('POST', `/runs/${training}:cancel`);
   await cluster.final(training);
+  await until('the end of the cancelled process', async () => {
+    const path = `${API}/runs/${training}/modules/train/explain`;
+    const { summary } = await cluster.node('n0').get<{ summary: string }>(path);
+    return !summary.includes('still running');
+  });
   const waiting = await submit({ gate: { wait: { event: 'go' } } });
   await send('POST', `/runs/${waiting}:${random.pick(['pause', 'cancel'])}`);
   if (random.chance(0.5)) await send('POST', '/queue:pause');
@@ -134,16 +141,31 @@ async function stored(nodes: readonly TestNode[]): Promise<Map<string, string>> 
   return digests;
 }
 
+/**
+ * Returns what the API showed at the instant of the backup. A late entry, such as an audit entry or
+ * the end of a cancelled execution, may still change that, and then the backup is repeated.
+ */
+async function backUp(cluster: Cluster, file: string): Promise<Map<string, unknown>> {
+  let before = await shown(cluster.node('n0'));
+  for (let attempt = 1; ; attempt++) {
+    await cli(cluster, 'n0', 'backup', '--force', file);
+    const after = await shown(cluster.node('n0'));
+    if (attempt === BACKUPS_MAX) assert.deepEqual(after, before);
+    if (isDeepStrictEqual(after, before)) return after;
+    before = after;
+  }
+}
+
 for (let seed = 1; seed <= SEEDS; seed++)
   scenario(
     `a restored cluster equals the original (seed ${seed})`,
-    { size: 1 + (seed % 2) },
+    // With short timeouts, a busy host loses nodes, whose abandoned files are rightly not backed up.
+    { size: 1 + (seed % 2), profile: 'default' },
     async (cluster) => {
       await populate(cluster, new Prng(`backup ${seed}`));
       const files = await stored(cluster.alive);
       const file = join(cluster.root, 'cluster.backup');
-      await cli(cluster, 'n0', 'backup', file);
-      const answers = await shown(cluster.node('n0'));
+      const answers = await backUp(cluster, file);
       assert.ok(answers.size > 100 && files.size > 10);
       await cluster.kill(...cluster.alive);
       await cli(cluster, 'restored', 'restore', file);
