@@ -294,6 +294,7 @@ export const hunts: readonly Hunt[] = [
     drill: 'restoredTriggers',
     seed: '1',
   },
+  { mutant: 'restored-run-cleans-up', invariants: ['S120'], drill: 'restoredTriggers', seed: '1' },
   { mutant: 'seen-files-not-merged', invariants: ['S80'], drill: 'filesApart', seed: '1' },
   { mutant: 'seen-file-not-recorded', invariants: ['S80'], drill: 'filesApart', seed: '1' },
   { mutant: 'rows-do-not-establish', invariants: ['S47'], drill: 'rowsWithoutRuns', seed: '1' },

@@ -6,6 +6,7 @@ import { apply } from '../../src/core/cell/cell.ts';
 import { holdEffects } from '../../src/core/cell/lost-history.ts';
 import { fromSections, toSections } from '../../src/core/cell/snapshot/snapshot.ts';
 import { runProblem } from '../../src/core/cell/state/admission.ts';
+import { compileCondition } from '../../src/pipeline/expressions/condition.ts';
 import { scheduledRun, TriggerClient } from '../workload/triggering.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -18,7 +19,12 @@ export const restoredTriggers: Scenario = {
   description:
     'a restored trigger holds its runs for earlier times and files, and starts later ones',
   proof: {
-    mutants: ['trigger-hold-ignored', 'later-occasion-held', 'restored-run-blocks-trigger'],
+    mutants: [
+      'trigger-hold-ignored',
+      'later-occasion-held',
+      'restored-run-blocks-trigger',
+      'restored-run-cleans-up',
+    ],
     invariants: ['S120'],
   },
   scenery: { nodes: 1 },
@@ -26,7 +32,10 @@ export const restoredTriggers: Scenario = {
     const leader = scene.newLeader();
     const on = { overlap: 'skip', files: { ...FILES, labels: ['share'] } } as const;
     const concurrency = { group: NAME, cancelInProgress: false, queue: 'single' } as const;
-    new TriggerClient().put(leader, NAME, on, { ...scheduledRun(10), concurrency });
+    const spec = scheduledRun(10);
+    const condition = compileCondition('always()', {});
+    const modules = spec.modules.with(1, { ...spec.modules[1]!, condition });
+    new TriggerClient().put(leader, NAME, on, { ...spec, modules, concurrency });
     scene.run(1000);
     const original = scene.replica(leader);
     const restoredAt = Math.ceil(original.wall) + HOUR_MS;
@@ -56,6 +65,11 @@ export const restoredTriggers: Scenario = {
       scene.demand('S120', earlier?.phase === 'paused', `the earlier ${kind} run is not held`);
       const mayStart = later !== undefined && runProblem(state, later) === '';
       scene.demand('S120', mayStart, `the later ${kind} run cannot start`);
+      // The second cancel ends the later run's clean-up, so only the hold keeps the earlier one back.
+      for (const { number: run } of [later!, later!, earlier!])
+        apply(state, state.appliedIndex + 1, { type: 'cancel', now: wall, run, reason: '' });
+      const { phase } = state.runs.get(earlier!.number)!;
+      scene.demand('S120', phase === 'cancelled', `the earlier ${kind} run repeats its clean-up`);
     }
   },
 };

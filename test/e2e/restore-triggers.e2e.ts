@@ -110,6 +110,8 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
   await step(
     'a rehearsal fires nothing, notifies nobody and stays apart, also after a restart',
     async () => {
+      const { stderr } = await runCli(cluster, ['restore', '--rehearse', path('backup')]);
+      assert.match(stderr, /needs a data directory of its own/);
       await cli('n1', 'restore', '--rehearse', path('backup'));
       for (let starts = 0; starts < 2; starts++) {
         const node = await cluster.launch('n1', { args });

@@ -16,6 +16,8 @@ const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   recovery: 'recovered from a damaged log: effectful modules of it may have been executed',
 };
 
+const REHEARSAL_REASON = 'restored for a rehearsal: the real cluster continues this run';
+
 export interface HeldEffects {
   /** The short IDs of the runs that were paused. */
   readonly runs: readonly string[];
@@ -51,8 +53,21 @@ export function holdEffects(
   return { runs: pauseRuns(state, runs, reasons[cause], now), triggers: [...triggers].sort() };
 }
 
+/**
+ * Keeps every unfinished run from continuing in a rehearsal. A pause does not suffice for a run with
+ * conditions, because a cancel or a missing file lifts it and starts the clean-up.
+ */
+export function stopForRehearsal(state: CellState, now: number): void {
+  const reason = REHEARSAL_REASON;
+  const conditional = [...state.runs.values()].filter(({ flow }) => flow !== null);
+  // The second cancel stops the clean-up that the first one starts.
+  for (const { number: run } of [...conditional, ...conditional])
+    apply(state, state.appliedIndex + 1, { type: 'cancel', now, run, reason });
+  pauseRuns(state, [...state.runs.values()], reason, now);
+}
+
 /** Pauses those of the runs that are neither finished nor paused, and returns their short IDs. */
-export function pauseRuns(
+function pauseRuns(
   state: CellState,
   runs: readonly RunRecord[],
   reason: string,

@@ -18,7 +18,7 @@ import { buffer } from 'node:stream/consumers';
 import { join } from 'node:path';
 import { apply } from '../../core/cell/cell.ts';
 import { isSilent } from '../../core/cell/rules/diverged-cells.ts';
-import { holdEffects, pauseRuns, type HeldEffects } from '../../core/cell/lost-history.ts';
+import { holdEffects, stopForRehearsal, type HeldEffects } from '../../core/cell/lost-history.ts';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';
 import { fileTriggers } from '../../core/cell/triggers/watchers.ts';
@@ -40,10 +40,11 @@ import { HOST_FILE } from '../data-dir/host-dirs.ts';
 
 /** Everything is written here first. A directory left by an interrupted restore is deleted. */
 const STAGING = 'restoring';
-const REHEARSAL_REASON = 'restored for a rehearsal: the real cluster continues this run';
 
 export interface Restored extends Inspected {
   readonly held: HeldEffects;
+  /** Whether the version that made the backup may be unable to read the restored log. */
+  readonly isLevelRaised: boolean;
   /** The names of the file triggers that only a node of the original cluster watches. */
   readonly unwatched: readonly string[];
   /** The number of files that were already damaged when they were backed up. */
@@ -126,6 +127,7 @@ async function unpack(
   }).finally(() => small.end().finally(() => store.close()));
 
   const state = restoreImage(sections);
+  const { level } = state;
   const cellId = randomBytes(16).toString('hex') as CellId;
   // No node counts as absent, or exclusive modules would wait for nodes that no longer exist.
   succeed(state, {
@@ -134,14 +136,14 @@ async function unpack(
     absent: [],
     yields: false,
     // An older version would ignore the mark of a rehearsal, so it must not read the log.
-    level: isRehearsal ? LEVEL : state.level,
+    level: isRehearsal ? LEVEL : level,
   });
   // A takeover allows a session TTL for the old cell's executions to end, and takes no signal or
   // approval until then. A restored cell has no lease to wait out.
   const { divergedCells } = state.lineage;
   for (const [cell, diverged] of divergedCells) if (isSilent(diverged)) divergedCells.delete(cell);
   const held = holdEffects(state, 'restore', now);
-  if (isRehearsal) pauseRuns(state, [...state.runs.values()], REHEARSAL_REASON, now);
+  if (isRehearsal) stopForRehearsal(state, now);
   // Requeue the modules that were running, without counting a node loss against them. The
   // sessions of drained nodes are left to expire, because leaving would end the drain.
   const sessions = [...state.sessions.values()].filter(({ nodeId }) => !state.drained.has(nodeId));
@@ -157,7 +159,8 @@ async function unpack(
   const unwatched = fileTriggers(state).flatMap(({ name, files }) =>
     files.labels.length === 0 ? [name] : [],
   );
-  return { ...inspected, held, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
+  const isLevelRaised = state.level > level;
+  return { ...inspected, held, isLevelRaised, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
 }
 
 /** If root restores into another user's directory, that user must own the restored files. */

@@ -1,16 +1,21 @@
 /** The runs that a trigger starts after a restore, for times and files from before it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { holdEffects } from '../../../src/core/cell/lost-history.ts';
+import { holdEffects, stopForRehearsal } from '../../../src/core/cell/lost-history.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { runProblem } from '../../../src/core/cell/state/admission.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
 import type { FileTimes, TriggerSettings } from '../../../src/records/automation/trigger.ts';
 import { fileAdmission } from '../../../src/runtime/triggers/watch-queries.ts';
 import { cron, DAY, HOUR, MINUTE, Schedules } from '../../runtime/triggers/schedules.ts';
 import { module, spec } from '../cell/cells.ts';
 
 const effectful = spec([module('pay', [], { effectful: true })]);
+const withCleanUp = spec([
+  module('work'),
+  module('report', [0], { effectful: true, condition: compileCondition('always()', {}) }),
+]);
 const files = {
   path: '/in',
   glob: ['*'],
@@ -110,4 +115,23 @@ test('held files replace no run, and leave room for new files', () => {
   assert.ok(held.every(({ phase }) => phase === 'paused'));
   assert.equal(later.phase, 'queued');
   assert.equal(fileAdmission(state, { trigger: bed.view().id, digests: [] }).capacity, 99);
+});
+
+test('cancelling a held run does not repeat its clean-up', () => {
+  const { bed, state, offer } = restored({ files }, withCleanUp);
+  const { number: run } = offer();
+  bed.cell.apply({ type: 'cancel', run, reason: '' });
+  assert.equal(state.runs.get(run)!.phase, 'cancelled');
+});
+
+test('a rehearsal leaves no run that could start its clean-up', () => {
+  for (const [run, phase] of [
+    [effectful, 'paused'],
+    [withCleanUp, 'cancelled'],
+  ] as const) {
+    const { bed, state, offer } = restored({ files }, run);
+    const { number } = offer({ modified: bed.wall + 1000, changed: bed.wall + 1000 });
+    stopForRehearsal(state, bed.wall);
+    assert.equal(state.runs.get(number)!.phase, phase);
+  }
 });

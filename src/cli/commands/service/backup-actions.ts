@@ -96,6 +96,11 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');
   const isRehearsal = flags.rehearse === true;
+  // A node that is started later on the default directory is meant to be a real one.
+  if (isRehearsal && flags.dataDir === undefined)
+    throw new SkeinError('OPTION_INVALID', 'A rehearsal needs a data directory of its own', {
+      hint: 'Add --data-dir DIR.',
+    });
   const restored = await restoreBackup(read(file), dataDir, io.env, io.now(), isRehearsal).catch(
     (error: unknown) => {
       throw fileError(error, `Cannot restore into ${dataDir}`);
@@ -109,9 +114,14 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   if (isRehearsal)
     line(
       io.stdout,
-      'This is a rehearsal: the node fires no triggers, sends no notifications and connects to no other node. Unfinished runs are paused.',
+      'This is a rehearsal: the node fires no triggers, sends no notifications and connects to no other node. Unfinished runs do not continue.',
     );
   else printHeld(io, restored);
+  if (restored.isLevelRaised && !isRehearsal)
+    line(
+      io.stdout,
+      'The feature level was raised, so older versions cannot use this directory. To roll back an upgrade, delete it and restore with the older version.',
+    );
   const options = [
     ...(flags.dataDir === undefined ? [] : [` --data-dir ${shellQuoteFile(dataDir)}`]),
     ...(summary.clusterName === 'skein' ? [] : [` --cluster-name ${summary.clusterName}`]),
@@ -119,7 +129,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   if (keyIds.length > 0)
     line(
       io.stdout,
-      `Its secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Give it to the node in SKEIN_KEY or --key-file. If it was rotated since, the node also finds it beside its key file, as in cluster.key.retired-${keyIds[0]!}.`,
+      `Its secrets need the cluster key of that time, whose fingerprint is ${keyIds.join(', ')}. Give it to the node in SKEIN_KEY or --key-file. If it was rotated since, give the current key instead, and keep the old one beside the key file, as in cluster.key.retired-${keyIds[0]!}.`,
     );
   line(io.stdout, `Start the node with: skein${options.join('')}`);
   line(

@@ -51,7 +51,7 @@ import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
-import { announceQueued, queuedBehind } from '../state/trigger-runs.ts';
+import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
 import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
@@ -680,7 +680,9 @@ export function cancelRun(
 ): void {
   const { flow } = run;
   if (state.level >= MERGE_FACTS_LEVEL) editRun(state, run).cancelCode ||= code;
-  const isHeldBack = run.startedAt === 0 && state.held.has(run.number);
+  const isHeldBack =
+    (run.startedAt === 0 && state.held.has(run.number)) ||
+    (isHeldByRestore(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));
   const hasTurn =
     cleansUp && !isHeldBack && !waitsForTurn(state, run) && queuedBehind(state, run) === undefined;
   const isFirst = flow !== null && flow.ending?.cancelled !== true && hasTurn;

@@ -489,6 +489,11 @@ export const triggerMutants = [
     rule: 'triggers',
     breaks: 'A run that a restore holds keeps later runs from starting.',
   },
+  {
+    name: 'restored-run-cleans-up',
+    rule: 'triggers',
+    breaks: 'Cancelling a run that a restore holds runs its clean-up.',
+  },
   { name: 'trigger-pause-ignored', rule: 'triggers', breaks: 'A paused schedule fires.' },
   {
     name: 'overlap-ignored',

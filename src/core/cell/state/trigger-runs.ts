@@ -26,7 +26,7 @@ export function triggerIdOf({ requestKey, spec }: RunRecord): string {
 
 /**
  * Whether a run was created paused after a restore (`triggers/holds.ts`), and has not been resumed.
- * It may be a repetition, so no other run waits for it.
+ * It may be a repetition, so no other run waits for it, and a cancel skips its clean-up.
  */
 export function isHeldByRestore(state: CellState, run: RunRecord): boolean {
   return (
