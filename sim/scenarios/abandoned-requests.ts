@@ -23,7 +23,11 @@ export const abandonedRequests: Scenario = {
     const [leader] = scene.three();
     const { process, runtime } = leader.incarnation!;
     scene.until('protocol level 6', () => scene.replica(leader).state.level >= 6, 60_000, 10);
-    scene.demandSuccess(scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 })), 5000);
+    const finished = [false, true].map((effectful) => {
+      const key = scene.submit(modulesOf(1, { kind: 'ok', durationMs: 10 }, { effectful }));
+      const requestKey = effectful ? 'rerun in doubt' : 'harmless rerun';
+      return { requestKey, run: scene.demandSuccess(key, 5000).number };
+    });
     const keys = new Set<string>();
     const gone = new Set<string>();
     const submit = (key: string, effectful: boolean): void => {
@@ -40,7 +44,16 @@ export const abandonedRequests: Scenario = {
         ),
       );
     };
+    const rerunBoth = (): void => {
+      for (const one of finished) {
+        keys.add(one.requestKey);
+        process.run(() =>
+          runtime.rerun({ ...one, failedOnly: false, modules: [] }, () => undefined),
+        );
+      }
+    };
     scene.isolate(leader);
+    rerunBoth();
     submit('appended', false);
     submit('in doubt', true);
     submit('harmless', false);
@@ -50,11 +63,12 @@ export const abandonedRequests: Scenario = {
     gone.add('appended').add('queued');
     scene.demandTakeover(leader);
     submit('in doubt', true);
+    rerunBoth();
     scene.run(3000);
     const accepted = [...keys].filter((key) => scene.replica(leader).state.requests.has(key));
     scene.demand(
       'S21',
-      accepted.join() === 'harmless,waiting',
+      accepted.join() === 'harmless rerun,harmless,waiting',
       `the new cell accepted: ${accepted.join(', ')}`,
     );
     scene.healAll();

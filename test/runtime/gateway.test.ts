@@ -51,6 +51,7 @@ class Fixture {
       demandCell: () => undefined,
       isUndivided: () => true,
       leavesTo: () => false,
+      storedSpec: () => undefined,
       answer: (_query, _argument, _strong, done) =>
         done(this.answer === undefined ? undefined : { index: this.index, value: this.answer }),
       floor: this.floor,

@@ -77,6 +77,7 @@ test('a node without requests, results and watches has no timer for them', () =>
     demandCell: () => undefined,
     isUndivided: () => true,
     leavesTo: () => false,
+    storedSpec: () => undefined,
     answer: (_query, _argument, _strong, done) => done(undefined),
     floor: new ReadFloor(false),
   });

@@ -60,6 +60,8 @@ export interface GatewayHooks extends RequestHandlerHooks {
   isUndivided(): boolean;
   /** Whether this side lacks the run of a request key, and leaves the runs of `cell` to others. */
   leavesTo(cell: CellId, requestKey: string): boolean;
+  /** Returns the encoded spec of a finished run, if this node has it. */
+  storedSpec(run: number): Uint8Array | undefined;
   /** The oldest state that reads through this node may return. */
   readonly floor: ReadFloor;
 }
@@ -280,8 +282,9 @@ export class Gateway {
       if (!('requestKey' in request) || mutant(init, 'unanswered-run-accepted-again'))
         return undefined;
       const earlier = this.#unanswered.cellOf(request.requestKey);
-      const isLeft = earlier !== undefined && hooks.leavesTo(earlier, request.requestKey);
-      return isLeft && mayHaveEffects(request, bytes) ? acceptedElsewhere() : undefined;
+      if (earlier === undefined || !hooks.leavesTo(earlier, request.requestKey)) return undefined;
+      const spec = request.type === 'rerun' ? hooks.storedSpec(request.run) : bytes;
+      return mayHaveEffects(spec) ? acceptedElsewhere() : undefined;
     };
   }
 

@@ -5,7 +5,6 @@
  */
 import type { CellId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
-import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
 
 /** Beyond this number, the oldest request is forgotten. */
@@ -29,10 +28,10 @@ export class UnansweredRuns {
   }
 }
 
-/** A rerun does not bring its modules, so it is assumed to have effects. */
-export function mayHaveEffects(request: ClientRequest, bytes: Uint8Array): boolean {
+/** @param spec The encoded run. A run that this node does not know is assumed to have effects. */
+export function mayHaveEffects(spec: Uint8Array | undefined): boolean {
   try {
-    return request.type !== 'submit' || decodeSpec(bytes).modules.some((one) => one.effectful);
+    return spec === undefined || decodeSpec(spec).modules.some((one) => one.effectful);
   } catch (error) {
     if (!isSkeinError(error)) throw error;
     // No leader accepts a run that cannot be decoded.
