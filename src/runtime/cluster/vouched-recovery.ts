@@ -5,7 +5,7 @@ import { mutant } from '../../core/lib/mutants.ts';
 import { SkeinError } from '../../errors.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
 import type { IsAbandoned } from '../client/gateway.ts';
-import { writeId } from '../client/write-ids.ts';
+import { acceptedWrites, writeId } from '../client/write-ids.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 
@@ -32,6 +32,9 @@ export function* recoverAndVouch(
     send({ type: 'delete', table: 'pauses', key: '', row: '', write });
   if (runtime.replica === undefined && runtime.host.restorable === undefined && !runtime.host.busy)
     return withoutLog();
+  // A request that was completed in an earlier outage says nothing about the nodes in this one.
+  const completion = writeId(key, VOUCHED_RECOVERY);
+  if (isRecorded(runtime, completion)) return undefined;
   const recovery = writeId(key, ['recover']);
   const refusal = yield* recover(runtime, recovery, isAbandoned);
   // After an earlier takeover there is nothing to recover, but there may be nodes to confirm.
@@ -40,6 +43,8 @@ export function* recoverAndVouch(
   const problem = refusal === undefined ? yield* record(recovery) : undefined;
   if (problem !== undefined) return problem;
   if (runtime.current === undefined) return withoutLog();
+  // A node that had just restarted has only now applied its whole log.
+  if (isRecorded(runtime, completion)) return undefined;
   const nodes = absentNodes(runtime.current.state).filter((node) => !isRunning(runtime, node));
   if (nodes.length === 0 && refusal !== undefined) return refusal;
   for (const node of nodes) {
@@ -47,7 +52,11 @@ export function* recoverAndVouch(
     // The node may have joined in the meantime.
     if (error !== undefined && error.code !== 'NODE_NOT_FOUND') return error;
   }
-  return yield* record(writeId(key, VOUCHED_RECOVERY));
+  return yield* record(completion);
+}
+
+function isRecorded({ shown }: NodeRuntime, write: string): boolean {
+  return shown !== undefined && (acceptedWrites(shown.state, write) ?? []).length > 0;
 }
 
 function* recover(runtime: NodeRuntime, write: string, isAbandoned?: IsAbandoned): Flow<Problem> {
