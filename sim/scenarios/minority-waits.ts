@@ -22,12 +22,16 @@ export const minorityWaits: Scenario = {
     const { cell } = runtime;
     scene.until('protocol level 6', () => scene.replica(leader).state.level >= 6, 60_000, 10);
     send(scene, leader, addReceiver(leader, 'ops', ['offline', 'stalled']));
+    const earlier = scene.submit(chain(3000));
+    scene.run(500);
+    const hasEnded = scene.follow(earlier, laptop);
     scene.isolate(laptop);
     scene.demandNever('L5', 20_000, () => runtime.cell !== cell, 'a cell was founded for nobody');
     scene.demand('L9', runtime.isCutOff, 'the node does not serve its clients');
     scene.healAll();
     const isBack = (): boolean => runtime.host.hasLiveLeader() && runtime.cell === cell;
     scene.demandWithin('L5', 30_000, isBack, 'the node did not rejoin through Raft');
+    scene.demandWithin('L9', 10_000, hasEnded, 'a subscriber missed the end of a run');
 
     scene.run(2000);
     scene.isolate(laptop);

@@ -112,8 +112,9 @@ export class RunFollowers {
     const topic = follower.scope === 'end' ? endTopicOf(number) : number;
     follower.end = this.#parts.watches.follow(topic, follower.last, (events) => {
       // Ignore events once this node has changed cells, because the run number may belong to a
-      // different run there.
-      if (this.#parts.cell() !== cell) return;
+      // different run there. Subscribe again even if the node is back by the next look.
+      if (this.#parts.cell() !== cell && follower.cell === cell) follower.cell = '';
+      if (follower.cell !== cell) return;
       follower.last = events.at(-1)?.sequence ?? follower.last;
       follower.listener(events);
     });
