@@ -20,6 +20,7 @@ import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { workerAtMinority } from '../scenarios/worker-at-minority.ts';
 import { minorityWaits } from '../scenarios/minority-waits.ts';
 import { damagedLeftBehind } from '../scenarios/damaged-left-behind.ts';
+import { damageHidesVote } from '../scenarios/damage-hides-vote.ts';
 import { abandonedRequests } from '../scenarios/abandoned-requests.ts';
 import { oneNumberTwice } from '../scenarios/one-number-twice.ts';
 import { partMeetsStrangers } from '../scenarios/part-meets-strangers.ts';
@@ -92,6 +93,7 @@ export const cellDrills = {
   workerAtMinority,
   abandonedRequests,
   damagedLeftBehind,
+  damageHidesVote,
   workGoesAlong,
   doneApart,
   failureApart,

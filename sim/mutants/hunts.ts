@@ -183,6 +183,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'roaming-reported', invariants: ['S71'], drill: 'roamingLaptop', seed: '1' },
   { mutant: 'shutdown-unexplained', invariants: ['L24'], drill: 'cleanShutdown', seed: '1' },
   { mutant: 'reachable-node-vouched', invariants: ['S43'], drill: 'cleanShutdown', seed: '1' },
+  { mutant: 'cut-off-voter-counted', invariants: ['L24'], drill: 'cleanShutdown', seed: '1' },
+  { mutant: 'damaged-voters-trusted', invariants: ['S37'], drill: 'damageHidesVote', seed: '1' },
   { mutant: 'held-up-goes-on', invariants: ['L5'], drill: 'heldUpStandby', seed: '1' },
   { mutant: 'stranger-takes-all', invariants: ['S45'], drill: 'replacedLongAgo', seed: '1' },
   { mutant: 'uncertain-ids-kept', invariants: ['S37', 'S21'], drill: 'oneNumberTwice', seed: '1' },

@@ -3,6 +3,7 @@
  * reported to the checkers as lost.
  */
 import { IDENTITY_FILE, listStorage } from '../../src/runtime/storage/names.ts';
+import { decodePayload, readHeader } from '../../src/runtime/storage/frame.ts';
 import { scanSegment } from '../../src/runtime/storage/scan.ts';
 import { imageReader } from '../ports/disk.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -21,6 +22,21 @@ export function flipLog(scene: Stage, node: SimNode): void {
   scene.cluster.diskLost(node);
   // The offset skips the frame header and hits the payload.
   node.disk.flipBit(frame.file, frame.offset + 40, 3);
+}
+
+/** Cuts the node's power and flips a bit in each frame with a configuration after entry `after`. */
+export function flipConfigsAfter(scene: Stage, node: SimNode, after: number): void {
+  scene.crash(node, 'power');
+  scene.cluster.diskLost(node);
+  const reader = imageReader(node.disk.syncedImage());
+  for (const { file } of listStorage(reader).segments) {
+    const bytes = reader.read(file);
+    for (const { offset } of scanSegment(bytes, undefined).frames) {
+      const { entries } = decodePayload(bytes, offset, readHeader(bytes, offset)!);
+      if (entries.some(({ kind, index }) => kind === 'config' && index > after))
+        node.disk.flipBit(file, offset + 40, 3);
+    }
+  }
 }
 
 /** Cuts the node's power and removes the second half of a segment in the middle of its log. */

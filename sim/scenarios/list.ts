@@ -75,6 +75,8 @@ import { replacedLongAgo } from './replaced-long-ago.ts';
 import { replacedKey } from './replaced-key.ts';
 import { cleanShutdown } from './clean-shutdown.ts';
 import { roamingLaptop } from './roaming-laptop.ts';
+import { damageHidesVote } from './damage-hides-vote.ts';
+import { handOverApart } from './hand-over-apart.ts';
 import { secondNight } from './second-night.ts';
 import { eitherOfTwo } from './either-of-two.ts';
 import { demotedNode } from './demoted-node.ts';
@@ -162,6 +164,7 @@ export const scenarios: readonly Scenario[] = [
   joinAsWorker,
   eitherOfTwo,
   secondNight,
+  handOverApart,
   roamingLaptop,
   cleanShutdown,
   replacedKey,
@@ -201,6 +204,7 @@ export const scenarios: readonly Scenario[] = [
   workerAtMinority,
   abandonedRequests,
   damagedLeftBehind,
+  damageHidesVote,
   lostIdentity,
   wipedVoter,
   removedReturns,

@@ -730,7 +730,7 @@ export class CellHost {
 
   /**
    * Gives up a damaged log whose voters have continued in another cell. Its files are kept, because
-   * the damage may hide a later change of voters.
+   * one of those voters may have lost its own log too.
    */
   leaveDamagedLog(done: () => void): void {
     if (this.busy) return;

@@ -74,6 +74,16 @@ export const runtimeMutants = [
     breaks: 'A node with a damaged log waits for ever for a cell that has been succeeded.',
   },
   {
+    name: 'damaged-voters-trusted',
+    rule: 'merges: takeover',
+    breaks: 'A node gives up a damaged log although the damage may hide a change of voters.',
+  },
+  {
+    name: 'cut-off-voter-counted',
+    rule: 'merges: restart after a shutdown',
+    breaks: 'A node waits for an election by a voter that has passed its vote on.',
+  },
+  {
     name: 'secrets-not-given',
     rule: 'secrets',
     breaks: 'A module is started without the secrets that it names.',

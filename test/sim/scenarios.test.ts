@@ -29,6 +29,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'clean-shutdown',
   'demoted-node',
   'gpus-apart',
+  'hand-over-apart',
   'large-results',
   'large-results-apart',
   'large-run',

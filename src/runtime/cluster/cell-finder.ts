@@ -460,6 +460,7 @@ export class CellFinder {
     const log = host.damagedLog;
     if (log === undefined || this.#silentMs(now) <= timing.stalledMs) return;
     if (discovery.leaderOf(cell) !== undefined || mutant(init, 'damaged-log-has-no-heir')) return;
+    if (log.mayHideVoters && !mutant(init, 'damaged-voters-trusted')) return;
     const other = discovery.bestCell(cell);
     if (other !== undefined && isHeir(other, log, discovery))
       host.leaveDamagedLog(() => this.#goOver(other.id));
@@ -517,7 +518,8 @@ export class CellFinder {
     // A single voter would elect itself. If it is cut off instead, it has passed the vote on.
     const hasPassedOn = (voter: NodeId): boolean =>
       config.voters.length + config.outgoing.length === 1 &&
-      discovery.node(voter)?.beacon.cell?.cutOff === true;
+      discovery.node(voter)?.beacon.cell?.cutOff === true &&
+      !mutant(this.#context.init, 'cut-off-voter-counted');
     const lacksMajority = [config.voters, config.outgoing].some((voters) => {
       const there = voters
         .map(nodeOfMember)

@@ -11,14 +11,20 @@ import type { Discovery } from './discovery.ts';
 export interface DamagedLog {
   /** The sets of voters whose majorities have committed its entries. */
   readonly voterSets: readonly (readonly MemberId[])[];
+  /** Whether other voters, such as this node alone, may have committed its later entries. */
+  readonly mayHideVoters: boolean;
   /** Its cell, that cell's predecessors, and its merge target. */
   readonly cells: readonly (CellId | '')[];
 }
 
-export function damagedLogOf({ state, config }: Salvaged, cell: CellId | ''): DamagedLog {
+export function damagedLogOf(
+  { state, config, mayHideVoters }: Salvaged,
+  cell: CellId | '',
+): DamagedLog {
   const { former, mergingInto } = state.lineage;
   return {
     voterSets: [config?.voters ?? [], config?.outgoing ?? []].filter(({ length }) => length > 0),
+    mayHideVoters,
     cells: [cell, state.closedFor, mergingInto, ...former.map(({ id }) => id)],
   };
 }

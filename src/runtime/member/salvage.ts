@@ -43,6 +43,11 @@ export interface Salvaged {
   /** The newest readable configuration. `configIndex` is its log index, or 0 if there is none. */
   readonly config: Config | undefined;
   readonly configIndex: LogIndex;
+  /**
+   * Whether a whole change of voters may be missing after `config`. It takes two entries, and a new
+   * sole voter writes them in separate frames, so a single lost frame cannot hide one.
+   */
+  readonly mayHideVoters: boolean;
   /** The highest index found in any intact frame or snapshot. */
   readonly lastIndex: LogIndex;
   readonly term: Term;
@@ -58,6 +63,8 @@ interface Read {
   snapshot: Pick<SnapshotMeta, 'index' | 'config'> | undefined;
   lastIndex: LogIndex;
   term: Term;
+  /** The number of frames that are missing before the last intact one; Infinity if unknown. */
+  lostFrames: number;
 }
 
 const noConfig = { config: undefined, index: 0 };
@@ -65,7 +72,14 @@ const noConfig = { config: undefined, index: 0 };
 /** @param cell The cell that the log belongs to, if known from another source. */
 export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '' = ''): Salvaged {
   const { segments, snapshots } = listStorage(disk);
-  const read: Read = { entries: [], losses: [], snapshot: undefined, lastIndex: 0, term: 0 };
+  const read: Read = {
+    entries: [],
+    losses: [],
+    snapshot: undefined,
+    lastIndex: 0,
+    term: 0,
+    lostFrames: 0,
+  };
   let sequence = 0;
   for (const segment of segments)
     sequence = readSegment(disk, segment.file, sequence, read, segment === segments.at(-1));
@@ -85,7 +99,11 @@ export function salvageLog(disk: DiskReader, cell: CellId | '', node: NodeId | '
   const entry = entries.findLast(({ config }) => config !== undefined);
   const { config, index: configIndex } =
     (entry?.index ?? 0) > (snapshot?.index ?? 0) ? entry! : (snapshot ?? noConfig);
-  return { ...best!, config, configIndex, lastIndex, term, losses };
+  const hasGap =
+    entries.filter(({ index }) => index > configIndex).length < lastIndex - configIndex;
+  const isSnapshotLost = (snapshots[0]?.index ?? 0) > (snapshot?.index ?? 0);
+  const mayHideVoters = hasGap && (read.lostFrames !== 1 || isSnapshotLost);
+  return { ...best!, config, configIndex, mayHideVoters, lastIndex, term, losses };
 }
 
 /** Reads the intact frames of a segment, and returns the sequence number of the last one. */
@@ -110,6 +128,8 @@ function readSegment(
         if (!isSkeinError(error, 'FRAME_INVALID')) throw error;
         read.losses.push({ file, offset: at, bytes: end - at, reason: error.message });
       }
+      if (sequence > 0) read.lostFrames += header.sequence - sequence - 1;
+      else if (read.losses.length > 0) read.lostFrames = Infinity;
       sequence = header.sequence;
       at = end;
       continue;
