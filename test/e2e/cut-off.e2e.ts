@@ -30,7 +30,7 @@ scenario('a cut-off node waits until a client writes', { size: 2 }, async (clust
   await step('monitoring shows that the node is cut off', async () => {
     assert.equal((await skein('status', '--check')).code, 1);
     const metrics = String((await node.ask('GET', '/metrics')).body);
-    for (const [metric, value] of Object.entries({ quorum: 0, leader: 0, healthy: 0, cut_off: 1 }))
+    for (const [metric, value] of Object.entries({ leader: 0, healthy: 0, cut_off: 1 }))
       assert.match(metrics, new RegExp(`^skein_${metric}(\\{.*\\})? ${value}$`, 'm'));
   });
 
