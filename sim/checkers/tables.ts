@@ -4,6 +4,7 @@
  * state's table rows. It uses write IDs to determine which pauses had reached a cell before each
  * resume.
  */
+import { beginsAs } from '../../src/core/cell/spec/sentences.ts';
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
@@ -164,5 +165,8 @@ function flagsOf(state: CellState, target: string): boolean[] {
   const live = [...state.runs.values()].filter(
     (run) => `run ${run.requestKey}` === target && continues(run),
   );
-  return live.map(({ paused }) => paused !== null);
+  // No client has written the pause that a merge gives a rerun.
+  return live
+    .filter(({ paused }) => !beginsAs(paused?.reason ?? '', 'effectRanElsewhere'))
+    .map(({ paused }) => paused !== null);
 }

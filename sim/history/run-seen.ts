@@ -19,7 +19,12 @@ export interface ObservableRun {
 }
 
 /** The cancel reasons that a merge uses when both cells have a run for the same request. */
-const duplicateReasons = ['duplicate', 'duplicateRemoved', 'duplicateCancelled'] as const;
+const duplicateReasons = [
+  'duplicate',
+  'duplicateRemoved',
+  'duplicateCancelled',
+  'replacedByRerun',
+] as const;
 
 export function observeRun({ phase, reason = '', moduleList }: ObservableRun): ObservedRun {
   const isTwin = duplicateReasons.some((code) => beginsAs(reason, code, 'shown'));

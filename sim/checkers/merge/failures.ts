@@ -1,6 +1,7 @@
 /**
  * S104: a merge does not fail a run because of modules that one side is still running, or has
- * completed, with the same inputs. A failure stands once an effectful clean-up has started.
+ * completed, with the same inputs. A failure stands once an effectful clean-up has started, or
+ * the failed run has been rerun.
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { cancelledFor, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
@@ -38,6 +39,8 @@ export class FailureChecker implements Checker {
   readonly #progress = new Map<CellId, Map<string, Progress | undefined>>();
   /** What the last import made of each run, by target, source and run. */
   readonly #imported = new Map<string, Failure | undefined>();
+  /** The request keys of the failed runs that were rerun. */
+  readonly #rerun = new Set<string>();
 
   constructor(report: Report, knowledge: Knowledge, ledger: Ledger) {
     this.#report = report;
@@ -47,7 +50,12 @@ export class FailureChecker implements Checker {
 
   applied({ node, cell, command, reply, events, first }: Applied): void {
     const state = node.replica?.state;
-    if (!first || state === undefined || state.level < MERGE_FACTS_LEVEL) return;
+    if (!first || state === undefined) return;
+    for (const { rerunOf } of this.#knowledge.affected) {
+      const before = state.runs.get(rerunOf);
+      if (before?.phase === 'failed') this.#rerun.add(before.requestKey);
+    }
+    if (state.level < MERGE_FACTS_LEVEL) return;
     if (command?.type === 'close' && reply?.type === 'ok')
       for (const run of state.runs.values()) {
         const failure = this.#imported.get(`${command.senior} ${cell} ${this.#idOf(run)}`);
@@ -75,7 +83,12 @@ export class FailureChecker implements Checker {
     return this.#ledger.canonicalId(runId);
   }
 
-  #compare({ runId }: RunRecord, progress: Progress | undefined, failure: Failure): void {
+  #compare(
+    { runId, requestKey }: RunRecord,
+    progress: Progress | undefined,
+    failure: Failure,
+  ): void {
+    if (this.#rerun.has(requestKey)) return;
     if (progress === undefined || progress.cleanUps.some((at) => failure.started.has(at))) return;
     const isOverruled = ([work, failed]: readonly [string, Fence]): boolean => {
       const fence = progress.work.get(work);
