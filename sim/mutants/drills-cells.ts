@@ -2,6 +2,7 @@
 import { cancelOnTheWay } from '../scenarios/cancel-on-the-way.ts';
 import { cellsMeet } from '../scenarios/cells-meet.ts';
 import { doneApart } from '../scenarios/done-apart.ts';
+import { rerunApart } from '../scenarios/rerun-apart.ts';
 import { failureApart } from '../scenarios/failure-apart.ts';
 import { replacedKey } from '../scenarios/replaced-key.ts';
 import { cleanShutdown } from '../scenarios/clean-shutdown.ts';
@@ -97,6 +98,7 @@ export const cellDrills = {
   workGoesAlong,
   doneApart,
   failureApart,
+  rerunApart,
   partMeetsStrangers,
   removedApart,
   withdrawnApart,

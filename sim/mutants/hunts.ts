@@ -228,6 +228,8 @@ export const hunts: readonly Hunt[] = [
     seed: '1',
   },
   { mutant: 'attempts-not-added', invariants: ['S104'], drill: 'failureApart', seed: '1' },
+  { mutant: 'rerun-not-recorded', invariants: ['S43'], drill: 'rerunApart', seed: '1' },
+  { mutant: 'rerun-repeats-effect', invariants: ['S43'], drill: 'rerunApart', seed: '1' },
   { mutant: 'first-ending-kept', invariants: ['S102'], drill: 'failureApart', seed: '1' },
   { mutant: 'effects-not-taken', invariants: ['S43'], drill: 'doneApart', seed: '1' },
   { mutant: 'foreign-times-kept', invariants: ['L2'], drill: 'wrongClocksMeet', seed: '1' },

@@ -31,6 +31,7 @@ import { workerPollClosed } from './worker-poll-closed.ts';
 import { workersApart } from './workers-apart.ts';
 import { workGoesAlong } from './work-goes-along.ts';
 import { doneApart } from './done-apart.ts';
+import { rerunApart } from './rerun-apart.ts';
 import { failureApart } from './failure-apart.ts';
 import { partMeetsStrangers } from './part-meets-strangers.ts';
 import { cancelOnTheWay } from './cancel-on-the-way.ts';
@@ -148,6 +149,7 @@ export const scenarios: readonly Scenario[] = [
   workGoesAlong,
   doneApart,
   failureApart,
+  rerunApart,
   partMeetsStrangers,
   twinComesLate,
   removedApart,

@@ -25,9 +25,14 @@ const AMONG = 4;
 /** The probability that a node is drained together with a pause. */
 const DRAIN_RATE = 0.3;
 
+type PauseMix = Pick<PolicyMix, 'pauseEveryMs' | 'pauseMeanMs' | 'queueRate'>;
+
+/** Pauses nothing, but still resumes the reruns that a merge has paused. */
+export const NO_PAUSES: PauseMix = { pauseEveryMs: 0, pauseMeanMs: 0, queueRate: 0 };
+
 export class Pausing {
   readonly #cluster: Cluster;
-  readonly #mix: PolicyMix;
+  readonly #mix: PauseMix;
   readonly #random: Prng;
   readonly #known: readonly KnownRun[];
   #stopped = false;
@@ -38,7 +43,7 @@ export class Pausing {
   resumes = 0;
 
   /** @param known The acknowledged runs, newest last. The caller keeps appending to it. */
-  constructor(cluster: Cluster, mix: PolicyMix, random: Prng, known: readonly KnownRun[]) {
+  constructor(cluster: Cluster, mix: PauseMix, random: Prng, known: readonly KnownRun[]) {
     this.#cluster = cluster;
     this.#mix = mix;
     this.#random = random;

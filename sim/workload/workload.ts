@@ -20,7 +20,7 @@ import { SimClient, type KnownRun, type ReplyCallback } from '../history/sim-cli
 import { Fleet, type HttpWorkerMix } from '../http-workers/fleet.ts';
 import { WALL_EPOCH_MS } from '../kernel/kernel.ts';
 import { drawPipeline, type PipelineMix } from './pipelines.ts';
-import { Pausing } from './pausing.ts';
+import { NO_PAUSES, Pausing } from './pausing.ts';
 import { withGroup, withPolicies, type PolicyMix } from './policies.ts';
 import { Repeating, type RepeatMix } from './repeating.ts';
 import { Containers, type ContainerMix } from './containers.ts';
@@ -197,9 +197,9 @@ export class Workload {
     this.#fleet = mix.httpWorkers && new Fleet(cluster, mix.httpWorkers, random.fork('fleet'));
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
-      mix.policies === undefined
+      (mix.policies ?? mix.repeats) === undefined
         ? undefined
-        : new Pausing(cluster, mix.policies, random.fork('pausing'), this.#known);
+        : new Pausing(cluster, mix.policies ?? NO_PAUSES, random.fork('pausing'), this.#known);
     this.#repeating =
       mix.repeats === undefined
         ? undefined

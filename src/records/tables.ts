@@ -229,9 +229,21 @@ export const tables = {
     keysMax: 1,
     isPrivate: true,
   },
-  /** Only the reducer writes the next two, from level 6 on (`core/cell/state/requests/facts.ts`). */
+  /** Only the reducer writes the next three, from level 6 on (`core/cell/state/requests/facts.ts`). */
   runCancels: requestFacts,
   runPauses: requestFacts,
+  runReruns: {
+    ...requestFacts,
+    value: struct({
+      /** The failed run, and when it was accepted, in wall-clock ms. */
+      runId: text(NAME_LENGTH_MAX),
+      submittedAt: whole(0, Number.MAX_SAFE_INTEGER),
+      /** How far its effectful modules were known to have got (`core/cell/merge/reruns.ts`). */
+      effects: whole(0, Number.MAX_SAFE_INTEGER),
+      rerunId: text(NAME_LENGTH_MAX),
+      rerunKey: text(NAME_LENGTH_MAX),
+    }),
+  },
   /** Only the reducer writes these rows, from level 6 on (`core/cell/state/tombstones.ts`). */
   removedRuns: {
     kind: 'object',

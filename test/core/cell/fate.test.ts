@@ -2,25 +2,46 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { fullSpecOf } from '../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { awaitsCondition } from '../../../src/core/cell/state/waves.ts';
-import { cellId } from '../../../src/core/lib/ids.ts';
+import { cellId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver } from './halves.ts';
 
+const FILE = {
+  cid: `bafkrei${'a'.repeat(52)}` as Cid,
+  kind: 'file',
+  name: 'out',
+  size: 1,
+  count: 1,
+} as const;
+
 const runOf = ({ state }: TestCell): RunRecord => [...state.runs.values()][0]!;
+const newestOf = ({ state }: TestCell): RunRecord => [...state.runs.values()].at(-1)!;
 
 /** @param steps Each is `VERB MODULE LENGTH`, with the length of the list that a success returns. */
 function play(cell: TestCell, steps: string): TestCell {
   for (const step of steps.split(', ').filter(Boolean)) {
     const [verb, position, length = 1] = step.split(' ');
-    const [record, at] = [runOf(cell), Number(position)];
+    const [record, at] = [newestOf(cell), Number(position)];
     const run = record.number;
+    const requestKey = `${record.requestKey}+`;
     cell.now += 60_000;
     if (verb === 'cancel') cell.apply({ type: 'cancel', run, reason: '' });
-    else if (verb === 'evict') Object.assign(record, { source: null });
+    else if (verb === 'remove') cell.apply({ type: 'remove', run, write: requestKey });
+    else if (verb === 'rerun')
+      cell.apply({ type: 'rerun', run, requestKey, failedOnly: true, modules: [] });
+    else if (verb === 'submit' || verb === 'resume') {
+      const link = verb === 'resume' && { resumes: { run: record.runId, modules: [] } };
+      cell.apply({
+        type: 'submit',
+        requestKey,
+        spec: { ...fullSpecOf(cell.state, record)!, ...link },
+      });
+    } else if (verb === 'evict') Object.assign(record, { source: null });
     else if (verb === 'true' || verb === 'false') {
       const decision = { under: Number(verb === 'true'), items: new Uint8Array(), problem: '' };
       const inputsHash = inputsHashOf(cell.state, run, at);
@@ -32,7 +53,8 @@ function play(cell: TestCell, steps: string): TestCell {
       assert.notEqual(claim, 0, step);
       const outcome =
         verb === 'fail' ? failed() : succeeded({ list: Array<number>(Number(length)).fill(0) });
-      if (verb !== 'start') cell.result(run, at, claim, outcome, { generation });
+      const files = record.spec.modules[at]?.files && { files: { out: FILE } };
+      if (verb !== 'start') cell.result(run, at, claim, { ...outcome, ...files }, { generation });
     }
   }
   return cell;
@@ -104,6 +126,16 @@ const cases: Record<string, [modules: ModuleSpec[], history: string, fate: strin
   'a cancel outranks a failure': [chain, '|fail 0|cancel|start 0', 'cancelled'],
   'a joint success outranks a cancel': [pair, '|ok 0|ok 1|cancel', 'succeeded'],
   'items that succeeded apart outrank a cancel': [list, 'ok 0 2|ok 2|ok 3|cancel', 'succeeded'],
+  'an empty list completes a cancelled run': [
+    [...list, module('other')],
+    '|ok 0 2, ok 2, cancel|ok 0 0, cancel|ok 0',
+    'succeeded',
+  ],
+  'the further of two results completes a cancelled run': [
+    [...chain, module('other')],
+    '|ok 0 2, ok 2, cancel|ok 0, ok 1|',
+    'succeeded',
+  ],
   'fail-fast is taken back': [list, 'ok 0 3|fail 2|ok 2, fail 3|start 3', 'succeeded'],
   'progress on another list overrules a failed item': [
     list,
@@ -124,24 +156,109 @@ const cases: Record<string, [modules: ModuleSpec[], history: string, fate: strin
   'an effectful cleanup seals a failure': [undo(true), '|fail 0, start 1|ok 0|start 0', 'failed'],
 };
 
+/** Yields the merged cell for each order and grouping of a history's three sides. */
+function* mergesOf(spec: RunSpec, history: string): Generator<[TestCell, string]> {
+  const [before, ...steps] = history.split('|');
+  const origin = new TestCell();
+  origin.apply({ type: 'level', level: LEVEL });
+  origin.open('a');
+  origin.apply({ type: 'submit', requestKey: 'first', spec });
+  play(origin, before!);
+  const sides = steps.map((own, at) => {
+    const cell = copyOf(origin);
+    if (at === 0) return play(cell, own);
+    goOn(cell, [], { agreed: origin.index, name: cellId(String(at).repeat(32)) });
+    cell.apply({ type: 'rival', cell: cellName, to: 'gone' });
+    return play(copyOf(cell), own);
+  });
+  for (const order of ['012', '021', '102', '120', '201', '210']) {
+    const [a, b, c] = Array.from(order, (at) => sides[Number(at)]!);
+    const both = merge(a!, b!);
+    yield [merge(both, c!), order];
+    yield [merge(c!, both), order];
+  }
+}
+
+const specOf = (modules: ModuleSpec[]): RunSpec => ({
+  name: 'test',
+  params: {},
+  env: {},
+  bundles: {},
+  modules,
+});
+
 for (const [title, [modules, history, fate]] of Object.entries(cases))
   test(title, () => {
-    const [before, ...steps] = history.split('|');
-    const origin = new TestCell();
-    origin.apply({ type: 'level', level: LEVEL });
-    origin.open('a');
-    origin.submit(modules);
-    play(origin, before!);
-    const sides = steps.map((own, at) => {
-      const cell = copyOf(origin);
-      if (at === 0) return play(cell, own);
-      goOn(cell, [], { agreed: origin.index, name: cellId(String(at).repeat(32)) });
-      cell.apply({ type: 'rival', cell: cellName, to: 'gone' });
-      return play(copyOf(cell), own);
-    });
-    for (const order of ['012', '021', '102', '120', '201', '210']) {
-      const [a, b, c] = Array.from(order, (at) => sides[Number(at)]!);
-      const both = merge(a!, b!);
-      assert.deepEqual([merge(both, c!), merge(c!, both)].map(finish), [fate, fate], order);
-    }
+    for (const [cell, order] of mergesOf(specOf(modules), history))
+      assert.equal(finish(cell), fate, order);
   });
+
+const release = specOf([first, module('deploy', [0], { effectful: true })]);
+
+/** Returns the phases of all runs, in the order of their request keys. */
+function phasesOf({ state }: TestCell): string {
+  const runs = [...state.runs.values()].sort((a, b) => (a.requestKey < b.requestKey ? -1 : 1));
+  return runs.map(({ phase }) => phase).join();
+}
+
+const reruns: Record<string, [history: string, phases: string]> = {
+  'a rerun keeps its original from continuing': ['|fail 0, rerun|start 0|ok 0', 'failed,queued'],
+  'a resumed run keeps its original from continuing': ['|fail 0, resume|ok 0|', 'failed,queued'],
+  'a removed rerun still counts': ['|fail 0, rerun, ok 0, ok 1, remove|ok 0|', 'failed'],
+  'a rerun is paused if its original has started an effect': [
+    '|fail 0, rerun|ok 0, start 1|',
+    'failed,paused',
+  ],
+  'the rerun of a rerun is paused if the original has succeeded': [
+    '|fail 0, rerun, fail 0, rerun|ok 0, ok 1|',
+    'succeeded,failed,paused',
+  ],
+  'a rerun is not paused for an effect that its user knew of': [
+    'ok 0, start 1|fail 1, rerun||',
+    'failed,queued',
+  ],
+};
+
+for (const [title, [history, phases]] of Object.entries(reruns))
+  test(title, () => {
+    for (const [cell, order] of mergesOf(release, history))
+      assert.equal(phasesOf(cell), phases, order);
+  });
+
+test('a later merge does not pause a rerun that its user has resumed', () => {
+  const [cell] = mergesOf(release, '|fail 0, rerun|ok 0, ok 1|').next().value as [TestCell];
+  const stale = copyOf(cell);
+  goOn(stale, [], { agreed: cell.index });
+  assert.equal(phasesOf(cell), 'succeeded,paused');
+  cell.apply({ type: 'runPause', run: newestOf(cell).number, on: false, reason: '', write: 'w' });
+  assert.equal(phasesOf(merge(cell, stale)), 'succeeded,queued');
+});
+
+test('a reopened run has the files of its reused results confirmed again', () => {
+  const made = module('made', [], {
+    files: { inputs: [], outputs: [{ name: 'out', pattern: 'out' }] },
+  });
+  const history = 'ok 0, fail 1, rerun|fail 1|start 1|';
+  for (const [cell, order] of mergesOf(specOf([made, module('other')]), history))
+    assert.deepEqual([...newestOf(copyOf(cell)).unconfirmed], [0], order);
+});
+
+const grouped: RunSpec = {
+  ...release,
+  concurrency: { group: 'production', cancelInProgress: false, queue: 'max' },
+};
+
+test('a reopened run goes ahead of a newer run of its group that has not started', () => {
+  for (const [cell, order] of mergesOf(grouped, '|fail 0, submit|ok 0|'))
+    for (const one of [cell, copyOf(cell)])
+      assert.deepEqual(
+        Array.from(runOf(one).group!.runs, (run) => run.requestKey),
+        ['first', 'first+'],
+        order,
+      );
+});
+
+test('a reopened run is cancelled if a newer run of its group has made progress', () => {
+  for (const [cell, order] of mergesOf(grouped, '|fail 0, submit, ok 0|ok 0|'))
+    assert.equal(phasesOf(cell), 'cancelled,running', order);
+});

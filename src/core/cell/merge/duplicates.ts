@@ -18,6 +18,7 @@ import {
   runsOfKey,
 } from '../state/requests/duplicates.ts';
 import {
+  FACT_TABLES,
   factsChanged,
   cancelOf,
   hasFacts,
@@ -26,6 +27,7 @@ import {
 } from '../state/requests/facts.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
+import { stopIfRerun } from './reruns.ts';
 
 /** Settles the request of a run that is part of the state, and has just been imported or changed. */
 export function settleRequest(state: CellState, changed: RunRecord, events: CellEvent[]): void {
@@ -53,7 +55,7 @@ export function settleRequests(state: CellState, events: CellEvent[]): void {
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase) && (run.paused !== null || hasFacts(state, run.requestKey)))
       settleRequest(state, run, events);
-  for (const table of ['runCancels', 'runPauses'] as const) factsChanged(state, table);
+  for (const table of FACT_TABLES) factsChanged(state, table);
 }
 
 /** Settles the requests with a held run that the current log entry has changed. */
@@ -93,7 +95,7 @@ function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): vo
       false,
       'duplicate',
     );
-  }
+  } else stopIfRerun(state, run, events);
 }
 
 /** The request key resolves to the run with the highest rank. */

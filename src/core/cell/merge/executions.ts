@@ -3,7 +3,7 @@ import type { Fence } from '../../lib/ids.ts';
 import { requeueClaim, undoLoss } from '../rules/attempts.ts';
 import { reserveForNode } from '../rules/carried-claims.ts';
 import { moduleEvent } from '../rules/finish.ts';
-import { isOutdated, keepHistory } from '../rules/foreign-results.ts';
+import { isValidSuccess, keepHistory } from '../rules/foreign-results.ts';
 import { PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
@@ -38,7 +38,7 @@ function isRunning(module: ModuleRecord, other: ModuleRecord): boolean {
  * that an earlier merge had to discard still counts, unless the module has failed again since.
  */
 export function outlives(module: ModuleRecord, failed: ModuleRecord): boolean {
-  if (module.phase === 'succeeded' && !isOutdated(module)) return true;
+  if (isValidSuccess(module)) return true;
   if (module.phase === 'failed') return false;
   if (isRunning(module, failed) || module.hedge !== null) return true;
   return (module.phase === 'cancelled' ? module.past : executionsOf(module)).some(

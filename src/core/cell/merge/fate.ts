@@ -6,11 +6,12 @@ import { mutant } from '../../lib/mutants.ts';
 import { isMixed } from '../images/pins.ts';
 import { fullSpecOf } from '../rules/reopen.ts';
 import { cancelledFor, specOf } from '../state/accessors.ts';
-import { isOutdated } from '../rules/foreign-results.ts';
+import { isValidSuccess } from '../rules/foreign-results.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { FAILURE, isExcused, isFault, SUCCESS } from '../state/conditions.ts';
 import { producersOf } from '../state/foreach.ts';
+import { rerunsOf } from '../state/requests/facts.ts';
 import {
   isFinal,
   type CancelCode,
@@ -45,11 +46,13 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
   const cancelled = runs.find(
     (one) => one.cancelCode !== 'duplicate' && cancelledFor(one) !== undefined,
   );
+  const isRerun = rerunsOf(state, own).length > 0;
   const [ours, theirs] = [weigh(state, own, foreign, spec), weigh(state, foreign, own, spec)];
   const merits = (one: Verdict, rival: Verdict): boolean[] => [
     waitsOf(one.run).some((module) => isRejected(module) && hasNoPlace(module, rival.run)),
     one.run.phase === 'succeeded',
     one.run.cancelCode !== 'duplicate',
+    cancelled === undefined && isRerun && one.run.summary,
     cancelled === undefined && one.prevails && !rival.fails,
     // A list or a condition that could not be evaluated would fail again with the same inputs.
     cancelled === undefined &&
@@ -59,11 +62,15 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
       : one.run.flow !== null &&
         rival.run.summary &&
         (rival.run.phase === 'failed' || hasGoneFurther(one.run, rival.run)),
+    // A cancelled run repeats nothing, so only the further of two results can still complete it.
+    cancelled !== undefined &&
+      rival.run.flow === null &&
+      leadOf(one.run, rival.run, spec) > leadOf(rival.run, one.run, spec),
   ];
   const [ourMerits, theirMerits] = [merits(ours, theirs), merits(theirs, ours)];
   const isTheirs = theirMerits.find((merit, at) => merit !== ourMerits[at]) === true;
   const [base, other] = isTheirs ? [theirs, ours] : [ours, theirs];
-  const continues = base.continues && full !== undefined && cancelled === undefined;
+  const continues = base.continues && full !== undefined && cancelled === undefined && !isRerun;
   return {
     base: base.run,
     other: other.run,
@@ -198,6 +205,20 @@ function sparedBy(run: RunRecord, other: RunRecord, spec: RunSpec): number[] {
   return [...found].filter((at) => run.modules[at]!.phase !== 'failed');
 }
 
+/** Counts the modules that only `run` has completed, from results that differ in `other`. */
+function leadOf(run: RunRecord, other: RunRecord, spec: RunSpec): number {
+  const skipped = skippedByCondition(run, spec);
+  const diverged = new Set<number>();
+  let lead = 0;
+  for (const at of topologicalOrder(spec.modules)) {
+    const [ours, theirs] = [isValidSuccess(run.modules[at]!), isValidSuccess(other.modules[at]!)];
+    const isBehind = spec.modules[at]!.needs.some((need) => diverged.has(need));
+    if (ours && theirs ? !sameResults(run, other, at) : isBehind) diverged.add(at);
+    if (isBehind && (ours || skipped.has(at)) && !theirs) lead++;
+  }
+  return lead;
+}
+
 /** Whether `run` has done work that the cleanup of `other` cannot have covered. */
 function hasGoneFurther(run: RunRecord, other: RunRecord): boolean {
   if (other.startedAt === 0) return run.startedAt !== 0;
@@ -216,9 +237,7 @@ export function isComplete(run: RunRecord, spec: RunSpec): boolean {
   if (run.images.some((image) => isMixed(run, image))) return false;
   const skipped = skippedByCondition(run, spec);
   const isDone = (module: ModuleRecord): boolean =>
-    module.phase === 'succeeded'
-      ? !isOutdated(module)
-      : module.phase === 'failed' && isExcused(module);
+    isValidSuccess(module) || (module.phase === 'failed' && isExcused(module));
   return spec.modules.every((module, at) => {
     if (((module.condition?.under ?? SUCCESS) & SUCCESS) === 0 || skipped.has(at)) return true;
     // A cleanup that ran after a failure or a cancel does not stand in for one after a success.

@@ -47,6 +47,7 @@ import {
   pauseStale,
   pauseUnknownToSource,
 } from './removals.ts';
+import { pauseReruns } from './reruns.ts';
 import { importRun, mergeRun } from './runs.ts';
 import { importsFrom, trackSource } from './source-cell.ts';
 import { fateOf } from './fate.ts';
@@ -161,6 +162,7 @@ function takeTables(
   if (state.level < MERGE_FACTS_LEVEL) return;
   for (const { triggers } of importsFrom(state, cell))
     for (const id of triggerIds(state)) if (!ownTriggers.has(id)) triggers.add(id);
+  for (const run of state.runs.values()) pauseReruns(state, run, events);
   settleTombstones(state);
   settleWithdrawals(state);
   applyTombstones(state, events);
@@ -186,6 +188,7 @@ function takeRun(
   const own = state.runs.get(known ?? 0);
   migrateImported(state, sender, run, own);
   if (sender.level < MERGE_FACTS_LEVEL) deriveFacts(state, run);
+  pauseReruns(state, run, events);
   if (
     own === undefined &&
     (known !== undefined || findTombstone(state, run.requestKey, homes) !== undefined)

@@ -29,6 +29,7 @@ import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { mergePins } from './images.ts';
 import { counterpart } from './pairs.ts';
 import { keepReplacements } from './replaced-results.ts';
+import { stopIfRerun } from './reruns.ts';
 import { failIfValuesDropped, keepResults, takeResults } from './shared-run.ts';
 
 /** Adds a run that this cell does not have. */
@@ -93,6 +94,7 @@ export function mergeRun(
   keepReplacements(state, run, other);
   failIfValuesDropped(state, run, events);
   maybeEndRun(state, run, events);
+  stopIfRerun(state, run, events);
   if (run.phase !== 'succeeded') correctEnding(state, fate, wasComplete);
   // A third side may overrule the failure, and the run then needs its spec.
   if (run.phase === 'failed' && run.source === null && fate.hasFullSpec)

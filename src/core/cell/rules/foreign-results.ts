@@ -166,12 +166,15 @@ export function isOutdated({ acceptedFence, staleFence }: ModuleRecord): boolean
   return acceptedFence !== 0 && acceptedFence <= staleFence;
 }
 
+export function isValidSuccess(module: ModuleRecord): boolean {
+  return module.phase === 'succeeded' && !isOutdated(module);
+}
+
 /** Records the success of each `foreach` module of a finished run whose items have all succeeded. */
 export function completeLists(state: CellState, run: RunRecord): void {
   for (const [at, expansion] of run.expansions) {
     const items = itemsOf(run, expansion);
-    if (items.length === 0 || items.some((one) => one.phase !== 'succeeded' || isOutdated(one)))
-      continue;
+    if (items.length === 0 || !items.every(isValidSuccess)) continue;
     const template = run.modules[at]!;
     const outcome = { ...ownFailure('', ''), ok: true, error: null };
     record(state, run, resultOf({ ...template, phase: 'succeeded', outcome }, true)!);

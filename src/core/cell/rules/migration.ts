@@ -21,6 +21,7 @@ import { encodeValue } from '../tables/values.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
 import { settleHeld, settleRequest } from '../merge/duplicates.ts';
+import { recordRerun } from '../merge/reruns.ts';
 import { deriveFacts } from '../merge/released/facts.ts';
 import { migrateRemovedRuns } from '../merge/released/removed-runs.ts';
 
@@ -39,6 +40,7 @@ function migrateToFacts(state: CellState): CellEvent[] {
       deriveFacts(state, editRun(state, run));
     recordCancel(state, run);
   }
+  for (const run of state.runs.values()) recordRerun(state, run, events);
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase)) settleRequest(state, run, events);
   settleHeld(state, events);

@@ -26,6 +26,7 @@ import {
   resultOf,
   retireOwnExecution,
 } from './foreign-results.ts';
+import { needsFiles } from './reuse.ts';
 import { valuesBytes } from './summary.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
@@ -131,6 +132,9 @@ function restoreSpec(state: CellState, run: RunRecord, spec: RunSpec): void {
   for (const module of run.modules) {
     editModule(state, module).requirement = fresh.modules[module.index]!.requirement;
     if (module.memoryRaised > 0) raiseMemory(module, module.memoryRaised);
+    // A failed run stops waiting for the files of its reused results.
+    if (module.phase === 'succeeded' && module.reusedFrom !== 0 && needsFiles(module, module))
+      run.unconfirmed.add(module.index);
     if (module.item === -1) forgetDerived(state, module);
   }
   editRun(state, run).turn = spec.concurrency === undefined ? 0 : lastTurn(state, run) + 1;

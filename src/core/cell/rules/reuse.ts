@@ -158,7 +158,7 @@ function start(state: CellState, { run }: ModuleRecord): void {
 }
 
 /** An effectful module never runs again, whether or not its files still exist. */
-function needsFiles(module: ModuleRecord, { outcome }: ModuleRecord): boolean {
+export function needsFiles(module: ModuleRecord, { outcome }: ModuleRecord): boolean {
   return outcome?.files !== undefined && !specOf(module).effectful;
 }
 

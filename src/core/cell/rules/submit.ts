@@ -37,6 +37,7 @@ import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { indexRun, runsOfKey } from '../state/requests/duplicates.ts';
 import { hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from '../merge/duplicates.ts';
+import { recordRerun } from '../merge/reruns.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
 
@@ -199,6 +200,7 @@ export function submit(
   joinGroup(state, run);
   if (replaces) replaceOthers(state, run, events);
   expandFirst(state, run, events);
+  if (state.level >= MERGE_FACTS_LEVEL) recordRerun(state, run, events);
   // An interrupted merge may have brought a cancel or a pause without its run.
   const isKnown = hasFacts(state, requestKey) || runsOfKey(state, requestKey).length > 1;
   if (isKnown && state.level >= MERGE_FACTS_LEVEL) settleRequest(state, run, events);

@@ -153,6 +153,7 @@ const LEVEL_6_TABLES = [
   'epochs',
   'runCancels',
   'runPauses',
+  'runReruns',
   'removedRuns',
   'triggerWithdrawals',
   'triggerHolds',

@@ -187,6 +187,16 @@ export const cellMutants = [
     breaks: 'The failed attempts of two cells do not use up the retries together.',
   },
   {
+    name: 'rerun-not-recorded',
+    rule: 'merges: fate',
+    breaks: 'A failed run continues after a merge, although it has been rerun.',
+  },
+  {
+    name: 'rerun-repeats-effect',
+    rule: 'merges: fate',
+    breaks: 'A rerun continues although its original has run an effect on the other side.',
+  },
+  {
     name: 'first-ending-kept',
     rule: 'merges: fate',
     breaks: 'A finished run keeps its phase, whatever the other cell knows.',

@@ -1,6 +1,7 @@
 /**
- * The tables `runCancels` and `runPauses`, which keep what users have said about a request. They
- * outlive the run's record, and a merge sends them before any run. See docs/internals/merges.md.
+ * The tables `runCancels`, `runPauses` and `runReruns`, which keep what users have said about a
+ * request. They outlive the run's record, and a merge sends them before any run. See
+ * docs/internals/merges.md.
  */
 import { tables } from '../../../../records/tables.ts';
 import { mutant } from '../../../lib/mutants.ts';
@@ -12,11 +13,13 @@ import { originsOf } from '../lineage.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state.ts';
 import { isEarlierUse, runsOfKey } from './duplicates.ts';
 
-type FactTable = 'runCancels' | 'runPauses';
-type Fact = ValueOf<FactTable> & { readonly at: number };
+export const FACT_TABLES = ['runCancels', 'runPauses', 'runReruns'] as const;
 
-/** The number of cancels that are kept for a key that is used again and again. */
-const CANCELS_PER_KEY_MAX = 4;
+type FactTable = (typeof FACT_TABLES)[number];
+type Fact<T extends FactTable = FactTable> = ValueOf<T> & { readonly at: number };
+
+/** The number of rows that are kept for a key that is used or rerun again and again. */
+const ROWS_PER_KEY_MAX = 4;
 
 /** Returns 0 for a run at work, 1 during its clean-up after a failure, and 2 after a cancel. */
 function stageOf({ flow }: RunRecord): number {
@@ -33,7 +36,11 @@ function rowsOf(state: CellState, table: FactTable, key: string): readonly Row[]
   return state.tables[table].rows.get(key) ?? [];
 }
 
-function factsOf(state: CellState, table: FactTable, { requestKey }: RunRecord): Fact[] {
+export function factsOf<T extends FactTable>(
+  state: CellState,
+  table: T,
+  requestKey: string,
+): Fact<T>[] {
   return rowsOf(state, table, requestKey).map(({ versions, at }) => ({
     ...decodeValue(table, versions[0].value)!,
     at,
@@ -48,13 +55,15 @@ function concerns(state: CellState, fact: Fact, run: RunRecord): boolean {
   return isAimedAt(state, fact, run) || !isEarlierUse(state, fact.submittedAt, fact.at, run);
 }
 
-export function hasFacts({ tables: { runCancels, runPauses } }: CellState, key: string): boolean {
-  return runCancels.rows.has(key) || runPauses.rows.has(key);
+export function hasFacts(state: CellState, key: string): boolean {
+  return FACT_TABLES.some((table) => state.tables[table].rows.has(key));
 }
 
 /** Returns a user's cancel of this run, or else of one of its duplicates. */
-export function cancelOf(state: CellState, run: RunRecord): Fact | undefined {
-  const cancels = factsOf(state, 'runCancels', run).filter((fact) => concerns(state, fact, run));
+export function cancelOf(state: CellState, run: RunRecord): Fact<'runCancels'> | undefined {
+  const cancels = factsOf(state, 'runCancels', run.requestKey).filter((fact) =>
+    concerns(state, fact, run),
+  );
   return cancels.find((fact) => isAimedAt(state, fact, run)) ?? cancels[0];
 }
 
@@ -69,15 +78,27 @@ export function recordCancel(state: CellState, run: RunRecord): void {
   if (mutant(state.hooks, 'cancel-not-recorded')) return;
   const value = factValue(run, cancelledFor(run) ?? run.reason);
   const row = newRow(run.runId, value, run.finishedAt || state.now);
-  const rows = [...rowsOf(state, 'runCancels', run.requestKey), row];
-  state.tables.runCancels.rows.delete(run.requestKey);
-  state.tables.runCancels.rows.set(run.requestKey, rows.slice(-CANCELS_PER_KEY_MAX));
-  factsChanged(state, 'runCancels');
+  addFact(state, 'runCancels', run.requestKey, row);
+}
+
+/** Adds a row, unless the table has it or has deleted it. */
+export function addFact(state: CellState, table: FactTable, key: string, row: Row): void {
+  const { rows, tombstones } = state.tables[table];
+  const before = rowsOf(state, table, key);
+  if (tombstones.has(row.id) || before.some(({ id }) => id === row.id)) return;
+  rows.delete(key);
+  rows.set(key, [...before, row].slice(-ROWS_PER_KEY_MAX));
+  factsChanged(state, table);
+}
+
+/** Returns the reruns that followed a failure of this run, or of one of its duplicates. */
+export function rerunsOf(state: CellState, run: RunRecord): Fact<'runReruns'>[] {
+  return factsOf(state, 'runReruns', run.requestKey).filter((fact) => concerns(state, fact, run));
 }
 
 /** Returns the pause of a live run. A pause from before its clean-up does not block the clean-up. */
 export function pauseOfRun(state: CellState, run: RunRecord): Pause | null {
-  const pause = factsOf(state, 'runPauses', run).find(
+  const pause = factsOf(state, 'runPauses', run.requestKey).find(
     (fact) => fact.stage >= stageOf(run) && (run.paused !== null || concerns(state, fact, run)),
   );
   return pause === undefined ? null : { reason: pause.reason, at: pause.at };

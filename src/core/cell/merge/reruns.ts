@@ -1,0 +1,81 @@
+/**
+ * A rerun or a resumed run takes the place of the failed run that it repeats, which another side of
+ * a partition may still be running. The table `runReruns` says so even after either is removed.
+ */
+import { mutant } from '../../lib/mutants.ts';
+import { cancelRun } from '../rules/finish.ts';
+import { applyPause } from '../rules/pause.ts';
+import { sentence } from '../spec/sentences.ts';
+import type { CellEvent } from '../spec/types.ts';
+import { findRun, specOf } from '../state/accessors.ts';
+import { isWanted, runsOfKey } from '../state/requests/duplicates.ts';
+import { addFact, factsOf, rerunsOf } from '../state/requests/facts.ts';
+import type { CellState, RunRecord } from '../state/state.ts';
+import { newRow } from '../tables/table.ts';
+import { encodeValue } from '../tables/values.ts';
+
+/** Adds the row for a run that repeats a failed one, and stops the duplicates of that one. */
+export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const { rerunOf, spec, requestKey } = run;
+  const before =
+    rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
+  if (before?.phase !== 'failed' || before.requestKey === requestKey) return;
+  if (mutant(state.hooks, 'rerun-not-recorded')) return;
+  const runs = runsOfKey(state, before.requestKey);
+  const value = encodeValue('runReruns', {
+    runId: before.runId,
+    submittedAt: before.submittedAt,
+    effects: Math.max(...runs.map(effectsOf)),
+    rerunId: run.runId,
+    rerunKey: requestKey,
+  });
+  addFact(
+    state,
+    'runReruns',
+    before.requestKey,
+    newRow(`${run.runId} ${requestKey}`, value, run.submittedAt),
+  );
+  for (const one of runs) stopIfRerun(state, one, events);
+}
+
+/** Ends a live run whose request was rerun. It skips its cleanup, which could undo the rerun's work. */
+export function stopIfRerun(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const [rerun] = rerunsOf(state, run);
+  if (rerun !== undefined && isWanted(run))
+    cancelRun(
+      state,
+      run,
+      sentence('replacedByRerun', { run: rerun.rerunId }),
+      events,
+      false,
+      'duplicate',
+    );
+}
+
+/**
+ * Pauses the reruns of a run, and theirs, if it got further with its effects than their user knew.
+ * Neither the run nor its reruns need to be part of the state.
+ */
+export function pauseReruns(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  if (mutant(state.hooks, 'rerun-repeats-effect')) return;
+  const unaware = rerunsOf(state, run).filter(({ effects }) => effects < effectsOf(run));
+  const reruns = new Map(unaware.map((one) => [one.rerunKey, one]));
+  for (const [key, { rerunId, at }] of reruns) {
+    const reason = sentence('effectRanElsewhere', { run: run.shortId });
+    const value = encodeValue('runPauses', { reason, runId: rerunId, submittedAt: at, stage: 0 });
+    addFact(state, 'runPauses', key, newRow(`rerun ${key}`, value, state.now));
+    for (const rerun of runsOfKey(state, key).filter(isWanted)) applyPause(state, rerun, events);
+    for (const next of factsOf(state, 'runReruns', key)) reruns.set(next.rerunKey, next);
+  }
+}
+
+/** Counts 2 for each effectful module that has succeeded, and 1 if it has started on any side. */
+function effectsOf({ modules }: RunRecord): number {
+  return modules
+    .filter((module) => specOf(module).effectful)
+    .reduce(
+      (sum, { phase, fence, acceptedFence, past }) =>
+        sum + (phase === 'succeeded' ? 2 : Math.sign(fence + acceptedFence + past.length)),
+      0,
+    );
+}
