@@ -19,9 +19,9 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import { isRejected, waitsOf } from '../waits/status.ts';
+import { ancestorsOfAll, isRejected, waitsOf } from '../waits/status.ts';
 import { outlives } from './executions.ts';
-import { counterpart, hasBegun, isInProgress, sameResults, ancestorsOfAll } from './pairs.ts';
+import { counterpart, hasBegun, isInProgress, sameResults } from './pairs.ts';
 
 export interface Fate {
   /** The record that is kept. */

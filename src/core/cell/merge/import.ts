@@ -3,7 +3,7 @@
  * cells have a run, their progress is combined: a module that finished on either side is finished.
  * Importing the same data twice is therefore harmless. See docs/internals/merges.md.
  */
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, damaged } from '../../lib/encoded-value.ts';
 import { runOfEntry, type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -11,7 +11,7 @@ import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
+import type { CellEvent, Command, Reply } from '../spec/types.ts';
 import { mergeAuditLog, readAuditEntries } from '../state/audit.ts';
 import { advanceEvents, eventPosition } from '../state/lineage.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
@@ -60,13 +60,9 @@ type ImportCommand = Extract<Command, { type: 'adopt' }>;
  * A run cannot continue from packed values. If it has finished here, the reply names it, and the
  * leader loads this cell's values before it asks the source for the rest.
  */
-class ValuesNeeded extends SkeinError {
-  readonly run: RunRecord;
-
-  constructor(run: RunRecord) {
-    super('BLOB_NOT_FOUND', `run ${run.shortId} must be sent with its values`);
-    this.run = run;
-  }
+function askForValues({ summary, number, runId, shortId }: RunRecord): Reply {
+  if (summary) return { type: 'run', run: number, runId, duplicate: true };
+  return refuse('BLOB_NOT_FOUND', `run ${shortId} must be sent with its values`);
 }
 
 /** Stores one part of a merge chunk, and imports the chunk when its last part arrives. */
@@ -86,22 +82,15 @@ export function importChunk(state: CellState, command: ImportCommand): Applied {
   const plain = all === undefined ? undefined : state.hooks.decodeMergeChunk(all);
   const events: CellEvent[] = [];
   try {
-    unpack(state, command, new EncodedReader(plain, 'merge chunk'), events);
+    const reply = unpack(state, command, new EncodedReader(plain, 'merge chunk'), events);
+    return { reply, events };
   } catch (error) {
-    if (error instanceof ValuesNeeded && error.run.summary)
-      return {
-        reply: { type: 'run', run: error.run.number, runId: error.run.runId, duplicate: true },
-        events,
-      };
-    if (error instanceof SkeinError && error.code === 'BLOB_NOT_FOUND')
-      return { reply: refuse(error.code, error.message), events };
     if (!isSkeinError(error, 'LOG_DAMAGED')) throw error;
     return {
       reply: refuse('REQUEST_INVALID', `invalid merge chunk from cell ${cell}: ${error.message}`),
       events,
     };
   }
-  return { reply: ok, events };
 }
 
 /** Imports a complete merge chunk. The chunk is fully validated before the state changes. */
@@ -110,17 +99,19 @@ function unpack(
   command: ImportCommand,
   reader: EncodedReader,
   events: CellEvent[],
-): void {
+): Reply {
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') takeHeader(state, command.cell, sender, readMergeHeader(reader), events);
   else if (what === 'tables' && state.level >= TABLES_LEVEL)
     takeTables(state, command.cell, reader, events);
   else if (what === 'run') {
-    takeRun(state, command, sender, reader, events);
+    const refusal = takeRun(state, command, sender, reader, events);
+    if (refusal !== undefined) return refusal;
     state.established = true;
     if (sender.position >= eventPosition(state)) advanceEvents(state, sender.position);
   } else throw damaged(`unknown merge chunk type ${what}`);
+  return ok;
 }
 
 function takeHeader(
@@ -176,7 +167,7 @@ function takeRun(
   sender: Sender,
   reader: EncodedReader,
   events: CellEvent[],
-): void {
+): Reply | void {
   const homes = readOrigins(reader);
   const number = runOfEntry(state.appliedIndex);
   const run = readForeignRun(state, reader.list(), { home: homes[0], number });
@@ -200,7 +191,7 @@ function takeRun(
     const fate = fateOf(state, own, run);
     const continues = !fate.base.summary || fate.reopened !== undefined;
     if (continues && !key.endsWith(WITH_VALUES) && [own, run].some(hasPackedValues))
-      throw new ValuesNeeded(own);
+      return askForValues(own);
     mergeRun(state, withOrigins(state, own.number, free), own, fate, events);
   }
   const merged = state.runs.get(known ?? number)!;

@@ -1,7 +1,6 @@
 /** Matches and compares the modules in two records of one run. */
 import { jsonText } from '../../lib/json-text.ts';
 import { wasRunning } from '../rules/carried-claims.ts';
-import { specOf } from '../state/accessors.ts';
 import { producersOf } from '../state/foreach.ts';
 import { valuesKey } from '../state/packs/refs.ts';
 import { isFinal, type ModuleRecord, type RunRecord } from '../state/state.ts';
@@ -50,12 +49,4 @@ export function isInProgress(module: ModuleRecord): boolean {
 
 export function hasBegun(module: ModuleRecord): boolean {
   return module.phase === 'succeeded' || module.phase === 'failed' || isInProgress(module);
-}
-
-/** Returns the positions of the direct and indirect dependencies of some modules of one run. */
-export function ancestorsOfAll(modules: readonly ModuleRecord[]): Set<number> {
-  const found = new Set(modules.flatMap((module) => specOf(module).needs));
-  for (const at of found)
-    for (const need of modules[0]!.run.spec.modules[at]!.needs) found.add(need);
-  return found;
 }

@@ -21,11 +21,11 @@ import { keepHolders } from '../state/copies.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
 import { editModule, keepPast, setNote, setOutcome } from '../state/mutate.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { ancestorsOf, isApproval, waitsOf } from '../waits/status.ts';
+import { ancestorsOf, ancestorsOfAll, isApproval, waitsOf } from '../waits/status.ts';
 import { warnOfDiscardedItems } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
 import { keepPinsOf } from './images.ts';
-import { ancestorsOfAll, canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
+import { canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
 
 /** Ends or reserves the unfinished modules of a live run according to the other record. */

@@ -52,10 +52,14 @@ export function isRejected({ phase, outcome }: ModuleRecord): boolean {
 }
 
 /** Returns the positions of a module's direct and indirect dependencies. */
-export function ancestorsOf({ run, index }: ModuleRecord): ReadonlySet<number> {
-  const { modules } = run.spec;
-  const found = new Set(modules[index]!.needs);
-  for (const at of found) for (const need of modules[at]!.needs) found.add(need);
+export function ancestorsOf(module: ModuleRecord): ReadonlySet<number> {
+  return ancestorsOfAll([module]);
+}
+
+export function ancestorsOfAll(modules: readonly ModuleRecord[]): ReadonlySet<number> {
+  const specs = modules[0]?.run.spec.modules ?? [];
+  const found = new Set(modules.flatMap(({ template }) => specs[template]!.needs));
+  for (const at of found) for (const need of specs[at]!.needs) found.add(need);
   return found;
 }
 
