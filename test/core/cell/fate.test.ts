@@ -7,7 +7,7 @@ import { fullSpecOf } from '../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { awaitsCondition } from '../../../src/core/cell/state/waves.ts';
-import { cellId, type Cid } from '../../../src/core/lib/ids.ts';
+import { cellId, nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver } from './halves.ts';
 
@@ -54,7 +54,14 @@ function play(cell: TestCell, steps: string): TestCell {
       const outcome =
         verb === 'fail' ? failed() : succeeded({ list: Array<number>(Number(length)).fill(0) });
       const files = record.spec.modules[at]?.files && { files: { out: FILE } };
-      if (verb !== 'start') cell.result(run, at, claim, { ...outcome, ...files }, { generation });
+      if (verb !== 'start')
+        cell.result(
+          run,
+          at,
+          claim,
+          { ...outcome, ...files },
+          { generation, holders: [nodeId('a')] },
+        );
     }
   }
   return cell;
