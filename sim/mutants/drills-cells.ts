@@ -52,6 +52,10 @@ import { cancelResent } from '../scenarios/cancel-resent.ts';
 import { publishedApart } from '../scenarios/published-apart.ts';
 import { groupApart } from '../scenarios/group-apart.ts';
 import { overtakenApart } from '../scenarios/overtaken-apart.ts';
+import { duplicateEnds } from '../scenarios/duplicate-ends.ts';
+import { groupMidMerge } from '../scenarios/group-mid-merge.ts';
+import { keyReused } from '../scenarios/key-reused.ts';
+import { resumeAfterFailure } from '../scenarios/resume-after-failure.ts';
 import { duplicateHeld } from '../scenarios/duplicate-held.ts';
 import { duplicateApart } from '../scenarios/duplicate-apart.ts';
 import { takeoverKeepsId } from '../scenarios/takeover-keeps-id.ts';
@@ -146,6 +150,10 @@ export const cellDrills = {
   overtakenApart,
   duplicateApart,
   duplicateHeld,
+  resumeAfterFailure,
+  keyReused,
+  groupMidMerge,
+  duplicateEnds,
   takeoverKeepsId,
   replacedInTurn,
 };

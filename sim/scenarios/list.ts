@@ -63,6 +63,9 @@ import { cancelResent } from './cancel-resent.ts';
 import { publishedApart } from './published-apart.ts';
 import { groupApart } from './group-apart.ts';
 import { overtakenApart } from './overtaken-apart.ts';
+import { duplicateEnds } from './duplicate-ends.ts';
+import { groupMidMerge } from './group-mid-merge.ts';
+import { keyReused } from './key-reused.ts';
 import { duplicateHeld } from './duplicate-held.ts';
 import { duplicateApart } from './duplicate-apart.ts';
 import { temporaryNodes } from './temporary-nodes.ts';
@@ -196,6 +199,9 @@ export const scenarios: readonly Scenario[] = [
   overtakenApart,
   duplicateApart,
   duplicateHeld,
+  keyReused,
+  groupMidMerge,
+  duplicateEnds,
   rejectedApart,
   skippedApart,
   longApproval,

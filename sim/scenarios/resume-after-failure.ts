@@ -1,5 +1,5 @@
 /** A failed run is resumed while its leader is lost, and the request reaches two nodes. */
-import { chain } from './apart.ts';
+import { chain, send } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 
 export const resumeAfterFailure: Scenario = {
@@ -26,5 +26,23 @@ export const resumeAfterFailure: Scenario = {
     scene.demandSuccess(key, 60_000);
     const executions = scene.executionsOf(key).length;
     scene.demand('S18', executions === 1, `the resumed run had ${executions} executions, not 1`);
+
+    // Without the earlier run, a resume refuses to repeat its effects, and so must a rerun of that.
+    const refused = scene.submitRun(
+      {
+        ...spec,
+        modules: modules.slice(0, 1),
+        resumes: { run: 'gone-cell', modules: resumes.modules.slice(0, 1) },
+      },
+      { node: second },
+    );
+    scene.until('the refusal', () => scene.runOf(refused)?.phase === 'failed', 10_000);
+    const run = scene.runOf(refused)!.number;
+    send(scene, second, { type: 'rerun', run, requestKey: 'again', failedOnly: true, modules: [] });
+    scene.demand(
+      'S18',
+      !scene.replica(second).state.requests.has('again'),
+      'a rerun may repeat an effect',
+    );
   },
 };

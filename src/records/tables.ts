@@ -84,9 +84,8 @@ const requestFacts = {
   key: 'request key',
   value: struct({
     reason: text(PAUSE_REASON_LENGTH_MAX),
-    /** The run that the user named, and when that run was accepted, in wall-clock ms. */
+    /** The run that the user named. */
     runId: text(NAME_LENGTH_MAX),
-    submittedAt: whole(0, Number.MAX_SAFE_INTEGER),
     /** 1 if the run was cleaning up after a failure, 2 after a cancel, and otherwise 0. */
     stage: whole(0, 2),
   }),
@@ -235,9 +234,8 @@ export const tables = {
   runReruns: {
     ...requestFacts,
     value: struct({
-      /** The failed run, and when it was accepted, in wall-clock ms. */
+      /** The failed run. */
       runId: text(NAME_LENGTH_MAX),
-      submittedAt: whole(0, Number.MAX_SAFE_INTEGER),
       /** How far its effectful modules were known to have got (`core/cell/merge/reruns.ts`). */
       effects: whole(0, Number.MAX_SAFE_INTEGER),
       rerunId: text(NAME_LENGTH_MAX),

@@ -112,8 +112,10 @@ function applyPrepared(
       events: [],
     };
   }
+  // A takeover edits runs between entries, which a replica that starts from a snapshot does not see.
+  if (state.editedKeys.size > 0) state.editedKeys.clear();
   const applied = applyOnce(state, command, () => applyFounded(state, index, command, prepared));
-  if (state.held.size + state.lineage.divergedCells.size === 0) return applied;
+  if (state.editedKeys.size + state.lineage.divergedCells.size === 0) return applied;
   const events = [...applied.events];
   if (command.type !== 'adopt') overtakeStalled(state, events);
   settleHeld(state, events);

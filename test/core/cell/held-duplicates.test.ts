@@ -192,18 +192,61 @@ test('a rerun is neither cancelled nor paused with its original', () => {
   does(cell, reply.runId, 'start 0');
 });
 
+/** Fills the table of request keys with those of removed runs. */
+function fillKeys({ state }: TestCell, at: number): void {
+  const entry = { cell: cellName, number: 1, at, isKept: false };
+  const keys = Array.from({ length: REQUEST_KEYS_MAX }, (_, index) => ({
+    ...entry,
+    key: `${index}`,
+  }));
+  rememberForeignKeys(state, keys, 0);
+}
+
 test('a forgotten key starts afresh, even when a side that remembers it returns', () => {
-  for (const steps of [['pause', 'cancel'], ['succeed 0']]) {
-    const here = founded();
-    does(here, submit(here, 'k', [module('build')]), ...steps);
+  for (const [level, before, after] of [
+    [LEVEL, ['pause', 'cancel'], []],
+    [LEVEL, ['pause', 'cancel', 'remove'], []],
+    [LEVEL, ['succeed 0'], ['remove']],
+    [5, ['cancel'], []],
+    [5, ['succeed 0'], []],
+  ] as const) {
+    const here = founded(level);
+    const first = submit(here, 'k', [module('build')]);
+    does(here, first, ...before);
     const there = split(here, '1');
-    const later = { cell: cellName, number: 1, at: here.now + 1, isKept: false };
-    const keys = Array.from({ length: REQUEST_KEYS_MAX }, (_, at) => ({ ...later, key: `${at}` }));
-    rememberForeignKeys(here.state, keys, 0);
+    here.state.requests.delete('k');
     const id = submit(here);
+    does(here, first, ...after);
+    const [target, source] = [copyOf(there), copyOf(here)];
+    for (const cell of [here, target]) cell.apply({ type: 'level', level: LEVEL });
     merge(there, here);
-    assert.deepEqual([runOf(here, id).phase, here.state.requests.get('k')?.runId], ['queued', id]);
+    merge(source, target);
+    assert.equal(here.state.requests.get('k')?.runId, id);
+    for (const cell of [here, target]) {
+      assert.equal(runOf(cell, id).phase, 'queued');
+      does(cell, id, 'pause', 'resume', 'start 0');
+    }
   }
+});
+
+test('a busy cell does not take a duplicate for a new use of its key', () => {
+  for (const step of ['cancel', 'succeed 0']) {
+    const here = founded();
+    const there = split(here, '1');
+    does(there, submit(there, 'k', [module('pay')]), step);
+    here.now += 5000;
+    fillKeys(here, here.now);
+    const ours = submit(here, 'k', [module('pay')]);
+    merge(there, here);
+    assert.equal(runOf(here, ours).phase, 'cancelled');
+  }
+});
+
+test('a cancel that arrived without its run applies to a retry of the request', () => {
+  const { there, third, theirs } = sides();
+  there.apply({ type: 'cancel', run: runOf(there, theirs).number, reason: '😀\0'.repeat(9000) });
+  merge(there, third, 2);
+  assert.equal(runOf(third, submit(third)).phase, 'cancelled');
 });
 
 test('a full table drops its oldest row, but never that of a live run', () => {
@@ -218,20 +261,27 @@ test('a full table drops its oldest row, but never that of a live run', () => {
   );
 });
 
-test('a run whose source vanished during the merge keeps its group for only a minute', () => {
-  const here = founded();
-  const there = split(here, '1');
-  const theirs = submit(there, 'theirs');
-  does(there, theirs, 'succeed 0');
-  const source = cellId(there.state.cellId);
-  importChunks(here, source, chunksOf(there.state, here).with(0, household(['laptop'])));
-  here.now += 5000;
-  const ours = submit(here);
-  assert.ok(!tries(here, ours, 'start 0'));
-  here.now += 60_000;
-  here.open('b');
-  does(here, ours, 'start 0');
-  assert.equal(runOf(here, theirs).cancelCode, 'replaced');
+test('a run of a stalled merge lets its group pass, and is cancelled only if it was overtaken', () => {
+  for (const steps of [[], ['start 0'], ['succeed 0', 'cancel']])
+    for (const isRecovered of [false, true]) {
+      const here = founded();
+      const there = split(here, '1');
+      const theirs = submit(there, 'theirs');
+      does(there, theirs, 'succeed 0');
+      const cell = cellId(there.state.cellId);
+      importChunks(here, cell, chunksOf(there.state, here).with(0, household(['laptop'])));
+      here.now += 5000;
+      const ours = submit(here);
+      assert.ok(!tries(here, ours, 'start 0'));
+      here.now += 60_000;
+      here.open('b');
+      assert.deepEqual(queueOf(here), [ours, theirs]);
+      does(here, ours, ...steps);
+      if (isRecovered) here.apply({ type: 'insist' });
+      else for (const to of ['over', 'gone'] as const) here.apply({ type: 'rival', cell, to });
+      if (steps.length === 0) assert.deepEqual(queueOf(here), [theirs, ours]);
+      else assert.equal(runOf(here, theirs).cancelCode, 'replaced');
+    }
 });
 
 test('a worker without fences does not get work that it may still report for a duplicate', () => {

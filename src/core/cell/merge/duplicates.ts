@@ -13,6 +13,7 @@ import { answeredRun, rememberRunOf } from '../state/requests.ts';
 import {
   duplicatesOf,
   endsDuplicates,
+  hasId,
   holderOfRun,
   isWanted,
   runsOfKey,
@@ -22,7 +23,6 @@ import {
   factsChanged,
   cancelOf,
   hasFacts,
-  isAimedAt,
   recordCancel,
 } from '../state/requests/facts.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
@@ -63,25 +63,28 @@ export function settleHeld(state: CellState, events: CellEvent[]): void {
   // The end of one run can end others, so repeat until nothing more happens.
   for (let seen = -1; seen !== events.length;) {
     seen = events.length;
-    const changed = [...state.held].filter((pair) =>
-      pair.some((number) => (state.runs.get(number)?.revision ?? Infinity) >= state.appliedIndex),
-    );
-    // Sort by number, because the order of the map differs after a snapshot is restored.
-    for (const [number] of changed.sort(([a], [b]) => a - b))
-      settleRequest(state, state.runs.get(number)!, events);
+    for (const key of [...state.editedKeys].sort()) {
+      const held = runsOfKey(state, key).find(({ number }) => state.held.has(number));
+      if (held !== undefined) settleRequest(state, held, events);
+    }
   }
+  state.editedKeys.clear();
 }
 
 function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const others = mutant(state.hooks, 'live-duplicate-continues') ? [] : duplicatesOf(state, run);
-  const ended = others.find(
-    (other) => endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other'),
-  );
+  const ended = others.find((other) => {
+    if (other.phase === 'failed' && mutant(state.hooks, 'failure-ends-duplicate')) return true;
+    if (other.phase === 'failed' && mutant(state.hooks, 'duplicate-repeats-effect')) return false;
+    if (other.phase === 'cancelled' && mutant(state.hooks, 'duplicate-repeats-cleanup'))
+      return false;
+    return endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other');
+  });
   const cancel = cancelOf(state, run);
   const replaced = others.find(({ cancelCode }) => cancelCode === 'replaced');
   const cause = cancel?.reason ?? (replaced && cancelledFor(replaced));
   if (cause !== undefined && isWanted(run)) {
-    const isOwn = cancel !== undefined && isAimedAt(state, cancel, run);
+    const isOwn = cancel !== undefined && hasId(state, run, cancel.runId);
     const reason = isOwn ? cause : sentence('duplicateCancelled', { reason: cause });
     const cleansUp = ended === undefined && (isOwn || run.startedAt !== 0);
     cancelRun(state, run, reason, events, cleansUp, cancel === undefined ? 'replaced' : 'user');

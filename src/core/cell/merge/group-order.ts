@@ -5,9 +5,9 @@
  * docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
-import { hasEffects } from '../state/accessors.ts';
+import { hasEffects, liveClaims } from '../state/accessors.ts';
 import { cancelRun } from '../rules/finish.ts';
-import { aheadOf, firstOf, groupKeyOf, sortGroup } from '../state/groups.ts';
+import { firstOf, groupKeyOf, sortGroup } from '../state/groups.ts';
 import { originOf, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
 import { countOf, isRunFinal, type CellState, type Group, type RunRecord } from '../state/state.ts';
@@ -17,6 +17,7 @@ import { CLOCKS_DIFFER_MS } from './clock-offset.ts';
 import { isWanted } from '../state/requests/duplicates.ts';
 import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { hasExclusiveDivergedCell, yieldProblem } from '../state/remote-executions.ts';
+import { isHeldByRestore } from '../state/trigger-runs.ts';
 import { isSilent } from '../rules/diverged-cells.ts';
 
 /** How long the runs of an unfinished merge may keep this cell's runs of their group waiting. */
@@ -35,26 +36,50 @@ export function placeInGroup(state: CellState, run: RunRecord, events: CellEvent
 }
 
 /**
- * Lets this cell's runs overtake those of a source that has vanished during its merge, as they would
- * have if the merge had never begun. Otherwise the group would wait until the source returns.
+ * Lets this cell's runs pass those of a source that has vanished during its merge, as they would
+ * have if the merge had never begun. The timer only changes the order, which is restored when the
+ * merge ends. A passed run is cancelled only once a newer run has started.
  */
 export function overtakeStalled(state: CellState, events: CellEvent[]): void {
-  if (state.groups.size === 0 || state.queuePaused !== null || hasExclusiveDivergedCell(state))
-    return;
-  for (const source of state.lineage.divergedCells.values()) {
-    const { imports, yields, since } = source;
-    if (!imports || !yields || isSilent(source) || state.now < since + STALLED_MERGE_MS) continue;
-    for (const number of imports.runs) {
-      const first = state.runs.get(number);
-      if (first?.group == null || aheadOf(state, first) !== undefined) continue;
-      const runs = [...first.group.runs];
-      const place = runs.findIndex((run) => yieldProblem(state, run) === '');
-      const next = runs[place];
-      if (place === 0 || next?.paused !== null) continue;
-      reorder(state, first.group, [next, ...runs.toSpliced(place, 1)], events);
-      for (const run of runs.slice(0, place)) cancelIfOlder(state, run, next, events);
-    }
+  const sources = [...state.lineage.divergedCells.values()].filter(
+    ({ imports, since }) => imports !== undefined && state.now >= since + STALLED_MERGE_MS,
+  );
+  if (sources.length === 0 || mutant(state.hooks, 'stalled-merge-keeps-group')) return;
+  const ended = sources.filter((source) => !source.yields || isSilent(source));
+  for (const number of new Set(events.flatMap((one) => (one.type === 'module' ? one.run : [])))) {
+    const run = state.runs.get(number);
+    if (run !== undefined) cancelPassed(state, run, events);
   }
+  if (events.some(({ type }) => type === 'rivals') && !mutant(state.hooks, 'passed-run-stays-last'))
+    for (const number of ended.flatMap(({ imports }) => [...imports!.runs])) {
+      const run = state.runs.get(number);
+      if (run?.group && firstOf(state, run.group) !== run) placeInGroup(state, run, events);
+    }
+  if (hasExclusiveDivergedCell(state)) return;
+  const stalled = sources.filter((source) => !ended.includes(source));
+  const isPassed = (run: RunRecord): boolean =>
+    stalled.some(({ imports }) => imports!.runs.has(run.number)) &&
+    yieldProblem(state, run) !== '' &&
+    liveClaims(run) === 0;
+  for (const group of state.groups.values()) {
+    const first = group.runs.size > 1 ? firstOf(state, group) : undefined;
+    if (first === undefined || !isPassed(first)) continue;
+    const runs = [...group.runs];
+    const next = runs.find((run) => !isPassed(run) && !isHeldByRestore(state, run));
+    if (next !== undefined && yieldProblem(state, next) === '')
+      reorder(state, group, [next, ...runs.filter((run) => run !== next)], events);
+  }
+}
+
+/** Cancels the older imported runs of a run's group once it has made progress. */
+function cancelPassed(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  const { concurrency } = run.spec;
+  if (concurrency === undefined || mutant(state.hooks, 'passed-run-continues')) return;
+  if (!hasProgress(state, run)) return;
+  for (const other of [
+    ...(state.groups.get(groupKeyOf(concurrency.group))?.runs ?? []),
+  ].toReversed())
+    if (yieldProblem(state, other) !== '') cancelIfOlder(state, other, run, events);
 }
 
 function reorder(

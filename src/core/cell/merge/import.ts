@@ -52,7 +52,7 @@ import { importRun, mergeRun } from './runs.ts';
 import { importsFrom, trackSource } from './source-cell.ts';
 import { fateOf } from './fate.ts';
 import { settleRequests } from './duplicates.ts';
-import { deriveFacts } from './released/facts.ts';
+import { deriveFacts, earlierInLog } from './released/facts.ts';
 
 type ImportCommand = Extract<Command, { type: 'adopt' }>;
 
@@ -178,7 +178,10 @@ function takeRun(
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
   migrateImported(state, sender, run, own);
-  if (sender.level < MERGE_FACTS_LEVEL) deriveFacts(state, run);
+  if (sender.level < MERGE_FACTS_LEVEL) {
+    deriveFacts(state, run);
+    Object.assign(run, { earlierRuns: own?.earlierRuns ?? earlierInLog(state, run, homes[0]) });
+  }
   pauseReruns(state, run, events);
   if (
     own === undefined &&

@@ -24,7 +24,6 @@ export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[
   const runs = runsOfKey(state, before.requestKey);
   const value = encodeValue('runReruns', {
     runId: before.runId,
-    submittedAt: before.submittedAt,
     effects: Math.max(...runs.map(effectsOf)),
     rerunId: run.runId,
     rerunKey: requestKey,
@@ -60,9 +59,9 @@ export function pauseReruns(state: CellState, run: RunRecord, events: CellEvent[
   if (mutant(state.hooks, 'rerun-repeats-effect')) return;
   const unaware = rerunsOf(state, run).filter(({ effects }) => effects < effectsOf(run));
   const reruns = new Map(unaware.map((one) => [one.rerunKey, one]));
-  for (const [key, { rerunId, at }] of reruns) {
+  for (const [key, { rerunId }] of reruns) {
     const reason = sentence('effectRanElsewhere', { run: run.shortId });
-    const value = encodeValue('runPauses', { reason, runId: rerunId, submittedAt: at, stage: 0 });
+    const value = encodeValue('runPauses', { reason, runId: rerunId, stage: 0 });
     addFact(state, 'runPauses', key, newRow(`rerun ${key}`, value, state.now));
     for (const rerun of runsOfKey(state, key).filter(isWanted)) applyPause(state, rerun, events);
     for (const next of factsOf(state, 'runReruns', key)) reruns.set(next.rerunKey, next);

@@ -20,6 +20,8 @@ import type { Origin } from '../state/lineage-state.ts';
 import { setOrigins } from '../state/lineage.ts';
 import { clip, editRun } from '../state/mutate.ts';
 import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
+import { runsOfKey } from '../state/requests/duplicates.ts';
+import { awaitsCancelledRun } from '../state/requests/facts.ts';
 import { keepSource } from '../state/stored-specs.ts';
 import { isRejected, waitsOf } from '../waits/status.ts';
 import { settleRequest } from './duplicates.ts';
@@ -39,6 +41,9 @@ export function importRun(
   run: RunRecord,
   events: CellEvent[],
 ): void {
+  // The planner must look again at a duplicate that has been waiting for this record.
+  if (runsOfKey(state, run.requestKey).some((other) => awaitsCancelledRun(state, other)))
+    events.push({ type: 'rivals', at: state.now });
   setOrigins(state, run.number, homes);
   editRun(state, run).turn = run.summary ? 0 : lastTurn(state, run);
   insertRun(state, run);

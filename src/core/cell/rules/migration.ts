@@ -22,7 +22,8 @@ import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
 import { settleHeld, settleRequest } from '../merge/duplicates.ts';
 import { recordRerun } from '../merge/reruns.ts';
-import { deriveFacts } from '../merge/released/facts.ts';
+import { originOf } from '../state/lineage.ts';
+import { deriveFacts, earlierInLog } from '../merge/released/facts.ts';
 import { migrateRemovedRuns } from '../merge/released/removed-runs.ts';
 
 export function raiseLevel(state: CellState, level: number): CellEvent[] {
@@ -36,6 +37,8 @@ function migrateToFacts(state: CellState): CellEvent[] {
   const events: CellEvent[] = [];
   migrateRemovedRuns(state);
   for (const run of state.runs.values()) {
+    const earlier = earlierInLog(state, run, originOf(state, run.number));
+    if (earlier.length > 0) editRun(state, run).earlierRuns = earlier;
     if (run.pauses !== null || cancelledFor(run) !== undefined)
       deriveFacts(state, editRun(state, run));
     recordCancel(state, run);

@@ -34,8 +34,8 @@ import { notifyReplaced } from '../notifications/causes.ts';
 import { tokenIdOf } from '../submitter.ts';
 import { secretsProblem } from '../secrets/lookup.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
-import { indexRun, runsOfKey } from '../state/requests/duplicates.ts';
-import { hasFacts } from '../state/requests/facts.ts';
+import { indexRun } from '../state/requests/duplicates.ts';
+import { earlierRunsOf, hasFacts } from '../state/requests/facts.ts';
 import { settleRequest } from '../merge/duplicates.ts';
 import { recordRerun } from '../merge/reruns.ts';
 import { noteReusedKey } from '../state/tombstones.ts';
@@ -172,6 +172,8 @@ export function submit(
     );
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
+  if (state.level >= MERGE_FACTS_LEVEL)
+    editRun(state, run).earlierRuns = earlierRunsOf(state, requestKey);
   state.runs.set(run.number, run);
   indexRun(state, run);
   if (state.level >= TABLES_LEVEL) reclaimId(state, run.number);
@@ -202,8 +204,7 @@ export function submit(
   expandFirst(state, run, events);
   if (state.level >= MERGE_FACTS_LEVEL) recordRerun(state, run, events);
   // An interrupted merge may have brought a cancel or a pause without its run.
-  const isKnown = hasFacts(state, requestKey) || runsOfKey(state, requestKey).length > 1;
-  if (isKnown && state.level >= MERGE_FACTS_LEVEL) settleRequest(state, run, events);
+  if (hasFacts(state, requestKey)) settleRequest(state, run, events);
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };
 }
 

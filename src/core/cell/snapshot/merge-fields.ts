@@ -22,7 +22,7 @@ import { resultKey } from '../rules/foreign-results.ts';
 export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
   const { legacyKeyPrefix, turn, pauses, deferred, startedBy, tokenId, images } = run;
   const isPlain = legacyKeyPrefix === '' && turn === 0 && pauses === null && deferred === null;
-  const isMerged = run.hasFailed || run.spared.length > 0;
+  const isMerged = run.hasFailed || run.spared.length > 0 || run.earlierRuns.length > 0;
   if (isPlain && !isMerged && startedBy === '' && images.length === 0 && run.cancelCode === '')
     return undefined;
   const results = Array.from(deferred?.values() ?? [], resultPlain);
@@ -36,6 +36,7 @@ export function encodeMergeFields(run: RunRecord): EncodedValue | undefined {
       run.cancelCode,
       run.hasFailed,
       run.spared,
+      run.earlierRuns,
     ];
   if (run.cancelCode !== '')
     return [...fields, startedBy, encodePins(run), tokenId, run.cancelCode];
@@ -68,6 +69,7 @@ export function readMergeFields(run: Writable<RunRecord>, plain: readonly Encode
     run.spared = reader.list() as readonly number[];
     if (run.spared.some((at) => !Number.isInteger(at) || run.spec.modules[at] === undefined))
       throw damaged(`run ${run.number} spares a module that does not exist`);
+    run.earlierRuns = textsOf(reader.list());
   }
   reader.end();
   run.deferred = results.length === 0 ? null : new Map(results.map((one) => [resultKey(one), one]));

@@ -46,7 +46,7 @@
  *      records that it matches modules by them.
  *    - Runs record the `tokenId` that submitted them, and assignments have a `submitter`.
  *    - Nodes may be `roaming`, and a successor records its `earlierLeader`.
- *    - Runs have a `cancelCode`, and there are the tables `runCancels`, `runPauses` and `runReruns`.
+ *    - Runs have `cancelCode` and `earlierRuns`, and there are the tables `runCancels`, `runPauses` and `runReruns`.
  *    - The table `triggerHolds` and the `fileTimes` of `fire` hold effects after a restore.
  *    - Cache keys tell musl from glibc.
  *    - Beacons have the node's `build` and `probeFailures`.

@@ -136,6 +136,56 @@ export const cellMutants = [
     breaks: 'Two live runs of one request both start modules.',
   },
   {
+    name: 'failure-ends-duplicate',
+    rule: 'merges: duplicates',
+    breaks: 'Any failure of a run cancels its duplicates.',
+  },
+  {
+    name: 'duplicate-repeats-effect',
+    rule: 'merges: duplicates',
+    breaks: 'A run repeats the effect of its failed duplicate.',
+  },
+  {
+    name: 'duplicate-repeats-cleanup',
+    rule: 'merges: duplicates',
+    breaks: 'Each run of a cancelled request runs its effectful cleanup.',
+  },
+  {
+    name: 'unfenced-worker-gets-duplicate',
+    rule: 'merges: duplicates',
+    breaks: 'A worker without fences gets work that it may still report for a duplicate.',
+  },
+  {
+    name: 'reused-key-is-duplicate',
+    rule: 'merges: duplicates',
+    breaks: 'A request that reuses a forgotten key shares the fate of the earlier one.',
+  },
+  {
+    name: 'stalled-merge-keeps-group',
+    rule: 'merges: groups',
+    breaks: 'An imported run blocks its group until its source returns.',
+  },
+  {
+    name: 'passed-run-continues',
+    rule: 'merges: groups',
+    breaks: 'A run of a stalled merge stays live after a newer run has started.',
+  },
+  {
+    name: 'passed-run-stays-last',
+    rule: 'merges: groups',
+    breaks: 'A run does not get its place back when its stalled merge ends.',
+  },
+  {
+    name: 'note-codes-dropped',
+    rule: 'claims: cache',
+    breaks: 'A note loses its codes, so a rerun repeats an effect that a resume refused.',
+  },
+  {
+    name: 'cleanup-before-record',
+    rule: 'merges: duplicates',
+    breaks: 'An effectful cleanup starts before the record of the cancelled duplicate arrives.',
+  },
+  {
     name: 'live-duplicate-continues',
     rule: 'merges: duplicates',
     breaks: 'A live run continues although its duplicate has succeeded on the other side.',

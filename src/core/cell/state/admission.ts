@@ -9,6 +9,7 @@ import { runPolicy } from '../spec/policy.ts';
 import { waitsWithGroup, yieldProblem } from './remote-executions.ts';
 import { fullLimit } from './permits.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
+import { awaitsCancelledRun } from './requests/facts.ts';
 import { queuedBehind } from './trigger-runs.ts';
 
 /** Whether the queue is paused, so that no module may be claimed. */
@@ -22,7 +23,8 @@ export function queueIsPaused(state: CellState): boolean {
  */
 export function runProblem(state: CellState, run: RunRecord, pending = 0): string {
   if (run.paused !== null && !mutant(state.hooks, 'run-pause-ignored')) return 'the run is paused';
-  if (state.held.has(run.number)) return 'the run is waiting for its duplicate';
+  if (state.held.has(run.number) || awaitsCancelledRun(state, run))
+    return 'the run is waiting for its duplicate';
   if (aheadOf(state, run) !== undefined)
     return 'the run is waiting for another run of its concurrency group';
   if (queuedBehind(state, run) !== undefined)

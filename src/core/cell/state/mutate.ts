@@ -36,11 +36,12 @@ import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
   const writable = run as Writable<RunRecord>;
   writable.revision = state.appliedIndex;
+  if (state.held.size > 0) state.editedKeys.add(run.requestKey);
   return writable;
 }
 
 export function editModule(state: CellState, module: ModuleRecord): Writable<ModuleRecord> {
-  (module.run as Writable<RunRecord>).revision = state.appliedIndex;
+  editRun(state, module.run);
   return module;
 }
 
@@ -82,8 +83,13 @@ export function setNote(state: CellState, module: ModuleRecord, note: Note): voi
   writeNote(state, editModule(state, module), coded(note));
 }
 
-function writeNote({ level }: CellState, module: Writable<ModuleRecord>, given: CodedNote): void {
-  module.noteCodes = codesToKeep(level, module.phase, given);
+function writeNote(
+  { level, hooks }: CellState,
+  module: Writable<ModuleRecord>,
+  given: CodedNote,
+): void {
+  const kept = mutant(hooks, 'note-codes-dropped') ? coded(given.note) : given;
+  module.noteCodes = codesToKeep(level, module.phase, kept);
   module.note = clip(given.note, NOTE_LENGTH_MAX);
 }
 

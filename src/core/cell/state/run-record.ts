@@ -79,6 +79,7 @@ export function* newRunInSlices(
     startedBy: '',
     tokenId: '',
     cancelCode: '',
+    earlierRuns: [],
     images: [],
     turn: 0,
     deferred: null,

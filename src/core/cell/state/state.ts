@@ -388,6 +388,11 @@ export interface RunRecord {
   readonly reason: string;
   /** The cause of the run's first cancel. It is '' below level 6. */
   readonly cancelCode: CancelCode;
+  /**
+   * The IDs of the runs that had this request key before the accepting cell forgot it. They are not
+   * duplicates of this run. The list is empty below level 6.
+   */
+  readonly earlierRuns: readonly string[];
   /** The current pause. It is set if and only if the phase is `paused`. */
   readonly paused: Pause | null;
   /**
@@ -601,6 +606,8 @@ export interface CellState {
   readonly runsByKey: Map<string, readonly RunNumber[]>;
   /** Derived: the runs that may start nothing, each with its duplicate that is further. */
   readonly held: Map<RunNumber, RunNumber>;
+  /** Derived: while any run is held, the request keys of the runs that the current entry has edited. */
+  readonly editedKeys: Set<string>;
   /** Derived: the finished runs, in the order in which they ended. */
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
@@ -750,6 +757,7 @@ export function createCell(hooks: CellHooks): CellState {
     runs: new Map(),
     runsByKey: new Map(),
     held: new Map(),
+    editedKeys: new Set(),
     finished: new Map(),
     cache: new ResultCache(),
     sources: new Map(),

@@ -98,18 +98,21 @@ export function addTombstones(state: CellState, tombstones: readonly Tombstone[]
   return added.length > 0;
 }
 
+/** @param origins By default, any run of the key matches. */
 export function findTombstone(
   state: CellState,
   requestKey: string,
-  origins: readonly Origin[],
+  origins?: readonly Origin[],
 ): Pick<Tombstone, 'isDeleted'> | undefined {
   const flags = flagsOf(state, requestKey, origins);
   return (flags & REMOVED) === 0 ? undefined : { isDeleted: (flags & DELETED) !== 0 };
 }
 
 /** Whether a duplicate of a run ended by itself, and has been removed since. */
-export function hasRemovedDuplicate(state: CellState, { requestKey, number }: RunRecord): boolean {
+export function hasRemovedDuplicate(state: CellState, run: RunRecord): boolean {
+  const { requestKey, number, earlierRuns } = run;
   return (
+    earlierRuns.length === 0 &&
     (flagsOf(state, requestKey) & ENDS_DUPLICATES) !== 0 &&
     (flagsOf(state, requestKey, originsOf(state, number)) & REUSES_KEY) === 0 &&
     !mutant(state.hooks, 'removed-success-forgotten')

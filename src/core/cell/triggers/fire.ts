@@ -28,6 +28,8 @@ import type { Origin } from '../state/lineage-state.ts';
 import { isInTransit, numberOf, setOrigins, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
 import { clip } from '../state/mutate.ts';
 import { answerForKey } from '../state/requests.ts';
+import { earlierRunsOf } from '../state/requests/facts.ts';
+import { findTombstone } from '../state/tombstones.ts';
 import { newRun } from '../state/run-record.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import { holdCapacity, liveRunsOf, occasionKey } from '../state/trigger-runs.ts';
@@ -276,6 +278,10 @@ function start(state: CellState, row: Row, command: Fire): Applied {
 function sharedOrigin(state: CellState, command: Fire): Origin | undefined {
   const { row, version, kind, occasion, spec, name } = command;
   if (kind === 'manual' || mutant(state.hooks, 'trigger-origin-local')) return undefined;
+  // A removed run of this occasion had that origin, and its tombstone and cancel still name it.
+  const key = occasionKey(row, kind, occasion);
+  if (findTombstone(state, key) !== undefined || earlierRunsOf(state, key).length > 0)
+    return undefined;
   const { value } = triggerRow(state, name, row)!.versions[0];
   const hasher = new Hasher().text(version).text(value).text(kind).text(occasion).text(spec);
   const origin = {

@@ -1,5 +1,6 @@
 /** Queries about registered HTTP workers, and about what each of them may claim. */
 import type { WorkerValue } from '../../../records/http-workers.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { holderOf } from '../../lib/worker-ids.ts';
 import { hasLabel, MILLI, type Requirement } from '../spec/matching.ts';
@@ -82,7 +83,8 @@ export function answerDueUntil(
   worker: WorkerValue,
 ): number {
   if (!worker.sendsNoFence) return 0;
-  if (state.level < MERGE_FACTS_LEVEL) return dueUntil(module, module, id, worker, ['lost']);
+  if (state.level < MERGE_FACTS_LEVEL || mutant(state.hooks, 'unfenced-worker-gets-duplicate'))
+    return dueUntil(module, module, id, worker, ['lost']);
   // To the worker, the same module of a duplicate run is the same work.
   const name = moduleName(module);
   const same = duplicatesOf(state, module.run).flatMap(({ modules }) =>

@@ -43,6 +43,7 @@ import {
   formatSpan,
 } from './format.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
+import { awaitsCancelledRun } from '../../cell/state/requests/facts.ts';
 import { queuedBehind } from '../../cell/state/trigger-runs.ts';
 import { isOpen, mayDecide } from '../../cell/waits/status.ts';
 import { runWaitText, waitText } from './waits.ts';
@@ -239,6 +240,10 @@ export function groupReason(state: CellState, run: RunRecord): Reason[] {
   const further = state.runs.get(state.held.get(run.number) ?? 0);
   if (further !== undefined) {
     const text = `waiting for run ${further.shortId}, which has the same request key and runs instead`;
+    return [{ code: 'group', text, awaits: 'an earlier run' }];
+  }
+  if (awaitsCancelledRun(state, run)) {
+    const text = 'waiting for a merge to bring its cancelled duplicate, which may have cleaned up';
     return [{ code: 'group', text, awaits: 'an earlier run' }];
   }
   const earlier = queuedBehind(state, run);

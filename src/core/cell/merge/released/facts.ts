@@ -5,6 +5,9 @@
 import { PAUSE_KEY } from '../../../../records/tables.ts';
 import { beginsAs, valuesIn } from '../../spec/sentences.ts';
 import { cancelledFor } from '../../state/accessors.ts';
+import type { Origin } from '../../state/lineage-state.ts';
+import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage.ts';
+import { runsOfKey } from '../../state/requests/duplicates.ts';
 import { factsChanged, factValue } from '../../state/requests/facts.ts';
 import type { CancelCode, CellState, RunRecord, Writable } from '../../state/state.ts';
 import { mergeTable } from '../../tables/merge.ts';
@@ -22,11 +25,35 @@ export function deriveFacts(state: CellState, run: Writable<RunRecord>): void {
   const rows = (pauses.rows.get(PAUSE_KEY) ?? []).map(({ id, at, versions }) =>
     newRow(writeOf(id), factValue(run, decodeValue('pauses', versions[0].value)!.reason), at),
   );
-  mergeTable(state.tables.runPauses, {
-    rows: new Map([[requestKey, rows]]),
-    tombstones: new Set(Array.from(pauses.tombstones, (id) => newRow(writeOf(id), '', 0).id)),
-  });
+  const table = state.tables.runPauses;
+  // Merging into the whole table would visit every key for each run.
+  const own = new Map([[requestKey, table.rows.get(requestKey) ?? []]]);
+  mergeTable(
+    { ...table, rows: own },
+    {
+      rows: new Map([[requestKey, rows]]),
+      tombstones: new Set(Array.from(pauses.tombstones, (id) => newRow(writeOf(id), '', 0).id)),
+    },
+  );
+  if (own.size === 0) table.rows.delete(requestKey);
+  else table.rows.set(requestKey, own.get(requestKey)!);
   factsChanged(state, 'runPauses');
+}
+
+/** Derives a run's `earlierRuns`. One log accepts a key twice only if it has forgotten the key. */
+export function earlierInLog(state: CellState, run: RunRecord, home: Origin): string[] {
+  return runsOfKey(state, run.requestKey).flatMap(({ number, runId, submittedAt }) => {
+    const other = originOf(state, number);
+    const isBefore =
+      other.cell === home.cell && other.number < home.number && home.number < TRIGGER_ORIGIN_MIN;
+    // The cell may have changed its ID in between, but it then dated the key's entry anew.
+    const isRenewed =
+      state.runs.has(run.number) &&
+      number < run.number &&
+      submittedAt < run.submittedAt &&
+      state.requests.get(run.requestKey)?.at === run.submittedAt;
+    return isBefore || isRenewed ? [runId] : [];
+  });
 }
 
 function codeOf(reason: string | undefined): CancelCode {

@@ -3,9 +3,8 @@
  * depends on which cell asks. See docs/internals/merges.md.
  */
 import { mutant } from '../../../lib/mutants.ts';
-import { uuidV7Time } from '../../../lib/uuid-v7.ts';
 import { MERGE_FACTS_LEVEL } from '../../spec/level.ts';
-import { REQUEST_KEYS_MAX } from '../../spec/limits.ts';
+import { runIdOf } from '../../spec/run-id.ts';
 import { isRejected } from '../../waits/status.ts';
 import { cancelledFor, hasEffects, moduleName, specOf } from '../accessors.ts';
 import {
@@ -16,7 +15,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state.ts';
-import { publicIdOf } from '../lineage.ts';
+import { originsOf, publicIdOf } from '../lineage.ts';
 
 export function indexRun({ runsByKey }: CellState, { requestKey, number }: RunRecord): void {
   const numbers = new Set(runsByKey.get(requestKey)).add(number);
@@ -37,33 +36,15 @@ export function runsOfKey({ runsByKey, runs }: CellState, key: string): RunRecor
   return (runsByKey.get(key) ?? []).flatMap((number) => runs.get(number) ?? []);
 }
 
-/** The keys of live runs are not evicted, so this many may be older than a forgotten key. */
-const OVERDUE_KEYS_MAX = REQUEST_KEYS_MAX / 10;
-
-/**
- * Whether an event belongs to an earlier request, whose key was forgotten and then used for `run`.
- * @param submittedAt When the run of the event was accepted.
- * @param at When the event happened.
- */
-export function isEarlierUse(
-  { requests }: CellState,
-  submittedAt: number,
-  at: number,
-  run: RunRecord,
-): boolean {
-  if (requests.size < REQUEST_KEYS_MAX || at > run.submittedAt) return false;
-  // A forgotten key with a timestamp is refused, so it is never used again.
-  if (uuidV7Time(run.requestKey) !== undefined) return false;
-  if ((requests.get(run.requestKey)?.at ?? Infinity) <= submittedAt) return false;
-  let older = 0;
-  for (const { time } of requests.values()) if (time < submittedAt) older++;
-  return older <= OVERDUE_KEYS_MAX;
+/** Whether a run has this ID or alias. */
+export function hasId(state: CellState, run: RunRecord, id: string): boolean {
+  return originsOf(state, run.number).some(({ cell, number }) => runIdOf(cell, number) === id);
 }
 
 /** Returns the other runs of a run's request. */
 export function duplicatesOf(state: CellState, run: RunRecord): RunRecord[] {
   const precedes = (one: RunRecord, other: RunRecord): boolean =>
-    isRunFinal(one.phase) && isEarlierUse(state, one.submittedAt, one.finishedAt, other);
+    other.earlierRuns.some((id) => hasId(state, one, id));
   return runsOfKey(state, run.requestKey).filter(
     (other) => other !== run && !precedes(other, run) && !precedes(run, other),
   );

@@ -5,13 +5,12 @@
  */
 import { tables } from '../../../../records/tables.ts';
 import { mutant } from '../../../lib/mutants.ts';
-import { runIdOf } from '../../spec/run-id.ts';
 import { newRow, type Row } from '../../tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../../tables/values.ts';
-import { cancelledFor } from '../accessors.ts';
-import { originsOf } from '../lineage.ts';
-import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state.ts';
-import { isEarlierUse, runsOfKey } from './duplicates.ts';
+import { cancelledFor, specOf } from '../accessors.ts';
+import { isFinal, isRunFinal, type CellState, type Pause, type RunRecord } from '../state.ts';
+import { findTombstone, tombstoneHorizon } from '../tombstones.ts';
+import { hasId, runsOfKey } from './duplicates.ts';
 
 export const FACT_TABLES = ['runCancels', 'runPauses', 'runReruns'] as const;
 
@@ -28,8 +27,7 @@ function stageOf({ flow }: RunRecord): number {
 
 /** Encodes the value of a row that is aimed at this run. */
 export function factValue(run: RunRecord, reason: string): string {
-  const { runId, submittedAt } = run;
-  return encodeValue('runPauses', { reason, runId, submittedAt, stage: stageOf(run) });
+  return encodeValue('runPauses', { reason, runId: run.runId, stage: stageOf(run) });
 }
 
 function rowsOf(state: CellState, table: FactTable, key: string): readonly Row[] {
@@ -47,12 +45,25 @@ export function factsOf<T extends FactTable>(
   }));
 }
 
-export function isAimedAt(state: CellState, { runId }: Fact, run: RunRecord): boolean {
-  return originsOf(state, run.number).some(({ cell, number }) => runIdOf(cell, number) === runId);
+function factsAbout<T extends FactTable>(state: CellState, table: T, run: RunRecord): Fact<T>[] {
+  return factsOf(state, table, run.requestKey).filter(
+    ({ runId }) => !run.earlierRuns.includes(runId),
+  );
 }
 
-function concerns(state: CellState, fact: Fact, run: RunRecord): boolean {
-  return isAimedAt(state, fact, run) || !isEarlierUse(state, fact.submittedAt, fact.at, run);
+/**
+ * Returns the `earlierRuns` of a run whose key this cell is about to accept. A cell that has or had a
+ * run accepts its key again only after forgetting it. Any other row came from an interrupted merge
+ * ahead of its run, so the new run is a retry of that request.
+ */
+export function earlierRunsOf(state: CellState, key: string): string[] {
+  if (mutant(state.hooks, 'reused-key-is-duplicate')) return [];
+  const runs = runsOfKey(state, key);
+  const facts = FACT_TABLES.flatMap((table) => factsOf(state, table, key)).filter(
+    ({ at }) =>
+      runs.length > 0 || findTombstone(state, key) !== undefined || at < tombstoneHorizon(state),
+  );
+  return [...new Set([...runs, ...facts].map(({ runId }) => runId))];
 }
 
 export function hasFacts(state: CellState, key: string): boolean {
@@ -61,15 +72,24 @@ export function hasFacts(state: CellState, key: string): boolean {
 
 /** Returns a user's cancel of this run, or else of one of its duplicates. */
 export function cancelOf(state: CellState, run: RunRecord): Fact<'runCancels'> | undefined {
-  const cancels = factsOf(state, 'runCancels', run.requestKey).filter((fact) =>
-    concerns(state, fact, run),
-  );
-  return cancels.find((fact) => isAimedAt(state, fact, run)) ?? cancels[0];
+  const cancels = factsAbout(state, 'runCancels', run);
+  return cancels.find(({ runId }) => hasId(state, run, runId)) ?? cancels[0];
 }
 
-/** Returns the reason if a user has cancelled this run or one of its duplicates. */
-export function userCancelOf(state: CellState, run: RunRecord): string | undefined {
-  return cancelOf(state, run)?.reason;
+/**
+ * Whether a run's effectful clean-up must wait, because a merge has brought the cancel of a duplicate
+ * but not yet its record. Only the record says whether that clean-up has already run.
+ */
+export function awaitsCancelledRun(state: CellState, run: RunRecord): boolean {
+  if (run.cancelCode !== 'user' || state.lineage.divergedCells.size === 0) return false;
+  if (mutant(state.hooks, 'cleanup-before-record')) return false;
+  const cancel = cancelOf(state, run);
+  return (
+    cancel !== undefined &&
+    !runsOfKey(state, run.requestKey).some((one) => hasId(state, one, cancel.runId)) &&
+    findTombstone(state, run.requestKey) === undefined &&
+    run.modules.some((module) => specOf(module).effectful && !isFinal(module.phase))
+  );
 }
 
 /** Adds the row for a run that a user has cancelled, unless its request has one. */
@@ -93,14 +113,12 @@ export function addFact(state: CellState, table: FactTable, key: string, row: Ro
 
 /** Returns the reruns that followed a failure of this run, or of one of its duplicates. */
 export function rerunsOf(state: CellState, run: RunRecord): Fact<'runReruns'>[] {
-  return factsOf(state, 'runReruns', run.requestKey).filter((fact) => concerns(state, fact, run));
+  return factsAbout(state, 'runReruns', run);
 }
 
 /** Returns the pause of a live run. A pause from before its clean-up does not block the clean-up. */
 export function pauseOfRun(state: CellState, run: RunRecord): Pause | null {
-  const pause = factsOf(state, 'runPauses', run.requestKey).find(
-    (fact) => fact.stage >= stageOf(run) && (run.paused !== null || concerns(state, fact, run)),
-  );
+  const pause = factsAbout(state, 'runPauses', run).find(({ stage }) => stage >= stageOf(run));
   return pause === undefined ? null : { reason: pause.reason, at: pause.at };
 }
 
