@@ -178,6 +178,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'nobody-goes-on', invariants: ['L3'], drill: 'eitherOfTwo', seed: '1' },
   { mutant: 'stale-beacons-confirmed', invariants: ['S47', 'L1'], drill: 'idleCluster', seed: '1' },
   { mutant: 'vote-not-returned', invariants: ['L3'], drill: 'secondNight', seed: '1' },
+  { mutant: 'former-members-ignored', invariants: ['S61'], drill: 'cleanShutdown', seed: '1' },
   { mutant: 'roaming-votes', invariants: ['L5'], drill: 'roamingLaptop', seed: '1' },
   { mutant: 'roaming-takes-over', invariants: ['S60'], drill: 'roamingLaptop', seed: '1' },
   { mutant: 'roaming-reported', invariants: ['S71'], drill: 'roamingLaptop', seed: '1' },

@@ -18,12 +18,14 @@ export const cleanShutdown: Scenario = {
   name: 'clean-shutdown',
   description: 'two of three nodes restart, and fire schedules or name the command that lets them',
   proof: {
-    mutants: ['shutdown-unexplained', 'reachable-node-vouched'],
-    invariants: ['L24', 'S43'],
+    mutants: ['shutdown-unexplained', 'reachable-node-vouched', 'former-members-ignored'],
+    invariants: ['L24', 'S43', 'S61'],
   },
   scenery: { nodes: 3, takeover: 'two' },
   play(scene) {
     const nodes = scene.three();
+    // A node with functions counts as an embedding program, which is forgotten after a short stay.
+    for (const node of nodes) node.capabilities = { functions: [] };
     addSchedule(scene, nodes[0]);
     send(scene, nodes[0], addReceiver(nodes[0], 'ops', ['stalled']));
     const shift = Math.floor(3 * scene.cluster.random.fork('order').float());
@@ -51,7 +53,7 @@ export const cleanShutdown: Scenario = {
       demandAdvice(scene, pair, late);
       recover(scene, pair[position]!, late);
       demandScheduledEffect(scene, `after ${COMMAND} on ${pair[position]!.name}`);
-      scene.boot(late);
+      returnSlowly(scene, late);
       merge(scene);
     }
   },
@@ -64,6 +66,18 @@ function shutDown(scene: Scene, groups: readonly (readonly SimNode[])[]): void {
     scene.until('the nodes to stop', () => left.every((hasLeft) => hasLeft()), 30_000, 10);
     scene.run(3000);
   }
+}
+
+/** Starts the replaced voter, which needs a few seconds to find the others. */
+function returnSlowly(scene: Scene, node: SimNode): void {
+  const effects = (): number =>
+    [...scene.cluster.ledger.records()].filter((one) => one.effectful && one.node === node.id)
+      .length;
+  const before = effects();
+  scene.isolate(node);
+  scene.boot(node);
+  scene.run(5000);
+  scene.demand('S43', effects() === before, `${node.name} repeated an effect when it returned`);
 }
 
 function demandAdvice(scene: Scene, nodes: readonly SimNode[], missing: SimNode): void {

@@ -225,6 +225,11 @@ export const runtimeMutants = [
     breaks: 'Nodes that wait for the one that stopped last do not say how to continue.',
   },
   {
+    name: 'former-members-ignored',
+    rule: 'merges: restart after a shutdown',
+    breaks: 'The node that stopped last repeats effects before it finds the recovered cluster.',
+  },
+  {
     name: 'reachable-node-vouched',
     rule: 'merges: restart after a shutdown',
     breaks: 'A recovery confirms that a node is off although it is reachable.',

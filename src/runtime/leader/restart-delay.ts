@@ -1,8 +1,10 @@
 /**
- * Delays scheduling after a cell's only voter restarts, until the voter can tell whether the
- * standby took over. Modules that look pending in the voter's old log may already be running or
- * finished on the standby.
+ * Delays scheduling after a cell's only voter restarts, until the voter can tell whether another
+ * node took over. Modules that look pending in the voter's old log may already be running or
+ * finished there.
  */
+import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
+import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
@@ -11,6 +13,8 @@ export class RestartDelay {
   readonly #context: NodeContext;
   readonly #replica: Replica;
   readonly #patienceMs: number;
+  /** Whether former members may have recovered the cluster, and run the effects that are due here. */
+  readonly #mayRepeatEffects: boolean;
   #isOver = false;
 
   constructor(context: NodeContext, replica: Replica) {
@@ -21,6 +25,11 @@ export class RestartDelay {
     // If this node was down long enough for the standby to take over, wait longer. After a reboot,
     // the network may come up later than this process.
     this.#patienceMs = awayMs > stalledMs ? stalledMs : seekMs + seekStepMs;
+    this.#mayRepeatEffects =
+      awayMs > stalledMs &&
+      offlineNodes(replica.state).length > 0 &&
+      mayStartEffects(replica.state) &&
+      !mutant(context.init, 'former-members-ignored');
   }
 
   /** Whether the wait is over and work may be assigned. */
@@ -32,11 +41,19 @@ export class RestartDelay {
   #hasSeen(): boolean {
     if (mutant(this.#context.init, 'no-look-around')) return true;
     const { raft, config } = this.#replica;
-    const others = config.standbys.length;
-    if (config.voters.length > 1 || others === 0) return true;
+    if (config.voters.length > 1) return true;
+    if (config.standbys.length === 0 && !this.#mayRepeatEffects) return true;
     const since = this.#context.keyWait.endedAt ?? this.#context.startedAt;
     if (this.#context.now() - since >= this.#patienceMs) return true;
     // If a standby acknowledges this leader's log, it has not taken over.
     return raft.progress().some(({ lastAckedSentAt }) => lastAckedSentAt > -Infinity);
   }
+}
+
+/** Whether an effectful module could start without a request from a client. */
+function mayStartEffects({ tables, runs }: CellState): boolean {
+  if (tables.triggers.rows.size > 0) return true;
+  for (const { phase, spec } of runs.values())
+    if (!isRunFinal(phase) && spec.modules.some(({ effectful }) => effectful)) return true;
+  return false;
 }
