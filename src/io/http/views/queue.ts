@@ -381,11 +381,8 @@ export function presentRunPaused(run: Paused<RunSummary>): RunSummaryJson & { ch
   return { ...presentSummary(run), changed: run.changed };
 }
 
-export function presentModuleExplanation({
-  cache,
-  isUnopenedWait: _,
-  ...explanation
-}: ModuleExplanation): ModuleExplanationJson {
+export function presentModuleExplanation(whole: ModuleExplanation): ModuleExplanationJson {
+  const { cache, isUnopenedWait: _, ...explanation } = whole;
   return {
     ...explanation,
     ...presentExplained(explanation),
