@@ -54,6 +54,7 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   const { cell, state: merged } = cluster.leader()!.replica!;
   cluster.checkers.tables.finish(merged);
   cluster.checkers.secrets.finish(merged);
+  cancelDoubtfulRuns(cluster, merged);
   demandResealed(cluster);
   new LivenessChecker(cluster, { cell, nodes, broken: new Map() }, workload).check();
   if (!cluster.runUntil(() => workload.waiting().length === 0, TOLD_MS, 100))
@@ -72,6 +73,14 @@ export function healAndCheckMerge(cluster: Cluster, workload: Workload): number 
   const tookMs = kernel.now - start;
   demandRepair(cluster, { nodes, broken: new Map() });
   return tookMs;
+}
+
+/** Acts as the user whom a merge asks about a run whose other copy has expired. */
+function cancelDoubtfulRuns(cluster: Cluster, state: CellState): void {
+  const { process, runtime } = cluster.leader()!.incarnation!;
+  for (const { number: run, runId, paused } of state.runs.values())
+    if (beginsAs(paused?.reason ?? '', 'mayBeRemoved') && cluster.checkers.removals.has(runId))
+      process.run(() => runtime.write({ type: 'cancel', run, reason: 'checked' }, () => undefined));
 }
 
 function lookForRuns(cluster: Cluster, state: CellState, workload: Workload): void {

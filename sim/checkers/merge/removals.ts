@@ -1,6 +1,7 @@
 /**
- * S103: once the deletion or expiry of a run has reached a cell, the run does not exist there. If
- * the run had succeeded, no duplicate repeats its effects. S35: a merge removes no other run.
+ * S103: once the deletion of a run has reached a cell, the run does not exist there. If a deleted or
+ * expired run had succeeded, no copy or duplicate repeats its effects.
+ * S35: a merge removes no other run.
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
@@ -22,6 +23,7 @@ interface SeenRun {
 
 interface Removal extends SeenRun, Position {
   readonly level: number;
+  readonly isDeleted: boolean;
 }
 
 export class RemovalChecker implements Checker, LogListener {
@@ -60,10 +62,16 @@ export class RemovalChecker implements Checker, LogListener {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     for (const event of events) {
-      const run = event.type === 'runRetired' && this.#seen.get(`${cell} ${event.run}`);
+      if (event.type !== 'runRetired') continue;
+      const run = this.#seen.get(`${cell} ${event.run}`);
       if (!run) continue;
       if (command?.type !== 'adopt')
-        this.#removed({ ...run, ...positionOf(applied), level: state.level });
+        this.#removed({
+          ...run,
+          ...positionOf(applied),
+          level: state.level,
+          isDeleted: event.asked,
+        });
       else if (!run.ids.some((id) => this.has(id) || this.#loggedIds.has(id)))
         this.#report('S35', `a merge removed run ${run.ids[0]}, which no cell had removed`);
     }
@@ -72,8 +80,12 @@ export class RemovalChecker implements Checker, LogListener {
       const ids = state.lineage.origins.has(number) ? idsOf(state, run) : [runId];
       if (ids.length > 1) this.#aliases.set(runId, ids);
       this.#seen.set(`${cell} ${number}`, { requestKey, ids, hasSucceeded: phase === 'succeeded' });
-      if (this.#knownTo(cell, run).some((removal) => removal.ids.some((id) => ids.includes(id))))
-        this.#report('S103', `run ${runId} is ${phase} although it had been removed`);
+      if (
+        this.#knownTo(cell, run).some(
+          (removal) => removal.isDeleted && removal.ids.some((id) => ids.includes(id)),
+        )
+      )
+        this.#report('S103', `run ${runId} is ${phase} although it had been deleted`);
     }
     for (const module of newClaims(state, applied)) {
       const { run } = module;
