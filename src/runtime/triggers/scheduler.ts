@@ -75,7 +75,7 @@ export class Scheduler {
     const state = this.#init.state();
     if (state.tables.triggers.rows.size === 0 || this.#init.isRehearsal === true) return;
     const wall = this.#init.wall();
-    if (state.lineage.divergedCells.size > 0) this.#withdrawUnscheduled(state, wall);
+    if (this.#init.context.now() >= this.#searchAt) this.withdrawUnscheduled();
     if (!this.#isClockSettled(state, wall)) return;
     if (state.closedFor !== '' || state.lineage.mergingInto !== '') return;
     const isYielding = leavesSchedules(state);
@@ -106,12 +106,14 @@ export class Scheduler {
 
   /**
    * Withdraws the times that another cell fired from an outdated schedule. The reducer cannot find
-   * them, because it reads no time zones. Their effects wait for longer than this takes.
+   * them, because it reads no time zones.
    */
-  #withdrawUnscheduled(state: CellState, wall: number): void {
-    const now = this.#init.context.now();
-    if (now < this.#searchAt || state.tables.triggerWithdrawals.rows.size === 0) return;
-    this.#searchAt = now + RETRY_MS;
+  withdrawUnscheduled(): void {
+    const state = this.#init.state();
+    if (state.lineage.divergedCells.size === 0 || state.tables.triggerWithdrawals.rows.size === 0)
+      return;
+    const wall = this.#init.wall();
+    this.#searchAt = this.#init.context.now() + RETRY_MS;
     for (const run of state.runs.values()) {
       if (!periodsOver(state, run).some(({ cause }) => cause === 'edit')) continue;
       const { name, kind, time } = run.spec.trigger!;
