@@ -29,6 +29,7 @@ import { replacedLongAgo } from '../scenarios/replaced-long-ago.ts';
 import { threeApart } from '../scenarios/three-apart.ts';
 import { longApart } from '../scenarios/long-apart.ts';
 import { withdrawnApart } from '../scenarios/withdrawn-apart.ts';
+import { expiredApart } from '../scenarios/expired-apart.ts';
 import { removedApart } from '../scenarios/removed-apart.ts';
 import { shutMidMerge } from '../scenarios/shut-mid-merge.ts';
 import { twinsMoveOn } from '../scenarios/twins-move-on.ts';
@@ -105,6 +106,7 @@ export const cellDrills = {
   rerunApart,
   partMeetsStrangers,
   removedApart,
+  expiredApart,
   withdrawnApart,
   longApart,
   shutMidMerge,

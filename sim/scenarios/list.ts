@@ -21,6 +21,7 @@ import { cableForAMoment } from './cable-for-a-moment.ts';
 import { threeApart } from './three-apart.ts';
 import { longApart } from './long-apart.ts';
 import { withdrawnApart } from './withdrawn-apart.ts';
+import { expiredApart } from './expired-apart.ts';
 import { removedApart } from './removed-apart.ts';
 import { shutMidMerge } from './shut-mid-merge.ts';
 import { twinComesLate } from './twin-comes-late.ts';
@@ -156,6 +157,7 @@ export const scenarios: readonly Scenario[] = [
   partMeetsStrangers,
   twinComesLate,
   removedApart,
+  expiredApart,
   withdrawnApart,
   longApart,
   shutMidMerge,

@@ -8,6 +8,7 @@ import { hasExclusiveDivergedCell } from '../../core/cell/state/remote-execution
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
   encodeMergeHeader,
+  HEADER_KEYS,
   senderOf,
   tablesChunk,
   type MergeHeader,
@@ -50,6 +51,8 @@ const UNDER_WAY_BYTES = 2 ** 20;
  * number.
  */
 const TABLES = 0;
+/** Names the header and the tables in a report of a failed attempt. */
+const CLUSTER_STATE = 'the state of the cluster';
 
 export interface MergeSourceHooks {
   leader(): Leader | undefined;
@@ -160,11 +163,7 @@ export class MergeSource {
     const isAgain = this.#sent?.from === from && this.#sent.to === to;
     const sent = isAgain ? this.#sent!.runs : new Map<RunNumber, LogIndex>();
     this.#sent = { from, to, runs: sent };
-    const common = commonIndex(replica.state, senior);
-    for (const { number, revision } of replica.state.runs.values())
-      if (!isAgain && revision <= common) sent.set(number, revision);
-    const header = encodeSnapshotValue(encodeMergeHeader(sender(replica), mergeHeaderOf(replica)));
-    if (!(yield* this.#send(replica.cell, to, 'cell', header))) return false;
+    if (!(yield* this.#sendHeader(replica, senior, sent))) return false;
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
     yield* this.#command(leader, this.#moveCommand(leader, to));
@@ -206,6 +205,30 @@ export class MergeSource {
       ),
     );
     return true;
+  }
+
+  /**
+   * Sends the merge header, and returns whether the target has it. The runs that have not changed
+   * since the split then count as sent, unless some have expired in the target.
+   */
+  *#sendHeader(
+    replica: Replica,
+    senior: CellSighting,
+    sent: Map<RunNumber, LogIndex>,
+  ): Flow<boolean> {
+    const { cell, state } = replica;
+    const bytes = encodeSnapshotValue(encodeMergeHeader(sender(replica), mergeHeaderOf(replica)));
+    const isTaken = yield* wait<boolean | 'needs all'>((done) =>
+      this.#ask(cell, senior.id, HEADER_KEYS.changedRuns, CLUSTER_STATE, bytes, done, () =>
+        done('needs all'),
+      ),
+    );
+    if (isTaken === 'needs all')
+      return yield* this.#send(cell, senior.id, HEADER_KEYS.allRuns, bytes);
+    const common = commonIndex(state, senior);
+    for (const { number, revision } of state.runs.values())
+      if (isTaken && revision <= common) sent.set(number, revision);
+    return isTaken;
   }
 
   /**
@@ -296,9 +319,7 @@ export class MergeSource {
   }
 
   *#send(cell: CellId, to: CellId, key: string, bytes: Uint8Array): Flow<boolean> {
-    return yield* wait<boolean>((done) =>
-      this.#ask(cell, to, key, 'the state of the cluster', bytes, done),
-    );
+    return yield* wait<boolean>((done) => this.#ask(cell, to, key, CLUSTER_STATE, bytes, done));
   }
 
   #ask(
@@ -308,11 +329,11 @@ export class MergeSource {
     what: string,
     bytes: Uint8Array,
     done: (isTaken: boolean) => void,
-    sendValues?: () => void,
+    sendMore?: () => void,
   ): void {
     const answered = (reply: Reply | undefined): void => {
-      if (sendValues && reply?.type === 'error' && reply.code === 'BLOB_NOT_FOUND')
-        return sendValues();
+      const code = reply?.type === 'error' ? reply.code : '';
+      if (sendMore && (code === 'BLOB_NOT_FOUND' || code === 'RUN_NOT_FOUND')) return sendMore();
       if (reply?.type !== 'ok') this.#attempts.failed(what, bytes.length, reply);
       done(reply?.type === 'ok');
     };

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { retirable } from '../../../src/core/cell/rules/retention.ts';
+import { FINISHED_AGE_MAX_MS } from '../../../src/core/cell/spec/limits.ts';
+import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { addTombstones, tombstoneHorizon } from '../../../src/core/cell/state/tombstones.ts';
 import { RUN_TOMBSTONE_LENGTH, RUN_TOMBSTONES_PER_ROW } from '../../../src/records/tables.ts';
-import { module, spec, succeeded, TestCell } from './cells.ts';
+import { failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
 
 function officeAt(level = LEVEL): TestCell {
@@ -28,8 +31,19 @@ function submit(cell: TestCell, requestKey = 'pay'): number {
   return reply.run;
 }
 
-function finishAndExpire(cell: TestCell, run: number): void {
-  cell.result(run, 0, cell.claim(run, 0, cell.open('a')), succeeded());
+function finish(cell: TestCell, run: number, outcome = succeeded()): void {
+  cell.result(run, 0, cell.claim(run, 0, cell.open('a')), outcome);
+}
+
+function outliveRetention(...cells: readonly TestCell[]): void {
+  for (const cell of cells) {
+    cell.now += FINISHED_AGE_MAX_MS + 1000;
+    cell.apply({ type: 'retire', runs: [] });
+  }
+}
+
+function finishAndExpire(cell: TestCell, run: number, outcome = succeeded()): void {
+  finish(cell, run, outcome);
   cell.apply({ type: 'retire', runs: [run] });
   assert.ok(!cell.state.runs.has(run));
 }
@@ -55,7 +69,69 @@ test('removes the stale copy of an expired run whose request key is forgotten', 
   const laptop = laptopOf(office);
   finishAndExpire(office, run);
   office.state.requests.clear();
+  assertBothWays(office, laptop, ['cancelled']);
+  outliveRetention(office, laptop);
   assertBothWays(office, laptop, []);
+});
+
+test('continues a long run whose failed copy has expired on a laptop', () => {
+  const office = officeAt();
+  const run = office.submit([module('train')]);
+  const { runId, requestKey } = office.state.runs.get(run)!;
+  const laptop = laptopOf(office);
+  office.claim(run, 0, office.open('b'));
+  finishAndExpire(laptop, run, failed());
+  outliveRetention(office, laptop);
+  assertBothWays(office, laptop, ['running']);
+  const { state } = merged(merged(laptop, office), office);
+  assert.equal(state.runs.size, 1);
+  assert.equal(findRun(state, runId)!.number, state.requests.get(requestKey)!.run);
+});
+
+test('keeps history that has expired only by the clock of a laptop', () => {
+  const office = officeAt();
+  const run = submit(office);
+  finish(office, run);
+  const laptop = laptopOf(office);
+  outliveRetention(laptop);
+  laptop.apply({ type: 'retire', runs: [run] });
+  assertBothWays(office, laptop, ['succeeded']);
+  outliveRetention(office);
+  assertBothWays(office, laptop, []);
+});
+
+test('pauses a run once if its expired copy had failed in an effect', () => {
+  const office = officeAt();
+  const run = submit(office);
+  const laptop = laptopOf(office);
+  finishAndExpire(office, run, failed());
+  assertBothWays(office, laptop, ['paused']);
+  handOver(office.state, laptop);
+  laptop.apply({ type: 'runPause', run, on: false, reason: '' });
+  assertBothWays(office, laptop, ['queued']);
+});
+
+test('pauses before an effect that the expired copy never reached only after an idle week', () => {
+  const office = officeAt();
+  const run = office.submit([module('build'), module('pay', [0], { effectful: true })]);
+  const laptop = laptopOf(office);
+  finishAndExpire(office, run, failed());
+  assertBothWays(office, laptop, ['queued']);
+  outliveRetention(office, laptop);
+  assertBothWays(office, laptop, ['paused']);
+});
+
+test('retires an old imported run before newer local ones', () => {
+  const office = officeAt();
+  const laptop = laptopOf(office);
+  finish(office, submit(office));
+  outliveRetention(office, laptop);
+  finish(laptop, laptop.submit([module('build')]));
+  const { state, now } = merged(laptop, office);
+  assert.deepEqual(
+    retirable(state, (at) => now - at),
+    [state.requests.get('pay')!.run],
+  );
 });
 
 test('tells a renamed copy from another run with the same ID', () => {
@@ -66,7 +142,7 @@ test('tells a renamed copy from another run with the same ID', () => {
     goOn(laptop, ['a'], { agreed });
     finishAndExpire(office, submit(office));
     office.state.requests.clear();
-    assertBothWays(office, laptop, key === 'pay' ? [] : ['queued']);
+    assertBothWays(office, laptop, key === 'pay' ? ['cancelled'] : ['queued']);
   }
 });
 
@@ -94,7 +170,8 @@ test('honours a removal at level 5, before and after the upgrade', () => {
   finishAndExpire(office, run);
   assert.equal(office.state.tables.removedRuns.rows.size, 0);
   laptop.apply({ type: 'level', level: LEVEL });
-  assert.deepEqual(phases(merged(laptop, office)), []);
+  assert.deepEqual(phases(merged(laptop, office)), ['cancelled']);
+  outliveRetention(office, laptop);
   office.apply({ type: 'level', level: LEVEL });
   assertBothWays(office, laptop, []);
 });
@@ -111,7 +188,7 @@ test('pauses a run from before the oldest tombstone once, if only one side has i
   }));
   const at = laptop.now + 5000;
   addTombstones(office.state, [
-    { requestKey: 'old', origins, at, isDeleted: false, endsDuplicates: false },
+    { requestKey: 'old', origins, at, cause: 'expired', isConclusive: true, endsDuplicates: false },
   ]);
   const [[row] = []] = office.state.tables.removedRuns.rows.values();
   assert.ok(row!.versions[0].value.length < (RUN_TOMBSTONES_PER_ROW + 1) * RUN_TOMBSTONE_LENGTH);

@@ -107,6 +107,9 @@ export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState
  */
 export const WITH_VALUES = '+values';
 
+/** The key of a merge header says whether the source omits the runs that both cells had unchanged. */
+export const HEADER_KEYS = { changedRuns: 'cell', allRuns: 'cell+all' } as const;
+
 /**
  * The highest event position accepted from another cell. It keeps event sequence numbers within the
  * range of safe integers.

@@ -17,13 +17,14 @@ import { advanceEvents, eventPosition } from '../state/lineage.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { addPart, lastPartOf, rememberForeignKeys } from '../state/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { findTombstone, settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
+import { settleTombstones, tombstoneHorizon } from '../state/tombstones.ts';
 import { readWrites, rememberWrites } from '../state/writes.ts';
 import { readTables } from '../tables/snapshot.ts';
 import { settleProgress } from '../triggers/progress.ts';
 import { triggerIds } from '../triggers/rows.ts';
 import { settleWithdrawals, stopIfWithdrawn } from '../triggers/withdrawals.ts';
 import {
+  HEADER_KEYS,
   readMergeHeader,
   readOrigins,
   readSender,
@@ -41,11 +42,13 @@ import {
 } from './released/import.ts';
 import { migrateForeignKeys } from './released/removed-runs.ts';
 import {
-  applyTombstones,
-  discardRemoved,
+  discardIfRemoved,
   endIfDuplicateRemoved,
+  guardEffects,
+  hasExpiredRunOf,
   pauseStale,
   pauseUnknownToSource,
+  removeObsolete,
 } from './removals.ts';
 import { pauseReruns } from './reruns.ts';
 import { importRun, mergeRun } from './runs.ts';
@@ -102,8 +105,8 @@ function unpack(
 ): Reply {
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
-  if (what === 'cell') takeHeader(state, command.cell, sender, readMergeHeader(reader), events);
-  else if (what === 'tables' && state.level >= TABLES_LEVEL)
+  if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
+  if (what === 'tables' && state.level >= TABLES_LEVEL)
     takeTables(state, command.cell, reader, events);
   else if (what === 'run') {
     const refusal = takeRun(state, command, sender, reader, events);
@@ -116,16 +119,23 @@ function unpack(
 
 function takeHeader(
   state: CellState,
-  cell: CellId,
+  { cell, key }: ImportCommand,
   sender: Sender,
   header: MergeHeader,
   events: CellEvent[],
-): void {
+): Reply {
+  if (
+    key === HEADER_KEYS.changedRuns &&
+    sender.level >= MERGE_FACTS_LEVEL &&
+    hasExpiredRunOf(state, header)
+  )
+    return refuse('RUN_NOT_FOUND', 'runs have expired here, so all runs must be sent');
   trackSource(state, cell, header, events);
   if (state.level < MERGE_FACTS_LEVEL) takeReleasedKeys(state, header, events);
   else if (sender.level < MERGE_FACTS_LEVEL) {
     rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);
-    applyTombstones(state, events);
+    removeObsolete(state, events);
+    for (const run of state.runs.values()) guardEffects(state, run, events);
   } else {
     rememberForeignKeys(state, header.requests, header.requestHorizon);
     pauseUnknownToSource(state, header, events);
@@ -135,6 +145,7 @@ function takeHeader(
   if (Math.min(sender.level, state.level) < TABLES_LEVEL)
     takeLegacyFlags(state, sender, header, events);
   advanceEvents(state, sender.position);
+  return ok;
 }
 
 function takeTables(
@@ -156,9 +167,13 @@ function takeTables(
   for (const run of state.runs.values()) pauseReruns(state, run, events);
   settleTombstones(state);
   settleWithdrawals(state);
-  applyTombstones(state, events);
+  removeObsolete(state, events);
+  for (const run of state.runs.values()) endIfDuplicateRemoved(state, run, events);
   settleRequests(state, events);
-  for (const run of state.runs.values()) stopIfWithdrawn(state, run, events);
+  for (const run of state.runs.values()) {
+    guardEffects(state, run, events);
+    stopIfWithdrawn(state, run, events);
+  }
 }
 
 function takeRun(
@@ -183,12 +198,8 @@ function takeRun(
     Object.assign(run, { earlierRuns: own?.earlierRuns ?? earlierInLog(state, run, homes[0]) });
   }
   pauseReruns(state, run, events);
-  if (
-    own === undefined &&
-    (known !== undefined || findTombstone(state, run.requestKey, homes) !== undefined)
-  )
-    return discardRemoved(state, homes, run, events);
-  const free = freeOrigins(state, homes);
+  if (own === undefined && discardIfRemoved(state, homes, run, known !== undefined, events)) return;
+  const free = freeOrigins(state, homes, known);
   if (own === undefined) importRun(state, free, run, events);
   else {
     const fate = fateOf(state, own, run);
@@ -197,10 +208,10 @@ function takeRun(
       return askForValues(own);
     mergeRun(state, withOrigins(state, own.number, free), own, fate, events);
   }
-  const merged = state.runs.get(known ?? number)!;
+  const merged = state.runs.get(own?.number ?? number)!;
   if (isRunFinal(merged.phase)) return;
   for (const { runs } of importsFrom(state, cell)) runs.add(merged.number);
-  endIfDuplicateRemoved(state, merged, events);
+  guardEffects(state, merged, events);
   stopIfWithdrawn(state, merged, events);
   if (own === undefined && submittedAt < tombstoneHorizon(state)) pauseStale(state, merged, events);
 }

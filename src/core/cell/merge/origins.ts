@@ -27,11 +27,18 @@ export function knownAs(
   return undefined;
 }
 
-/** Returns the origins that an imported run may keep: its first, and those that no local run uses. */
-export function freeOrigins(state: CellState, homes: readonly Origin[]): Origin[] {
+/**
+ * Returns the origins that an imported run may keep: its first, and those that no other run uses.
+ * @param known The number that the run has or had here.
+ */
+export function freeOrigins(
+  state: CellState,
+  homes: readonly Origin[],
+  known?: RunNumber,
+): Origin[] {
   return homes.filter((home, at) => {
     const other = numberOf(state, home);
-    if (at === 0 || other === undefined) return true;
+    if (at === 0 || other === undefined || other === known) return true;
     // This cell may have had a different command at that log index. The number is free if no run or
     // request key uses it.
     return !state.runs.has(other) && [...state.requests.values()].every(({ run }) => run !== other);

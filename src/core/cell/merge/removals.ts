@@ -1,39 +1,100 @@
-/** Applies the tombstones of removed runs in a merge, whichever side still has a copy. */
+/**
+ * Applies the tombstones of removed runs in a merge, whichever side still has a copy. A deletion
+ * removes every copy. An expiry is only one side's housekeeping, so each copy has its own retention.
+ */
 import { mutant } from '../../lib/mutants.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { pauseOnce } from '../rules/pause.ts';
 import { forgetRun, tombstoneOf } from '../rules/retention.ts';
+import { FINISHED_AGE_MAX_MS, FINISHED_RUNS_MAX } from '../spec/limits.ts';
+import { specOf } from '../state/accessors.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { isWanted, runsOfKey } from '../state/requests/duplicates.ts';
 import type { Origin } from '../state/lineage-state.ts';
-import { originsOf } from '../state/lineage.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { addTombstones, findTombstone, hasRemovedDuplicate } from '../state/tombstones.ts';
+import { numberOf, originsOf } from '../state/lineage.ts';
+import { isFinal, isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+import {
+  addTombstones,
+  findTombstone,
+  hasRemovedDuplicate,
+  type Removal,
+} from '../state/tombstones.ts';
 import type { MergeHeader } from './chunks.ts';
 
-/** Removes the local copies of runs that another cell has removed, and ends their duplicates. */
-export function applyTombstones(state: CellState, events: CellEvent[]): void {
-  for (const run of state.runs.values()) {
-    const tombstone = findTombstone(state, run.requestKey, originsOf(state, run.number));
-    if (tombstone === undefined || mutant(state.hooks, 'removed-run-stays')) continue;
-    // The run has finished in the other cell, including any clean-up.
-    if (!isRunFinal(run.phase)) cancelRun(state, run, sentence('removedElsewhere'), events, false);
-    events.push(forgetRun(state, run, tombstone.isDeleted));
-  }
-  for (const run of state.runs.values()) endIfDuplicateRemoved(state, run, events);
+/** Whether retention would have removed a run by now, had it finished at its last activity. */
+function isPastRetention({ now, finished }: CellState, run: RunRecord): boolean {
+  const activeAt = run.modules.reduce(
+    (latest, { startedAt, finishedAt }) => Math.max(latest, startedAt, finishedAt),
+    Math.max(run.submittedAt, run.finishedAt),
+  );
+  if (now - activeAt > FINISHED_AGE_MAX_MS) return true;
+  if (finished.size < FINISHED_RUNS_MAX) return false;
+  for (const { finishedAt } of finished.values()) if (finishedAt < activeAt) return false;
+  return true;
 }
 
-/** Drops another cell's copy of a removed run, but remembers its aliases and how it ended. */
-export function discardRemoved(
+/** Whether a copy of a removed run has to be removed too. */
+function isObsolete(state: CellState, run: RunRecord, removal: Removal): boolean {
+  if (removal.cause === 'deleted' || mutant(state.hooks, 'expiry-deletes-copies')) return true;
+  return (removal.isConclusive || isRunFinal(run.phase)) && isPastRetention(state, run);
+}
+
+/** Removes the local copies that another cell's removals have made obsolete. */
+export function removeObsolete(state: CellState, events: CellEvent[]): void {
+  if (mutant(state.hooks, 'removed-run-stays')) return;
+  for (const run of state.runs.values()) {
+    const removal = findTombstone(state, run.requestKey, originsOf(state, run.number));
+    if (removal === undefined || !isObsolete(state, run, removal)) continue;
+    // The run has finished in the other cell, including any clean-up.
+    if (!isRunFinal(run.phase)) cancelRun(state, run, sentence('removedElsewhere'), events, false);
+    events.push(forgetRun(state, run, removal.cause === 'deleted'));
+  }
+}
+
+/**
+ * Returns whether another cell's copy of a run that this cell lacks must not be imported. If so, it
+ * remembers the copy's aliases and how it ended.
+ * @param wasHere Whether this cell once had the run, even if it has no tombstone.
+ */
+export function discardIfRemoved(
   state: CellState,
   homes: readonly Origin[],
   run: RunRecord,
+  wasHere: boolean,
   events: CellEvent[],
-): void {
-  if (addTombstones(state, [tombstoneOf(state, run, homes, false)]))
+): boolean {
+  const removal = findTombstone(state, run.requestKey, homes);
+  if (removal === undefined && !wasHere) return false;
+  if (removal?.cause === 'expired' && !isObsolete(state, run, removal)) return false;
+  const tombstone = tombstoneOf(state, run, homes, removal?.cause ?? 'unknown');
+  const isConclusive = tombstone.isConclusive || removal?.isConclusive === true;
+  if (addTombstones(state, [{ ...tombstone, isConclusive }]))
     for (const other of runsOfKey(state, run.requestKey))
       endIfDuplicateRemoved(state, other, events);
+  return true;
+}
+
+/** Whether the source cell keeps a run that has expired here. */
+export function hasExpiredRunOf(state: CellState, { requests }: MergeHeader): boolean {
+  if (mutant(state.hooks, 'expired-runs-not-sent')) return false;
+  return requests.some(
+    (request) =>
+      request.isKept &&
+      !state.runs.has(numberOf(state, request) ?? 0) &&
+      findTombstone(state, request.key, [request])?.cause === 'expired',
+  );
+}
+
+/** Keeps a live run from repeating the effects of a removed copy or duplicate. */
+export function guardEffects(state: CellState, run: RunRecord, events: CellEvent[]): void {
+  endIfDuplicateRemoved(state, run, events);
+  if (isRunFinal(run.phase) || mutant(state.hooks, 'expired-effect-repeats')) return;
+  const removal = findTombstone(state, run.requestKey, originsOf(state, run.number));
+  if (!removal || run.modules.every((one) => isFinal(one.phase) || !specOf(one).effectful)) return;
+  if (removal.isConclusive) cancelRun(state, run, sentence('removedElsewhere'), events, false);
+  // Only a user can tell which effects the failed copy reached, or whether they are still wanted.
+  else if (removal.endsDuplicates || isPastRetention(state, run)) pauseStale(state, run, events);
 }
 
 export function endIfDuplicateRemoved(state: CellState, run: RunRecord, events: CellEvent[]): void {

@@ -14,11 +14,13 @@ import { rememberIfDuplicate } from '../merge/released/duplicate-runs.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
-import { unindexRun } from '../state/requests/duplicates.ts';
+import { endsDuplicates, unindexRun } from '../state/requests/duplicates.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { addTombstones, type Tombstone } from '../state/tombstones.ts';
-import { endsDuplicates } from '../state/requests/duplicates.ts';
+import { specOf } from '../state/accessors.ts';
+import { FAILURE } from '../state/conditions.ts';
+import { isRejected } from '../waits/status.ts';
 
 /**
  * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,
@@ -36,7 +38,8 @@ export function retirable(
   let runs = state.finished.size;
   let modules = state.finishedModules;
   let bytes = state.finishedBytes - pendingBytes;
-  for (const run of state.finished.values()) {
+  // A merge appends the runs that it imports, however old they are.
+  for (const run of [...state.finished.values()].sort((a, b) => a.finishedAt - b.finishedAt)) {
     const old = ageOf(run.finishedAt) > FINISHED_AGE_MAX_MS;
     if (
       !old &&
@@ -82,7 +85,9 @@ export function forgetRun(state: CellState, run: RunRecord, asked: boolean): Cel
   const blobs = asked ? [...producedBlobRefs(run)] : [];
   if (state.level < MERGE_FACTS_LEVEL) rememberIfDuplicate(state, run);
   else if (!mutant(state.hooks, 'removal-forgotten'))
-    addTombstones(state, [tombstoneOf(state, run, originsOf(state, run.number), asked)]);
+    addTombstones(state, [
+      tombstoneOf(state, run, originsOf(state, run.number), asked ? 'deleted' : 'expired'),
+    ]);
   dropRecord(state, run);
   return { type: 'runRetired', run: run.number, runId: run.runId, asked, blobs };
 }
@@ -91,16 +96,27 @@ export function tombstoneOf(
   state: CellState,
   run: RunRecord,
   origins: Tombstone['origins'],
-  isDeleted: boolean,
+  cause: Tombstone['cause'],
 ): Tombstone {
   const at = Math.max(run.submittedAt, run.finishedAt || state.now);
   return {
     requestKey: run.requestKey,
     origins,
     at,
-    isDeleted,
+    cause,
+    isConclusive: isConclusive(run),
     endsDuplicates: endsDuplicates(run),
   };
+}
+
+/** Whether a run has ended in a way that a merge would impose on a copy that is still at work. */
+function isConclusive({ phase, cancelCode, modules }: RunRecord): boolean {
+  if (phase !== 'failed') return isRunFinal(phase) && cancelCode !== 'duplicate';
+  return modules.some((module) => {
+    const { effectful, condition } = specOf(module);
+    const cleansUp = effectful && ((condition?.under ?? 0) & FAILURE) !== 0;
+    return isRejected(module) || (cleansUp && module.fence + module.acceptedFence !== 0);
+  });
 }
 
 /**

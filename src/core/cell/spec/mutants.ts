@@ -279,6 +279,21 @@ export const cellMutants = [
     breaks: 'A run continues although its duplicate succeeded and was removed.',
   },
   {
+    name: 'expiry-deletes-copies',
+    rule: 'merges: import',
+    breaks: 'A run that has expired on one side is removed on both, even if it is still running.',
+  },
+  {
+    name: 'expired-runs-not-sent',
+    rule: 'merges: import',
+    breaks: 'A merge source omits unchanged runs that have expired in the target.',
+  },
+  {
+    name: 'expired-effect-repeats',
+    rule: 'merges: import',
+    breaks: 'The live copy of an expired run continues with its effects.',
+  },
+  {
     name: 'stale-run-continues',
     rule: 'merges: import',
     breaks: 'A run from before the oldest tombstone is not paused by a merge.',

@@ -11,7 +11,7 @@ function isMarker(key: string): boolean {
 
 function tombstoneOfKey(key: string, origins: Tombstone['origins'], at: number): Tombstone {
   const requestKey = isMarker(key) ? key.split(' ').slice(2).join(' ') : key;
-  return { requestKey, origins, at, isDeleted: false, endsDuplicates: false };
+  return { requestKey, origins, at, cause: 'unknown', isConclusive: true, endsDuplicates: false };
 }
 
 /** Converts the keys of a cell that has just reached `MERGE_FACTS_LEVEL`. */
