@@ -245,9 +245,9 @@ test('a reopened run has the files of its reused results confirmed again', () =>
   const made = module('made', [], {
     files: { inputs: [], outputs: [{ name: 'out', pattern: 'out' }] },
   });
-  const history = 'ok 0, fail 1, rerun|fail 1|start 1|';
-  for (const [cell, order] of mergesOf(specOf([made, module('other')]), history))
-    assert.deepEqual([...newestOf(copyOf(cell)).unconfirmed], [0], order);
+  const history = 'ok 3, fail 0, fail 1, rerun|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1';
+  for (const [cell, order] of mergesOf(specOf([...fanIn, made]), history))
+    assert.deepEqual([...newestOf(copyOf(cell)).unconfirmed], [3], order);
 });
 
 const grouped: RunSpec = {
