@@ -384,7 +384,7 @@ export class NodeRuntime {
       },
       leavesTo: (cell, key) =>
         finder.yieldsTo(cell) && this.shown?.state.requests.has(key) !== true,
-      storedSpec: (run) => this.shown?.state.runs.get(run as RunNumber)?.source ?? undefined,
+      storedSpec: (run) => this.shown?.state.runs.get(run)?.source ?? undefined,
       answer: (query, argument, strong, done) => this.#reads.answer(query, argument, strong, done),
       floor,
     });
