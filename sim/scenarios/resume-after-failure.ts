@@ -1,5 +1,5 @@
 /** A failed run is resumed while its leader is lost, and the request reaches two nodes. */
-import { chain, send } from './apart.ts';
+import { chain } from './apart.ts';
 import type { Scenario } from './scenario.ts';
 
 export const resumeAfterFailure: Scenario = {
@@ -38,7 +38,16 @@ export const resumeAfterFailure: Scenario = {
     );
     scene.until('the refusal', () => scene.runOf(refused)?.phase === 'failed', 10_000);
     const run = scene.runOf(refused)!.number;
-    send(scene, second, { type: 'rerun', run, requestKey: 'again', failedOnly: true, modules: [] });
+    const replica = scene.replica(scene.leader);
+    replica.propose({
+      type: 'rerun',
+      now: replica.stamp(),
+      run,
+      requestKey: 'again',
+      failedOnly: true,
+      modules: [],
+    });
+    scene.run(500);
     scene.demand(
       'S18',
       !scene.replica(second).state.requests.has('again'),
