@@ -21,11 +21,12 @@ let previous = { cpu: 0, elapsed: 0 };
 // Workers and forked processes inherit `--import`, but run no tests.
 if (isMainThread && /test[\\/]unit\.ts$|\.(?:test|e2e|group)\.ts$/.test(process.argv[1] ?? ''))
   afterEach((t) => {
-    if (!('fullName' in t) || (t.fullName !== t.name && t.passed)) return;
+    const hasFailed = 'passed' in t && !t.passed;
+    if (!('fullName' in t) || (t.fullName !== t.name && !hasFailed)) return;
     const now = { cpu: cpuSeconds(), elapsed: process.uptime() };
     const times = [now.cpu - previous.cpu, now.elapsed - previous.elapsed];
     const fields = [...times.map((time) => time.toFixed(2)), path.relative('.', t.filePath ?? '')];
-    const outcome = t.passed ? [] : ['FAILED'];
+    const outcome = hasFailed ? ['FAILED'] : [];
     appendFileSync(target, `${[...fields, t.name, ...outcome].join('\t')}\n`);
     previous = now;
   });
