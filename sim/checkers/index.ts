@@ -144,7 +144,7 @@ export class Checkers {
     this.stability = new StabilityChecker(report, this.logs);
     this.timing = new TimingChecker(report, () => conditions.now());
     this.triggers = new TriggerChecker(report, this.logs, () => conditions.now(), confirmations);
-    this.merges = new MergeChecker(report);
+    this.merges = new MergeChecker(report, knowledge, ledger);
     this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);
     this.#all = [

@@ -8,25 +8,27 @@
 import { cancelledFor, findRun, moduleName } from '../../src/core/cell/state/accessors.ts';
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { countOf, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
+import type { CellId, RunId } from '../../src/core/lib/ids.ts';
+import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import { continues } from './observed.ts';
-import type { Position } from './merge/knowledge.ts';
+import type { Knowledge, Position } from './merge/knowledge.ts';
 import { isRejected, waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 
-interface Successes {
-  readonly runId: string;
+interface Success extends Position {
+  readonly runId: RunId;
   readonly requestKey: string;
-  hasSucceeded: boolean;
-  /**
-   * The modules that succeeded, by name. The value is the length of the module's `foreach` list, or
-   * undefined if it has none.
-   */
-  readonly modules: Map<string, number | undefined>;
+  /** The name of the module, or undefined for the success of the whole run. */
+  readonly name?: string;
+  /** The length of the module's `foreach` list, if it has one. */
+  readonly items?: number | undefined;
 }
 
 export class MergeChecker implements Checker {
   readonly #report: Report;
-  readonly #runs = new Map<string, Successes>();
+  readonly #knowledge: Knowledge;
+  readonly #ledger: Ledger;
+  #successes: Success[] = [];
   /**
    * Modules that had to run again because their files were lost, as request key and module name.
    */
@@ -34,7 +36,9 @@ export class MergeChecker implements Checker {
   /** The entry that accepted each run which a client has submitted. */
   readonly #accepted = new Map<string, Position>();
 
-  constructor(report: Report) {
+  constructor(report: Report, knowledge: Knowledge, ledger: Ledger) {
+    this.#knowledge = knowledge;
+    this.#ledger = ledger;
     this.#report = report;
   }
 
@@ -43,17 +47,23 @@ export class MergeChecker implements Checker {
     if (!first || state === undefined) return;
     const claimed = new Set<RunRecord>();
     for (const event of events) {
+      if (event.type === 'runRetired') this.#removed(cell, event.runId);
       const run = 'run' in event ? state.runs.get(event.run) : undefined;
       if (run === undefined) continue;
       if (event.type === 'runSubmitted' && command?.type !== 'adopt' && run.runId.endsWith(cell))
         this.#accepted.set(run.runId, { cell, index: entry.index });
-      if (event.type === 'runFinal' && run.phase === 'succeeded') this.#of(run).hasSucceeded = true;
+      const success = { cell, index: entry.index, runId: run.runId, requestKey: run.requestKey };
+      if (event.type === 'runFinal' && run.phase === 'succeeded') this.#successes.push(success);
       const module = event.type === 'module' ? run.modules[event.module] : undefined;
       if (event.type !== 'module' || module === undefined) continue;
       const name = moduleName(module);
       if (command?.type === 'invalidate') this.#remade.add(`${run.requestKey} ${name}`);
       if (event.phase === 'succeeded' && waitOf(module) === undefined)
-        this.#of(run).modules.set(name, run.expansions.get(module.template)?.count);
+        this.#successes.push({
+          ...success,
+          name,
+          items: run.expansions.get(module.template)?.count,
+        });
       if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
     }
     if (
@@ -64,16 +74,12 @@ export class MergeChecker implements Checker {
     for (const run of claimed) if (cancelledFor(run) === undefined) this.#claimed(state, run);
   }
 
-  #of({ runId, requestKey }: RunRecord): Successes {
-    const key = `${requestKey} ${runId}`;
-    const known = this.#runs.get(key) ?? {
-      runId,
-      requestKey,
-      hasSucceeded: false,
-      modules: new Map(),
-    };
-    this.#runs.set(key, known);
-    return known;
+  /** A removed record takes its successes with it. Those that only another copy has still count. */
+  #removed(cell: CellId, runId: RunId): void {
+    const id = this.#ledger.canonicalId(runId);
+    this.#successes = this.#successes.filter(
+      (one) => this.#ledger.canonicalId(one.runId) !== id || !this.#knowledge.knows(cell, one),
+    );
   }
 
   #claimed(state: CellState, run: RunRecord): void {
@@ -115,14 +121,20 @@ export class MergeChecker implements Checker {
 
   /** @param state The state of the final merged cell after all runs have ended. */
   finish(state: CellState): void {
-    for (const { runId, requestKey, hasSucceeded, modules } of this.#runs.values()) {
+    for (const all of Map.groupBy(
+      this.#successes,
+      (one) => `${one.requestKey} ${one.runId}`,
+    ).values()) {
+      const { runId, requestKey } = all[0]!;
+      const hasSucceeded = all.some(({ name }) => name === undefined);
       const run = findRun(state, runId);
       if (run?.requestKey !== requestKey) continue;
       // A rejection outranks an approval, and an answer to other inputs is not imported.
       if (hasSucceeded && run.phase !== 'succeeded' && !waitsOf(run).some(isRejected))
         this.#report('S48', `run ${runId} had succeeded but is now ${run.phase}`);
       const byName = new Map(run.modules.map((module) => [moduleName(module), module]));
-      for (const [name, items] of modules) {
+      for (const [name, items] of new Map(all.map((one) => [one.name, one.items]))) {
+        if (name === undefined) continue;
         const template = byName.get(name.replace(/\[\d+\]$/, ''))!;
         const { phase = 'missing', staleFence = 0 } = byName.get(name) ?? {};
         // If the `foreach` list now has a different length, its items cannot be matched with the
