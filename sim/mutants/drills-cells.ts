@@ -20,6 +20,7 @@ import { workerLosesPower } from '../scenarios/worker-loses-power.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
 import { workerAtMinority } from '../scenarios/worker-at-minority.ts';
 import { minorityWaits } from '../scenarios/minority-waits.ts';
+import { levelMissed } from '../scenarios/level-missed.ts';
 import { damagedLeftBehind } from '../scenarios/damaged-left-behind.ts';
 import { damageHidesVote } from '../scenarios/damage-hides-vote.ts';
 import { abandonedRequests } from '../scenarios/abandoned-requests.ts';
@@ -98,6 +99,7 @@ export const cellDrills = {
   minorityWaits,
   workerAtMinority,
   abandonedRequests,
+  levelMissed,
   damagedLeftBehind,
   damageHidesVote,
   workGoesAlong,

@@ -172,6 +172,7 @@ export const hunts: readonly Hunt[] = [
     drill: 'abandonedRequests',
     seed: '1',
   },
+  { mutant: 'old-log-ignores-successor', invariants: ['L4'], drill: 'levelMissed', seed: '1' },
   { mutant: 'damaged-log-has-no-heir', invariants: ['L4'], drill: 'damagedLeftBehind', seed: '1' },
   { mutant: 'new-key-trusted', invariants: ['S1'], drill: 'replacedKey', seed: '1' },
   { mutant: 'stranger-confirms-key', invariants: ['S1'], drill: 'replacedKey', seed: '1' },

@@ -14,6 +14,7 @@ import { cellsMeet } from './cells-meet.ts';
 import { minorityWorks } from './minority-works.ts';
 import { workerAtMinority } from './worker-at-minority.ts';
 import { minorityWaits } from './minority-waits.ts';
+import { levelMissed } from './level-missed.ts';
 import { damagedLeftBehind } from './damaged-left-behind.ts';
 import { abandonedRequests } from './abandoned-requests.ts';
 import { twoApart } from './two-apart.ts';
@@ -213,6 +214,7 @@ export const scenarios: readonly Scenario[] = [
   minorityWaits,
   workerAtMinority,
   abandonedRequests,
+  levelMissed,
   damagedLeftBehind,
   damageHidesVote,
   lostIdentity,

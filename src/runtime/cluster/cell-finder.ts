@@ -526,7 +526,12 @@ export class CellFinder {
         .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#isThere(voter));
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
-    return lacksMajority && replica.levelInLog >= MERGE_LEVEL;
+    // A successor shows that the others can merge, even if this log ends before the level rose.
+    const isReplaced =
+      this.#context.level >= MERGE_LEVEL &&
+      discovery.successorOf(replica.cell) !== undefined &&
+      !mutant(this.#context.init, 'old-log-ignores-successor');
+    return lacksMajority && (isReplaced || replica.levelInLog >= MERGE_LEVEL);
   }
 
   /** Returns how long this node has been running without contact with a leader. */
