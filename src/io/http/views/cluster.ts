@@ -205,14 +205,10 @@ export const statusSchema = z
         away: z.array(z.string()).readonly().exactOptional().meta({
           description: 'Names of the unreachable roaming nodes; absent if there are none',
         }),
-        rejecting: z
-          .array(z.string())
-          .readonly()
-          .exactOptional()
-          .meta({
-            description:
-              'Names of the offline nodes whose address responds but rejects the handshake, most likely because the cluster keys differ',
-          }),
+        rejecting: z.array(z.string()).readonly().exactOptional().meta({
+          description:
+            'Names of the offline nodes whose address responds but rejects the handshake, most likely because the cluster keys differ',
+        }),
         leftOut: z.array(z.string()).readonly().exactOptional().meta({
           description: 'Names of the unreachable nodes that a key rotation left out',
         }),
@@ -318,12 +314,9 @@ export const statusSchema = z
         singleCopyBytes: count,
         offlineFiles: count.meta({ description: 'Files that only offline nodes have' }),
         offlineBytes: count,
-        awayFiles: count
-          .exactOptional()
-          .meta({
-            description:
-              'Files that only absent roaming nodes have. They are not in `offlineFiles`',
-          }),
+        awayFiles: count.exactOptional().meta({
+          description: 'Files that only absent roaming nodes have. They are not in `offlineFiles`',
+        }),
         checking: z.boolean().meta({
           description:
             'The leader is still counting after a change of nodes; the numbers may be too low',
