@@ -35,7 +35,7 @@ test('each kind of wait compiles without a default timeout, and survives printin
   const printed = await loadPipeline({ text: JSON.stringify(pipelineToJson(pipeline)) });
   assert.deepEqual((await compileRun(printed)).modules, spec.modules);
   const modules = Array.from({ length: 257 }, (_, at) => ({ ...spec.modules[0]!, name: `m${at}` }));
-  assert.equal(specProblem({ ...spec, modules })?.code, 'LIMIT_EXCEEDED');
+  assert.equal(specProblem({ ...spec, modules })?.code, 'PIPELINE_INVALID');
 });
 
 test('invalid waits are refused', async () => {
