@@ -4,7 +4,7 @@
  */
 import { MERGE_FACTS_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { SUCCESS } from '../../src/core/cell/state/conditions.ts';
-import { moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
+import { isRejected, moduleName, specOf } from '../../src/core/cell/state/accessors.ts';
 import {
   isFinal,
   isRunFinal,
@@ -21,7 +21,6 @@ import type {
   RunSpec,
 } from '../../src/core/cell/spec/types.ts';
 import type { CellId, Fence, NodeId, RunNumber, SessionId } from '../../src/core/lib/ids.ts';
-import { isRejected } from '../../src/core/cell/waits/status.ts';
 import { WORKER_SESSION } from '../../src/core/lib/worker-ids.ts';
 import {
   itemsOfList,

@@ -5,8 +5,7 @@
  */
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../src/core/cell/state/conditions.ts';
 import type { CellEvent, Condition, ModulePhase, RunSpec } from '../../src/core/cell/spec/types.ts';
-import { cancelledFor } from '../../src/core/cell/state/accessors.ts';
-import { isRejected } from '../../src/core/cell/waits/status.ts';
+import { cancelledFor, isRejected } from '../../src/core/cell/state/accessors.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';

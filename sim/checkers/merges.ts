@@ -5,7 +5,12 @@
  *   not continue after a newer run of the group has made progress.
  * - S50: a run does not continue once its duplicate has succeeded.
  */
-import { cancelledFor, findRun, moduleName } from '../../src/core/cell/state/accessors.ts';
+import {
+  cancelledFor,
+  findRun,
+  isRejected,
+  moduleName,
+} from '../../src/core/cell/state/accessors.ts';
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { countOf, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
 import type { CellId, RunId } from '../../src/core/lib/ids.ts';
@@ -13,7 +18,7 @@ import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 import { continues } from './observed.ts';
 import type { Knowledge, Position } from './merge/knowledge.ts';
-import { isRejected, waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
+import { waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 
 interface Success extends Position {
   readonly runId: RunId;

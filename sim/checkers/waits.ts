@@ -8,7 +8,7 @@
  * - S79: no module starts behind an approval whose inputs have been rebuilt since.
  */
 import type { CellEvent, Command } from '../../src/core/cell/spec/types.ts';
-import { specOf } from '../../src/core/cell/state/accessors.ts';
+import { isRejected, specOf } from '../../src/core/cell/state/accessors.ts';
 import { producersOf } from '../../src/core/cell/state/foreach.ts';
 import {
   isFinal,
@@ -16,7 +16,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../src/core/cell/state/state.ts';
-import { ancestorsOf, isRejected, waitsOf } from '../../src/core/cell/waits/status.ts';
+import { ancestorsOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
 

@@ -2,10 +2,10 @@
  * During a partition of two nodes, one person approves on the standby and another rejects on the
  * old leader. Only the old leader may take an answer, and its rejection survives the merge.
  */
-import { isRejected } from '../../src/core/cell/waits/status.ts';
 import { merge, pairOf, partition, TWO_NODES } from './apart.ts';
 import { answer, gatedRelease } from './long-approval.ts';
 import type { Scenario } from './scenario.ts';
+import { isRejected } from '../../src/core/cell/state/accessors.ts';
 
 export const rejectedApart: Scenario = {
   name: 'rejected-apart',

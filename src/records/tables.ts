@@ -236,7 +236,7 @@ export const tables = {
     value: struct({
       /** The failed run. */
       runId: text(NAME_LENGTH_MAX),
-      /** How far its effectful modules were known to have got (`core/cell/merge/reruns.ts`). */
+      /** How far its effectful modules were known to have got (`core/cell/rules/requests/reruns.ts`). */
       effects: whole(0, Number.MAX_SAFE_INTEGER),
       rerunId: text(NAME_LENGTH_MAX),
       rerunKey: text(NAME_LENGTH_MAX),

@@ -4,10 +4,10 @@
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
-import { isRejected } from '../../../src/core/cell/waits/status.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
 import { positionOf, type Knowledge, type Position } from './knowledge.ts';
+import { isRejected } from '../../../src/core/cell/state/accessors.ts';
 
 interface Cancel extends Position {
   readonly runId: string;

@@ -9,11 +9,11 @@ import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
 import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage.ts';
-import { raiseLevel } from './rules/migration.ts';
+import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/diverged-cells.ts';
 import { MERGE_FACTS_LEVEL } from './spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
-import { settleHeld } from './merge/duplicates.ts';
+import { settleHeld } from './rules/requests/duplicates.ts';
 
 export interface Succession {
   readonly cellId: CellId;

@@ -6,7 +6,7 @@ import { specOf } from '../cell/state/accessors.ts';
 import { isNeverRebuilt, presentHolders } from '../cell/state/copies.ts';
 import { filesOf } from '../cell/spec/files.ts';
 import { listedFile, producersOf } from '../cell/state/foreach.ts';
-import { readyAt } from '../cell/state/execution-history.ts';
+import { readyAt } from '../cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import { LOST_INPUTS_WAIT_MS } from './limits.ts';
 

@@ -4,7 +4,7 @@
  * graph in slices. Other callers use `runToCompletion`.
  */
 import { specOf } from '../cell/state/accessors.ts';
-import { learnedDurationMs } from '../cell/state/duration-history.ts';
+import { learnedDurationMs } from '../cell/state/history/duration-history.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { ModuleSpec, RunSpec } from '../cell/spec/types.ts';
 import { runToCompletion, type Slice } from '../lib/slice.ts';

@@ -3,7 +3,10 @@
  * only names, times and codes. Parameters, items, outputs and messages may contain secrets.
  */
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
-import { executionsOf, type ExecutionTimes } from '../../core/cell/state/execution-history.ts';
+import {
+  executionsOf,
+  type ExecutionTimes,
+} from '../../core/cell/state/history/execution-history.ts';
 import type { ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { executionSpanId, moduleSpanId, runSpanId, traceIdOf } from './ids.ts';

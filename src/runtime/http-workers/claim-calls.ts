@@ -9,7 +9,7 @@ import type {
 } from '../../core/cell/spec/types.ts';
 import { findRun, moduleName, openNeeds, specOf } from '../../core/cell/state/accessors.ts';
 import { copiesWanted } from '../../core/cell/state/copies.ts';
-import { executionsOf } from '../../core/cell/state/execution-history.ts';
+import { executionsOf } from '../../core/cell/state/history/execution-history.ts';
 import { lastCharacters } from '../../core/cell/state/execution-log.ts';
 import { listedOutputs } from '../../core/cell/state/foreach.ts';
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';

@@ -1,7 +1,7 @@
 /** Recognises a result that a worker sends again, and describes claims that have ended. */
 import { shownError, shownNote } from '../../core/cell/spec/sentences.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
-import { executionsOf } from '../../core/cell/state/execution-history.ts';
+import { executionsOf } from '../../core/cell/state/history/execution-history.ts';
 import { isFinal, type ModuleRecord } from '../../core/cell/state/state.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Fence } from '../../core/lib/ids.ts';

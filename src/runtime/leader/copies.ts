@@ -17,7 +17,7 @@ import {
 } from '../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { producersOf } from '../../core/cell/state/foreach.ts';
-import { learnedDurationMs } from '../../core/cell/state/duration-history.ts';
+import { learnedDurationMs } from '../../core/cell/state/history/duration-history.ts';
 import { UNABLE_MAX } from '../../core/cell/spec/limits.ts';
 import { invalidateProblem } from '../../core/cell/rules/invalidate.ts';
 import {

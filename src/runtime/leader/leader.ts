@@ -41,7 +41,7 @@ import { nextTime } from '../../core/schedule/cron.ts';
 import { WaitKeeper } from '../waits/wait-keeper.ts';
 import { WorkerDesk } from '../http-workers/desk.ts';
 import { Scaler } from '../elastic/scaler.ts';
-import { orderWarning } from '../../core/cell/merge/group-order.ts';
+import { orderWarning } from '../../core/cell/rules/requests/group-order.ts';
 import type { PackAccess } from '../packs/pack-store.ts';
 import { Packer } from '../packs/packer.ts';
 import { Unpacker } from '../packs/unpacker.ts';

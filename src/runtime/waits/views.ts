@@ -1,12 +1,11 @@
 /** Builds the API's views of waits and of their answers. */
 import type { Json } from '../../core/cell/spec/types.ts';
-import { findRun, moduleName } from '../../core/cell/state/accessors.ts';
+import { findRun, isRejected, moduleName } from '../../core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import { addressedBy, isAnswered } from '../../core/cell/answers/answers.ts';
 import {
   isApproval,
   isOpen,
-  isRejected,
   openWaitsOf,
   timesOutAt,
   waitOf,

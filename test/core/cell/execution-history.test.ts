@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { PAST_EXECUTIONS_MAX } from '../../../src/core/cell/spec/limits.ts';
-import { countingTimes, executionsOf } from '../../../src/core/cell/state/execution-history.ts';
+import {
+  countingTimes,
+  executionsOf,
+} from '../../../src/core/cell/state/history/execution-history.ts';
 import { fromSections, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';

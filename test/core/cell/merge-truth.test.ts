@@ -1,13 +1,13 @@
 /** Goal: after a merge, the record of a run tells what happened on both sides. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { orderWarning } from '../../../src/core/cell/merge/group-order.ts';
+import { orderWarning } from '../../../src/core/cell/rules/requests/group-order.ts';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { ALL_STATUSES_MASK, SUMMARY_VALUES_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
-import { executionsOf } from '../../../src/core/cell/state/execution-history.ts';
+import { executionsOf } from '../../../src/core/cell/state/history/execution-history.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import { shownNote, warningIn } from '../../../src/core/cell/spec/sentences.ts';

@@ -8,7 +8,7 @@ import { apply } from '../../../src/core/cell/cell.ts';
 import { idempotencyKeyOf } from '../../../src/core/cell/state/idempotency.ts';
 import { moduleTitle } from '../../../src/core/cell/state/item-names.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { isOlder } from '../../../src/core/cell/merge/group-order.ts';
+import { isOlder } from '../../../src/core/cell/rules/requests/group-order.ts';
 import { stateHash, toSections } from '../../../src/core/cell/snapshot/snapshot.ts';
 import {
   countOf,

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { findRun, runsNewestFirst } from '../../../src/core/cell/state/accessors.ts';
 import { apply } from '../../../src/core/cell/cell.ts';
 import { retirable } from '../../../src/core/cell/rules/retention.ts';
-import { learnedDurationMs } from '../../../src/core/cell/state/duration-history.ts';
+import { learnedDurationMs } from '../../../src/core/cell/state/history/duration-history.ts';
 import * as limits from '../../../src/core/cell/spec/limits.ts';
 import { createCell } from '../../../src/core/cell/state/state.ts';
 import type { Command, ModuleSpec, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';

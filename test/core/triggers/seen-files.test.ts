@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { isOlder } from '../../../src/core/cell/merge/group-order.ts';
+import { isOlder } from '../../../src/core/cell/rules/requests/group-order.ts';
 import { stateHash } from '../../../src/core/cell/snapshot/snapshot.ts';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';

@@ -8,14 +8,13 @@ import { sentence, shownNote } from '../spec/sentences.ts';
 import type { CellEvent, Command, Outcome } from '../spec/types.ts';
 import { ownFailure } from '../rules/outcome.ts';
 import { valuesBytes } from '../rules/summary.ts';
-import { moduleName } from '../state/accessors.ts';
+import { isRejected, moduleName } from '../state/accessors.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { endWait, endWithEvent, openWait, setWaitOutcome, success } from './advance.ts';
 import { isoTime } from '../waits/iso-time.ts';
 import {
   isApproval,
   isOpen,
-  isRejected,
   mayDecide,
   mayOpen,
   timesOutAt,

@@ -1,8 +1,6 @@
 /** Corrects the timestamps of an imported run for the clock difference between two cells. */
 import type { ModuleRecord, RunRecord, Writable } from '../state/state.ts';
-
-/** Smaller offsets are transfer delay or normal clock skew, and are not corrected. */
-export const CLOCKS_DIFFER_MS = 60_000;
+import { CLOCKS_DIFFER_MS } from '../spec/limits.ts';
 
 /**
  * Shifts the timestamps of an imported run to this cell's clock, and clears its retry delays.

@@ -7,7 +7,7 @@ import { isValidSuccess, keepHistory } from '../rules/foreign-results.ts';
 import { PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
-import { executionsOf } from '../state/execution-history.ts';
+import { executionsOf } from '../state/history/execution-history.ts';
 import { dropClaim, editModule, keepExecution, keepPast, setOutcome } from '../state/mutate.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../state/state.ts';
 import { areOfOneCell } from './fences.ts';

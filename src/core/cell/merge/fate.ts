@@ -5,7 +5,7 @@
 import { mutant } from '../../lib/mutants.ts';
 import { isMixed } from '../images/pins.ts';
 import { fullSpecOf } from '../rules/reopen.ts';
-import { cancelledFor, specOf } from '../state/accessors.ts';
+import { cancelledFor, isRejected, specOf } from '../state/accessors.ts';
 import { isValidSuccess } from '../rules/foreign-results.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
@@ -19,7 +19,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import { ancestorsOfAll, isRejected, waitsOf } from '../waits/status.ts';
+import { ancestorsOfAll, waitsOf } from '../waits/status.ts';
 import { outlives } from './executions.ts';
 import { counterpart, hasBegun, isInProgress, sameResults } from './pairs.ts';
 

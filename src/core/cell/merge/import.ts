@@ -50,11 +50,11 @@ import {
   pauseUnknownToSource,
   removeObsolete,
 } from './removals.ts';
-import { pauseReruns } from './reruns.ts';
+import { pauseReruns } from '../rules/requests/reruns.ts';
 import { importRun, mergeRun } from './runs.ts';
 import { importsFrom, trackSource } from './source-cell.ts';
 import { fateOf } from './fate.ts';
-import { settleRequests } from './duplicates.ts';
+import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 
 type ImportCommand = Extract<Command, { type: 'adopt' }>;

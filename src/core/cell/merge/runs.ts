@@ -13,7 +13,7 @@ import { insertRun } from '../snapshot/restore.ts';
 import { REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
-import { cancelledFor, moduleName } from '../state/accessors.ts';
+import { cancelledFor, isRejected, moduleName } from '../state/accessors.ts';
 import { isFault } from '../state/conditions.ts';
 import { lastTurn } from '../state/groups.ts';
 import type { Origin } from '../state/lineage-state.ts';
@@ -23,15 +23,15 @@ import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { awaitsCancelledRun } from '../state/requests/facts.ts';
 import { keepSource } from '../state/stored-specs.ts';
-import { isRejected, waitsOf } from '../waits/status.ts';
-import { settleRequest } from './duplicates.ts';
+import { waitsOf } from '../waits/status.ts';
+import { settleRequest } from '../rules/requests/duplicates.ts';
 import { isComplete, type Fate } from './fate.ts';
 import { raiseFences } from './fences.ts';
-import { cancelOvertaken, placeInGroup } from './group-order.ts';
+import { cancelOvertaken, placeInGroup } from '../rules/requests/group-order.ts';
 import { mergePins } from './images.ts';
 import { counterpart } from './pairs.ts';
 import { keepReplacements } from './replaced-results.ts';
-import { stopIfRerun } from './reruns.ts';
+import { stopIfRerun } from '../rules/requests/reruns.ts';
 import { failIfValuesDropped, keepResults, takeResults } from './shared-run.ts';
 
 /** Adds a run that this cell does not have. */

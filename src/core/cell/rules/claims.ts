@@ -15,7 +15,7 @@ import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { dropClaim, editModule, editRun, keepPast, setClaim } from '../state/mutate.ts';
 import { nodeProblem } from '../state/node-capacity.ts';
 import { ownFailure } from './outcome.ts';
-import { keepsTimes, readyAt } from '../state/execution-history.ts';
+import { keepsTimes, readyAt } from '../state/history/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import { byPosition } from './cache.ts';

@@ -18,7 +18,7 @@ import {
   setOutcome,
   setPhase,
 } from '../state/mutate.ts';
-import { executionsOf, pastIncluding } from '../state/execution-history.ts';
+import { executionsOf, pastIncluding } from '../state/history/execution-history.ts';
 import {
   isFinal,
   phaseOrdinal,

@@ -4,7 +4,7 @@ import { ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { CellEvent, RunSpec } from '../spec/types.ts';
-import { liveFences, specOf } from '../state/accessors.ts';
+import { isRejected, liveFences, specOf } from '../state/accessors.ts';
 import { countUnmet, FAILURE, isFault, statusOfEnded } from '../state/conditions.ts';
 import { storedLength } from '../state/execution-log.ts';
 import { appendItems, expansionOf, producersOf } from '../state/foreach.ts';
@@ -16,7 +16,6 @@ import { newRun } from '../state/run-record.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
-import { isRejected } from '../waits/status.ts';
 import { forgetResult } from './cache.ts';
 import { expandFirst, moduleEvent, resumeItems } from './finish.ts';
 import {

@@ -21,7 +21,7 @@ import { keepHolders, lacksCopies } from '../state/copies.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
-import { learnDuration } from '../state/duration-history.ts';
+import { learnDuration } from '../state/history/duration-history.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { clip, dropClaim, editModule, keepPast, setOutcome } from '../state/mutate.ts';
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';

@@ -10,7 +10,6 @@ import {
 import { producedBlobRefs } from '../state/blob-refs.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { forgetOrigin, originsOf } from '../state/lineage.ts';
-import { rememberIfDuplicate } from '../merge/released/duplicate-runs.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
@@ -18,9 +17,9 @@ import { endsDuplicates, unindexRun } from '../state/requests/duplicates.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { addTombstones, type Tombstone } from '../state/tombstones.ts';
-import { specOf } from '../state/accessors.ts';
+import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
-import { isRejected } from '../waits/status.ts';
+import { rememberIfDuplicate } from '../state/requests/legacy-markers.ts';
 
 /**
  * Returns the finished runs that exceed the retention limits on count, age, modules or bytes,

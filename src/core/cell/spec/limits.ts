@@ -188,3 +188,6 @@ export const SHORT_LIVED_MS = 10 * 60_000;
 export const LOG_INDEX_INLINE_LENGTH_MAX = 1024;
 /** The largest log index that is read. Its writer stays far below this. */
 export const LOG_INDEX_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Smaller offsets are transfer delay or normal clock skew, and are not corrected. */
+export const CLOCKS_DIFFER_MS = 60_000;

@@ -128,3 +128,7 @@ export function sessionById(state: CellState, id: SessionId): SessionRecord | un
 export function isForWorkers({ requirement }: ModuleRecord): boolean {
   return requirement.workerType !== '';
 }
+
+export function isRejected({ phase, outcome }: ModuleRecord): boolean {
+  return phase === 'failed' && outcome?.error?.code === 'MODULE_REJECTED';
+}

@@ -13,7 +13,7 @@ import {
   SUMMARY_TAILS_LENGTH_MAX,
   TAILS_PER_RUN_LENGTH_MAX,
 } from '../spec/limits.ts';
-import { keepsTimes, historyWith } from './execution-history.ts';
+import { keepsTimes, historyWith } from './history/execution-history.ts';
 import { lowerMemory } from './raised-memory.ts';
 import { releasePermits, takePermits } from './permits.ts';
 import {

@@ -5,15 +5,23 @@
  */
 import type { TableName } from '../../../records/tables.ts';
 import { Hasher } from '../../lib/hash.ts';
-import type { CellState } from '../state/state.ts';
+import type { LogIndex } from '../../lib/ids.ts';
+import type { Tables } from './snapshot.ts';
 import type { Version } from './table.ts';
 import { decodeValue, encodeValue, type ValueOf } from './values.ts';
+
+/** The part of a cell's state that holds its tables. */
+interface TableState {
+  readonly tables: Tables;
+  readonly appliedIndex: LogIndex;
+  sharedRevision: LogIndex;
+}
 
 const decoded = new WeakMap<Version, unknown>();
 
 /** Returns the values of a row. There are several only during a merge. */
 export function copiesAt<Name extends TableName>(
-  { tables }: CellState,
+  { tables }: TableState,
   table: Name,
   key: string,
 ): ValueOf<Name>[] {
@@ -24,7 +32,7 @@ export function copiesAt<Name extends TableName>(
 }
 
 export function storeCombined<Name extends TableName>(
-  state: CellState,
+  state: TableState,
   table: Name,
   key: string,
   combined: ValueOf<Name>,

@@ -47,10 +47,6 @@ export function isApproval(module: ModuleRecord): boolean {
   return waitOf(module)?.kind === 'approval';
 }
 
-export function isRejected({ phase, outcome }: ModuleRecord): boolean {
-  return phase === 'failed' && outcome?.error?.code === 'MODULE_REJECTED';
-}
-
 /** Returns the positions of a module's direct and indirect dependencies. */
 export function ancestorsOf(module: ModuleRecord): ReadonlySet<number> {
   return ancestorsOfAll([module]);

@@ -16,7 +16,7 @@ import type { Fence } from '../../lib/ids.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { expectedDurationsOf, knownDurationMs, remainingPaths } from '../durations.ts';
 import { isForWorkers } from '../../cell/state/accessors.ts';
-import { readyAt } from '../../cell/state/execution-history.ts';
+import { readyAt } from '../../cell/state/history/execution-history.ts';
 import { openWaitsOf } from '../../cell/waits/status.ts';
 
 /**

@@ -3,7 +3,10 @@
  * are aggregated into busy time.
  */
 import { moduleName } from '../../../core/cell/state/accessors.ts';
-import { executionsOf, type ExecutionTimes } from '../../../core/cell/state/execution-history.ts';
+import {
+  executionsOf,
+  type ExecutionTimes,
+} from '../../../core/cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';

@@ -4,7 +4,7 @@ import {
   executionsOf,
   memoryTaken,
   type ExecutionTimes,
-} from '../../../core/cell/state/execution-history.ts';
+} from '../../../core/cell/state/history/execution-history.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { Fence } from '../../../core/lib/ids.ts';
 import type { SessionStatus } from '../../../core/plan/explain/nodes.ts';

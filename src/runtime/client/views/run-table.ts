@@ -8,7 +8,7 @@ import {
   countingTimes,
   executionsOf,
   readyAt,
-} from '../../../core/cell/state/execution-history.ts';
+} from '../../../core/cell/state/history/execution-history.ts';
 import { itemName } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';

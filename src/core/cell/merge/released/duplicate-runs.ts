@@ -1,59 +1,10 @@
-/**
- * Tracks duplicate runs. Both sides of a partition may create a run for the same request, but after
- * the merge the request key points to only one of them. A merge uses request keys to detect that a
- * removed run has ended (`import.ts`). A removed duplicate therefore leaves a marker among the
- * request keys.
- */
+/** Tells which of two duplicate runs was cancelled in favour of the other. */
 import { cancelledFor, findRun } from '../../state/accessors.ts';
 import { originsOf, isSameOrigin } from '../../state/lineage.ts';
-import type { Origin } from '../../state/lineage-state.ts';
-import { forgetKeys, requestEntry, type ForeignRequest } from '../../state/requests.ts';
 import type { CellState, RunRecord } from '../../state/state.ts';
 import { TABLES_LEVEL } from '../../spec/level.ts';
 import { beginsAs, valuesIn } from '../../spec/sentences.ts';
-
-const DUPLICATES_LEVEL = 4;
-
-type Duplicate = Omit<ForeignRequest, 'isKept'>;
-
-export function duplicateKey(requestKey: string, { cell, number }: Origin): string {
-  return `\0${cell} ${number} ${requestKey}`;
-}
-
-export function isDuplicateKey({ level }: CellState, key: string): boolean {
-  return level >= DUPLICATES_LEVEL && key.startsWith('\0');
-}
-
-/**
- * If a run is a duplicate, adds markers for it to the request keys, so that later merges detect
- * that it has ended. Call this before the run is removed, while its origins are still known.
- */
-export function rememberIfDuplicate(state: CellState, { number, requestKey }: RunRecord): void {
-  const request = state.requests.get(requestKey);
-  if (state.level < DUPLICATES_LEVEL || request === undefined || request.run === number) return;
-  const named = (home: Origin): Duplicate => ({
-    ...home,
-    key: duplicateKey(requestKey, home),
-    at: state.now,
-  });
-  rememberDuplicates(state, originsOf(state, number).map(named));
-}
-
-export function rememberDuplicates(state: CellState, twins: readonly Duplicate[]): void {
-  for (const { key, cell, number, at } of twins)
-    if (!state.requests.has(key))
-      state.requests.set(key, requestEntry(state, { key, run: 0, at, home: { cell, number } }));
-  forgetKeys(state);
-}
-
-export function isForgottenDuplicate(
-  state: CellState,
-  homes: readonly Origin[],
-  requestKey: string,
-): boolean {
-  if (state.level < DUPLICATES_LEVEL) return false;
-  return homes.some((home) => state.requests.has(duplicateKey(requestKey, home)));
-}
+import { DUPLICATES_LEVEL, duplicateKey } from '../../state/requests/legacy-markers.ts';
 
 /**
  * Whether a run was cancelled in favour of its duplicate. The cancelled run must never cause the

@@ -2,14 +2,8 @@
  * The parts of an import that only a target or a source of a released level needs. Logs of released
  * versions must replay to the same state, so these rules never change.
  */
-import {
-  duplicateKey,
-  isDuplicateKey,
-  isForgottenDuplicate,
-  isPreferred,
-  rememberDuplicates,
-} from './duplicate-runs.ts';
-import { migratedTables, migrateRun } from '../../rules/migration.ts';
+import { isPreferred } from './duplicate-runs.ts';
+import { migratedTables, migrateRun } from '../migration.ts';
 import { queuePause } from '../../rules/pause.ts';
 import { mergeTables } from '../../rules/table-rows.ts';
 import { TABLES_LEVEL } from '../../spec/level.ts';
@@ -31,6 +25,12 @@ import { partedAt, type MergeHeader, type Sender } from '../chunks.ts';
 import { freeOrigins, knownAs, withOrigins } from '../origins.ts';
 import { endNow, importLegacyRun, mergeLegacyRun } from './legacy-runs.ts';
 import { importLevel5Run, mergeLevel5Run } from './runs.ts';
+import {
+  duplicateKey,
+  isDuplicateKey,
+  isForgottenDuplicate,
+  rememberDuplicates,
+} from '../../state/requests/legacy-markers.ts';
 
 /**
  * Imports the drained nodes and the queue pause from a merge header. A cell below `TABLES_LEVEL`

@@ -3,7 +3,7 @@ import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { wasRunning } from '../../rules/carried-claims.ts';
 import { endModule, failRun } from '../../rules/finish.ts';
-import { childrenOf, moduleName } from '../../state/accessors.ts';
+import { childrenOf, isRejected, moduleName } from '../../state/accessors.ts';
 import { producersOf } from '../../state/foreach.ts';
 import { editModule } from '../../state/mutate.ts';
 import {
@@ -14,7 +14,7 @@ import {
   type RunRecord,
 } from '../../state/state.ts';
 import { setWaitOutcome } from '../../answers/advance.ts';
-import { ancestorsOf, isApproval, isRejected, waitsOf } from '../../waits/status.ts';
+import { ancestorsOf, isApproval, waitsOf } from '../../waits/status.ts';
 
 export interface WaitMerge {
   /** Whether the module at a position has the same result in both cells. */

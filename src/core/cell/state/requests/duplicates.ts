@@ -5,8 +5,7 @@
 import { mutant } from '../../../lib/mutants.ts';
 import { MERGE_FACTS_LEVEL } from '../../spec/level.ts';
 import { runIdOf } from '../../spec/run-id.ts';
-import { isRejected } from '../../waits/status.ts';
-import { cancelledFor, hasEffects, moduleName, specOf } from '../accessors.ts';
+import { cancelledFor, hasEffects, isRejected, moduleName, specOf } from '../accessors.ts';
 import {
   isFinal,
   countOf,

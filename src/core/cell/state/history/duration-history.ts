@@ -2,8 +2,8 @@
  * Learns module durations for the planner, as an exponential moving average per pipeline and
  * module. Only successes count.
  */
-import { LEARNED_MODULES_MAX, LEARNED_PIPELINES_MAX, LEARNED_WEIGHT } from '../spec/limits.ts';
-import type { CellState } from './state.ts';
+import { LEARNED_MODULES_MAX, LEARNED_PIPELINES_MAX, LEARNED_WEIGHT } from '../../spec/limits.ts';
+import type { CellState } from '../state.ts';
 
 /**
  * Marks a pipeline as recently submitted, and evicts the least recent one if there are too many.

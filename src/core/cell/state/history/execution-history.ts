@@ -3,10 +3,10 @@
  * last claim, so earlier ones are moved to its history. Cells below level 2 keep no history, so
  * that older versions can read their snapshots.
  */
-import type { Fence } from '../../lib/ids.ts';
-import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
-import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from './state.ts';
-import type { Outcome, MemoryTaken } from '../spec/types.ts';
+import type { Fence } from '../../../lib/ids.ts';
+import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../../spec/limits.ts';
+import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from '../state.ts';
+import type { Outcome, MemoryTaken } from '../../spec/types.ts';
 
 const TIMES_LEVEL = 2;
 

@@ -2,17 +2,17 @@
  * A rerun or a resumed run takes the place of the failed run that it repeats, which another side of
  * a partition may still be running. The table `runReruns` says so even after either is removed.
  */
-import { mutant } from '../../lib/mutants.ts';
-import { cancelRun } from '../rules/finish.ts';
-import { applyPause } from '../rules/pause.ts';
-import { sentence } from '../spec/sentences.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { findRun, specOf } from '../state/accessors.ts';
-import { isWanted, runsOfKey } from '../state/requests/duplicates.ts';
-import { addFact, factsOf, rerunsOf } from '../state/requests/facts.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
-import { newRow } from '../tables/table.ts';
-import { encodeValue } from '../tables/values.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { cancelRun } from '../finish.ts';
+import { applyPause } from '../pause.ts';
+import { sentence } from '../../spec/sentences.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { findRun, specOf } from '../../state/accessors.ts';
+import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
+import { addFact, factsOf, rerunsOf } from '../../state/requests/facts.ts';
+import type { CellState, RunRecord } from '../../state/state.ts';
+import { newRow } from '../../tables/table.ts';
+import { encodeValue } from '../../tables/values.ts';
 
 /** Adds the row for a run that repeats a failed one, and stops the duplicates of that one. */
 export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[]): void {

@@ -2,14 +2,14 @@
  * Brings the runs of a request in line with what is known about it: users' cancels and pauses, and
  * the progress of duplicates. Doing so again changes nothing. See docs/internals/merges.md.
  */
-import { mutant } from '../../lib/mutants.ts';
-import { cancelRun } from '../rules/finish.ts';
-import { holdRun, releaseRun } from '../rules/hold.ts';
-import { applyPause } from '../rules/pause.ts';
-import { sentence } from '../spec/sentences.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { cancelledFor } from '../state/accessors.ts';
-import { answeredRun, rememberRunOf } from '../state/requests.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { cancelRun } from '../finish.ts';
+import { holdRun, releaseRun } from './hold.ts';
+import { applyPause } from '../pause.ts';
+import { sentence } from '../../spec/sentences.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { cancelledFor } from '../../state/accessors.ts';
+import { answeredRun, rememberRunOf } from '../../state/requests.ts';
 import {
   duplicatesOf,
   endsDuplicates,
@@ -17,15 +17,15 @@ import {
   holderOfRun,
   isWanted,
   runsOfKey,
-} from '../state/requests/duplicates.ts';
+} from '../../state/requests/duplicates.ts';
 import {
   FACT_TABLES,
   factsChanged,
   cancelOf,
   hasFacts,
   recordCancel,
-} from '../state/requests/facts.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
+} from '../../state/requests/facts.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { cancelOvertaken, placeInGroup } from './group-order.ts';
 import { stopIfRerun } from './reruns.ts';
 

@@ -1,13 +1,18 @@
-/** Holds a run while a duplicate of it is further (`merge/duplicates.ts`), and releases it again. */
-import { graceMsOf } from '../spec/policy.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { specOf } from '../state/accessors.ts';
-import { joinGroup, lastTurn, leaveGroup } from '../state/groups.ts';
-import { editModule, editRun, keepPast, setPhase } from '../state/mutate.ts';
-import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { announceQueued } from '../state/trigger-runs.ts';
-import { restPhase } from '../state/waves.ts';
-import { moduleEvent, stopClaims } from './finish.ts';
+/** Holds a run while a duplicate of it is further (`duplicates.ts`), and releases it again. */
+import { graceMsOf } from '../../spec/policy.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { specOf } from '../../state/accessors.ts';
+import { joinGroup, lastTurn, leaveGroup } from '../../state/groups.ts';
+import { editModule, editRun, keepPast, setPhase } from '../../state/mutate.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../state/state.ts';
+import { announceQueued } from '../../state/trigger-runs.ts';
+import { restPhase } from '../../state/waves.ts';
+import { moduleEvent, stopClaims } from '../finish.ts';
 
 /** Stops the executions of a run, and takes it out of its concurrency group. */
 export function holdRun(

@@ -4,21 +4,27 @@
  * An overtaken run is cancelled, because it would overwrite newer work. See
  * docs/internals/merges.md.
  */
-import { mutant } from '../../lib/mutants.ts';
-import { hasEffects, liveClaims } from '../state/accessors.ts';
-import { cancelRun } from '../rules/finish.ts';
-import { firstOf, groupKeyOf, sortGroup } from '../state/groups.ts';
-import { originOf, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
-import { editRun } from '../state/mutate.ts';
-import { countOf, isRunFinal, type CellState, type Group, type RunRecord } from '../state/state.ts';
-import type { CellEvent } from '../spec/types.ts';
-import { sentence } from '../spec/sentences.ts';
-import { CLOCKS_DIFFER_MS } from './clock-offset.ts';
-import { isWanted } from '../state/requests/duplicates.ts';
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
-import { hasExclusiveDivergedCell, yieldProblem } from '../state/remote-executions.ts';
-import { isHeldByRestore } from '../state/trigger-runs.ts';
-import { isSilent } from '../rules/diverged-cells.ts';
+import { mutant } from '../../../lib/mutants.ts';
+import { hasEffects, liveClaims } from '../../state/accessors.ts';
+import { cancelRun } from '../finish.ts';
+import { firstOf, groupKeyOf, sortGroup } from '../../state/groups.ts';
+import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage.ts';
+import { editRun } from '../../state/mutate.ts';
+import {
+  countOf,
+  isRunFinal,
+  type CellState,
+  type Group,
+  type RunRecord,
+} from '../../state/state.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { sentence } from '../../spec/sentences.ts';
+import { isWanted } from '../../state/requests/duplicates.ts';
+import { MERGE_FACTS_LEVEL } from '../../spec/level.ts';
+import { hasExclusiveDivergedCell, yieldProblem } from '../../state/remote-executions.ts';
+import { isHeldByRestore } from '../../state/trigger-runs.ts';
+import { isSilent } from '../diverged-cells.ts';
+import { CLOCKS_DIFFER_MS } from '../../spec/limits.ts';
 
 /** How long the runs of an unfinished merge may keep this cell's runs of their group waiting. */
 const STALLED_MERGE_MS = 60_000;

@@ -14,17 +14,17 @@ import {
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
-import { mergeTables } from './table-rows.ts';
+import { mergeTables } from '../rules/table-rows.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import { emptyTable, newRow, type Table } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
-import { settleHeld, settleRequest } from '../merge/duplicates.ts';
-import { recordRerun } from '../merge/reruns.ts';
+import { settleHeld, settleRequest } from '../rules/requests/duplicates.ts';
+import { recordRerun } from '../rules/requests/reruns.ts';
 import { originOf } from '../state/lineage.ts';
-import { deriveFacts, earlierInLog } from '../merge/released/facts.ts';
-import { migrateRemovedRuns } from '../merge/released/removed-runs.ts';
+import { deriveFacts, earlierInLog } from './released/facts.ts';
+import { migrateRemovedRuns } from './released/removed-runs.ts';
 
 export function raiseLevel(state: CellState, level: number): CellEvent[] {
   const before = state.level;
