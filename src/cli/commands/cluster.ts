@@ -33,7 +33,7 @@ export const addCluster: AddCommand = (program, context) => {
           ],
         ],
       })
-      .option('--vouch', 'Also confirm that the unreachable nodes are off')
+      .option('--vouch', 'Confirm that the unreachable nodes are off')
       .addOption(outputOption()),
   ).action(
     action(context, (flags: ClusterFlags) =>

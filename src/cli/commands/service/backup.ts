@@ -43,7 +43,7 @@ export const addBackup: AddCommand = (program, context) => {
     })
     .option('--data-dir <dir>', `Use this data directory (${DATA_DIR_DEFAULT})`)
     .option('--check', 'Verify the file and change nothing')
-    .option('--rehearse', 'Restore an isolated node that fires no triggers and notifies nobody')
+    .option('--rehearse', 'Create an isolated node that fires no triggers and notifies nobody')
     .action(
       action(context, async (file: string, flags: RestoreFlags) =>
         (await actions()).restore(context.io, file, flags),
