@@ -139,16 +139,26 @@ test('S102 reports a lost cancel once the merge has finished', () => {
   reports.only('S102');
 });
 
-for (const type of ['remove', 'retire'] as const)
-  test(`S103 reports a run that is back after ${type}`, () => {
-    const { server, laptop, reports } = partition();
-    server.cancel();
-    server.apply(type === 'remove' ? { type, run: server.run } : { type, runs: [server.run] });
-    laptop.cancel();
-    reports.none();
-    server.mergeInto(laptop);
-    reports.only('S103');
-  });
+test('S103 reports a run that is back after its deletion', () => {
+  const { server, laptop, reports } = partition();
+  server.cancel();
+  server.apply({ type: 'remove', run: server.run });
+  laptop.cancel();
+  reports.none();
+  server.mergeInto(laptop);
+  reports.only('S103');
+});
+
+test('S103 lets a copy outlive an expired run, but not repeat its effect', () => {
+  const { server, laptop, reports, vouch } = partition(true);
+  server.execute(succeeded());
+  server.apply({ type: 'retire', runs: [server.run] });
+  vouch();
+  server.mergeInto(laptop);
+  reports.none();
+  laptop.execute();
+  reports.some('S103');
+});
 
 test('S35 reports a merge that removes a run which no cell has removed', () => {
   for (const isRemoved of [true, false]) {
