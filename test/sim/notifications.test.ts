@@ -4,7 +4,7 @@ import test from 'node:test';
 import { urlOf } from '../../sim/checkers/notifications.ts';
 import { DELIVERED } from '../../sim/ports/notifier.ts';
 import { modulesOf, type StageSetup } from '../../sim/runner/stage.ts';
-import { chain, send } from '../../sim/scenarios/apart.ts';
+import { chain, merge, pairOf, partition, send, TWO_NODES } from '../../sim/scenarios/apart.ts';
 import { Scene } from '../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import { encodeValue } from '../../src/core/cell/tables/values.ts';
@@ -148,4 +148,21 @@ test('a node without a log shows delivery problems too [full]', async () => {
 test('a cluster of level 4 refuses receivers', async () => {
   const { api, wait } = stage({ nodes: 1, level: 4 });
   await assert.rejects(wait(api().notifications.add(ops)), { code: 'VERSION_MISMATCH' });
+});
+
+test('a laptop is reported as offline every night, also after the server restarts [full]', async () => {
+  const { scene, api, wait, heard } = stage(TWO_NODES);
+  const [server, laptop] = pairOf(scene);
+  await wait(api().notifications.add(ops));
+  for (const [night, restart] of ['none', 'none', 'crash', 'shutdown'].entries()) {
+    partition(scene, laptop);
+    if (restart === 'crash') scene.crash(server, 'process');
+    if (restart === 'shutdown') assert.ok(scene.comes(scene.leave(server), 30_000, 500));
+    if (restart !== 'none') scene.boot(server);
+    scene.run(90_000);
+    const reports = heard('offline').filter(({ node }) => node === laptop.name);
+    assert.equal(reports.length, night + 1, `night ${night + 1}, restart: ${restart}`);
+    merge(scene);
+    scene.run(5000);
+  }
 });

@@ -117,8 +117,11 @@ export class Alerts {
       if (stopped || asleep || state.now - seenAt > OWED_MS_MAX) continue;
       const isAway = isRoaming(state, nodeId, this.#discovery.node(nodeId));
       if (isAway && !mutant(this.#context.init, 'roaming-reported')) continue;
-      // A node gets a new row each time it returns.
-      const key = `${nodeId} ${state.tables.nodes.rows.get(nodeId)!.at(-1)!.id}`;
+      // A returning node gets a new row, unless it kept its session by taking over. Each departure
+      // edits the row. The first one keeps the ID that released versions give it.
+      const { id, versions } = state.tables.nodes.rows.get(nodeId)!.at(-1)!;
+      const departures = versions[0].count - 1;
+      const key = departures > 1 ? `${nodeId} ${id} ${departures}` : `${nodeId} ${id}`;
       const reason = 'it stopped responding without shutting down';
       yield { key, alert: () => ({ event: 'offline', node: name, reason }) };
     }
