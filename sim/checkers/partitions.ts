@@ -37,6 +37,8 @@ export class PartitionChecker implements Checker {
   readonly #cells = new Map<CellId, FollowedCell>();
   /** The live runs that merge sources have sent, as target, source and run number. */
   readonly #sent = new Set<string>();
+  /** The cells that have committed `close`. */
+  readonly #closed = new Set<CellId>();
   /** The recorded successes, by run and module. */
   readonly #successes = new Map<string, Success[]>();
 
@@ -65,6 +67,12 @@ export class PartitionChecker implements Checker {
     this.#cells.set(cell, followed);
     followed.leader = node;
     followed.hasStoodAlone ||= divergedCells.size === 0;
+    if (state.closedFor !== '') this.#closed.add(cell);
+    // A completed merge hands the runs over, even if a third cell later lists the source again.
+    for (const source of command?.type === 'rival' ? this.#closed : [])
+      if (!divergedCells.has(source))
+        for (const key of this.#sent)
+          if (key.startsWith(`${cell} ${source} `)) this.#sent.delete(key);
     const before = former.at(-1);
     if (before !== undefined) ledger.descends(cell, before.id);
     for (const run of inherited) this.#learnName(state, run);
