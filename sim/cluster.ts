@@ -206,7 +206,7 @@ export class Cluster {
 
   // ── Node lifecycle ─────────────────────────────────────────────────────────────────────────────
 
-  /** Starts a node, unless its machine has left for good. */
+  /** Starts a node, unless it has left permanently. */
   bootNode(node: SimNode): void {
     if (node.isGone) return;
     if (node.incarnation !== undefined) throw new Error(`${node.name} is already up`);
@@ -459,7 +459,7 @@ export class Cluster {
     this.checkers.logRetention.diskReplaced(node, source);
   }
 
-  /** Takes a machine away for good, with its log and its blobs. */
+  /** Removes a node permanently, with its log and its blobs. */
   loseNode(node: SimNode): void {
     this.line(node.name, 'leaves for good');
     this.crashNode(node, 'power');
@@ -470,7 +470,7 @@ export class Cluster {
 
   // ── Queries ────────────────────────────────────────────────────────────────────────────────────
 
-  /** Returns the nodes that have not left for good. */
+  /** Returns the nodes that have not left permanently. */
   remaining(): SimNode[] {
     return this.nodes.filter(({ isGone }) => !isGone);
   }

@@ -65,7 +65,7 @@ export class SimNode implements NodeView {
   lacksPrerequisite = false;
   /** Selects, by name, the modules that fail on this machine only. Persists across restarts. */
   failsModule: ((name: string) => boolean) | undefined;
-  /** Whether the machine has left for good. */
+  /** Whether the node has left permanently. */
   isGone = false;
   /** Feature level of the installed version. Read at boot. */
   level = LEVEL;

@@ -1,5 +1,5 @@
 /**
- * Permanent losses in `--parting` seeds: a wiped disk, or a node that leaves for good. A loss may
+ * Permanent losses in `--parting` seeds: a wiped disk, or a node that leaves permanently. A loss may
  * cost a cell its quorum, but never the last copy of a committed entry, so the checkers can still
  * demand everything that was acknowledged.
  */
@@ -14,7 +14,7 @@ import { confirmOff, recoverCluster } from './operator.ts';
 export interface LossMix {
   /** The mean interval between two wiped disks; 0 disables the fault. */
   readonly wipeEveryMs: number;
-  /** The mean time until one node leaves for good; 0 disables the fault. */
+  /** The mean time until one node leaves permanently; 0 disables the fault. */
   readonly departureAfterMs: number;
 }
 
