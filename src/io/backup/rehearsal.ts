@@ -2,7 +2,7 @@
  * A rehearsal is a restored node that must not act for the real cluster. A file in its data
  * directory marks it, so that it stays one however it is started.
  */
-import { existsSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '../../errors.ts';
 import type { NodeOptions } from '../../options.ts';
@@ -17,7 +17,7 @@ export function markRehearsal(dataDir: string): void {
 }
 
 export function isRehearsalDir(dataDir: string): boolean {
-  return existsSync(join(dataDir, REHEARSAL_FILE));
+  return statSync(join(dataDir, REHEARSAL_FILE), { throwIfNoEntry: false })?.isFile() === true;
 }
 
 /** Drops the options that reach other nodes, since the configuration may be the real cluster's. */
