@@ -114,3 +114,6 @@ export const GIT_MESSAGE_LENGTH_MAX = 8000;
 export const UNPLACEABLE_MAX = 10_000;
 /** The length of the name of such a module or item, and of the reason. */
 export const UNPLACEABLE_TEXT_LENGTH_MAX = 400;
+
+/** The length of the list of effects that a rerun remembers of its original. */
+export const RERUN_EFFECTS_LENGTH_MAX = 2048;

@@ -13,6 +13,7 @@ import {
   OFFLINE_NODES_MAX,
   OWED_MAX,
   RECEIVERS_MAX,
+  RERUN_EFFECTS_LENGTH_MAX,
 } from './limits.ts';
 import { added, flag, struct, text, whole, type StructShape } from './shape.ts';
 import {
@@ -237,7 +238,7 @@ export const tables = {
       /** The failed run. */
       runId: text(NAME_LENGTH_MAX),
       /** How far its effectful modules were known to have got (`core/cell/rules/requests/reruns.ts`). */
-      effects: whole(0, Number.MAX_SAFE_INTEGER),
+      effects: text(RERUN_EFFECTS_LENGTH_MAX),
       rerunId: text(NAME_LENGTH_MAX),
       rerunKey: text(NAME_LENGTH_MAX),
     }),

@@ -433,3 +433,19 @@ test('the values of a failed module survive a merge', () => {
   const [rent, cleanUp] = runOf(here).modules;
   assert.deepEqual([rent!.outcome?.values, cleanUp!.phase], [{ machine: 'vm-7' }, 'ready']);
 });
+
+test('a rerun is paused if each side ran a different effect of its original', () => {
+  const modules = [module('eu', [], effectful), module('build'), module('us', [1], effectful)];
+  for (const isRerunInTarget of [true, false]) {
+    const { there, here } = parted((cell) => cell.submit(modules, 'k'));
+    const [one, other] = isRerunInTarget ? [here, there] : [there, here];
+    execute(one, 0);
+    execute(one, 1, failed());
+    const run = runOf(one).number;
+    one.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
+    execute(other, 1);
+    execute(other, 2);
+    merge(there, here);
+    assert.notEqual(runOf(here, 'again').paused, null);
+  }
+});

@@ -2,6 +2,7 @@
  * A rerun or a resumed run takes the place of the failed run that it repeats, which another side of
  * a partition may still be running. The table `runReruns` says so even after either is removed.
  */
+import { RERUN_EFFECTS_LENGTH_MAX } from '../../../../records/limits.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { cancelRun } from '../finish.ts';
 import { applyPause } from '../pause.ts';
@@ -24,7 +25,8 @@ export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[
   const runs = runsOfKey(state, before.requestKey);
   const value = encodeValue('runReruns', {
     runId: before.runId,
-    effects: Math.max(...runs.map(effectsOf)),
+    // An effect that does not fit counts as unknown, so a merge pauses the rerun.
+    effects: [...new Set(runs.flatMap(effectsOf))].join(' ').slice(0, RERUN_EFFECTS_LENGTH_MAX),
     rerunId: run.runId,
     rerunKey: requestKey,
   });
@@ -57,7 +59,10 @@ export function stopIfRerun(state: CellState, run: RunRecord, events: CellEvent[
  */
 export function pauseReruns(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (mutant(state.hooks, 'rerun-repeats-effect')) return;
-  const unaware = rerunsOf(state, run).filter(({ effects }) => effects < effectsOf(run));
+  const unaware = rerunsOf(state, run).filter(({ effects }) => {
+    const known = new Set(effects.split(' '));
+    return effectsOf(run).some((effect) => !known.has(effect));
+  });
   const reruns = new Map(unaware.map((one) => [one.rerunKey, one]));
   for (const [key, { rerunId }] of reruns) {
     const reason = sentence('effectRanElsewhere', { run: run.shortId });
@@ -68,13 +73,13 @@ export function pauseReruns(state: CellState, run: RunRecord, events: CellEvent[
   }
 }
 
-/** Counts 2 for each effectful module that has succeeded, and 1 if it has started on any side. */
-function effectsOf({ modules }: RunRecord): number {
+/** Returns one word for each effectful module that has started, and another if it has succeeded. */
+function effectsOf({ modules }: RunRecord): string[] {
   return modules
     .filter((module) => specOf(module).effectful)
-    .reduce(
-      (sum, { phase, fence, acceptedFence, past }) =>
-        sum + (phase === 'succeeded' ? 2 : Math.sign(fence + acceptedFence + past.length)),
-      0,
-    );
+    .flatMap(({ template, item, phase, fence, acceptedFence, past }) => {
+      const position = `${template}.${item + 1}`;
+      if (phase === 'succeeded') return [`${position}>`, `${position}+`];
+      return fence + acceptedFence + past.length > 0 ? [`${position}>`] : [];
+    });
 }
