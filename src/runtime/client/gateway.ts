@@ -492,7 +492,9 @@ function acceptedElsewhere(): SkeinError {
   return new SkeinError(
     'NO_QUORUM',
     'the run was sent to the leader just before this node was cut off, so its effectful modules may be running on the other side',
-    { hint: 'Wait until the network is back, or use a new request key to run it here regardless.' },
+    {
+      hint: 'Wait until the network is back, or use a new request key to run it here, which may repeat its effects.',
+    },
   );
 }
 
