@@ -15,6 +15,7 @@ import { minorityWorks } from './minority-works.ts';
 import { workerAtMinority } from './worker-at-minority.ts';
 import { minorityWaits } from './minority-waits.ts';
 import { levelMissed } from './level-missed.ts';
+import { oldLogLeftAlone } from './old-log-left-alone.ts';
 import { damagedLeftBehind } from './damaged-left-behind.ts';
 import { abandonedRequests } from './abandoned-requests.ts';
 import { twoApart } from './two-apart.ts';
@@ -215,6 +216,7 @@ export const scenarios: readonly Scenario[] = [
   workerAtMinority,
   abandonedRequests,
   levelMissed,
+  oldLogLeftAlone,
   damagedLeftBehind,
   damageHidesVote,
   lostIdentity,

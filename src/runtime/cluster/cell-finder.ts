@@ -14,6 +14,7 @@ import type { Beacon, CellSighting, Contact, LeaderHint } from '../../protocol/m
 import type { CellPhase } from '../api.ts';
 import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
+import type { Replica } from '../member/replica.ts';
 import type { Discovery } from './discovery.ts';
 import { KnownCell } from './known-cell.ts';
 import { MERGE_LEVEL, type MergeSource } from './merge-source.ts';
@@ -526,12 +527,26 @@ export class CellFinder {
         .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#isThere(voter));
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
-    // A successor shows that the others can merge, even if this log ends before the level rose.
-    const isReplaced =
-      this.#context.level >= MERGE_LEVEL &&
-      discovery.successorOf(replica.cell) !== undefined &&
-      !mutant(this.#context.init, 'old-log-ignores-successor');
-    return lacksMajority && (isReplaced || replica.levelInLog >= MERGE_LEVEL);
+    return lacksMajority && (replica.levelInLog >= MERGE_LEVEL || this.#isReplaced(replica));
+  }
+
+  /**
+   * Whether the cell has given way to one that can merge: a successor, or a cell with so many of its
+   * voters that no quorum is left. Even a log from before takeovers existed may then continue.
+   */
+  #isReplaced({ cell, config }: Replica): boolean {
+    const { discovery } = this.#parts();
+    const { init, level } = this.#context;
+    if (level < MERGE_LEVEL || mutant(init, 'old-log-ignores-successor')) return false;
+    if (discovery.successorOf(cell) !== undefined) return true;
+    const hasMoved = (voter: NodeId): boolean => {
+      const other = discovery.node(voter)?.beacon.cell?.id ?? cell;
+      return other !== cell && (discovery.leaderOf(other)?.level ?? 0) >= MERGE_LEVEL;
+    };
+    return [config.voters, config.outgoing].some(
+      (voters) =>
+        voters.length > 0 && 2 * voters.map(nodeOfMember).filter(hasMoved).length >= voters.length,
+    );
   }
 
   /** Returns how long this node has been running without contact with a leader. */
