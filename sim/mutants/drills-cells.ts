@@ -18,6 +18,7 @@ import { lateNetwork } from '../scenarios/late-network.ts';
 import { retentionApart } from '../scenarios/retention-apart.ts';
 import { workerLosesPower } from '../scenarios/worker-loses-power.ts';
 import { leftInTheOldCell } from '../scenarios/left-in-the-old-cell.ts';
+import { vouchRepeated } from '../scenarios/vouch-repeated.ts';
 import { workerAtMinority } from '../scenarios/worker-at-minority.ts';
 import { minorityWaits } from '../scenarios/minority-waits.ts';
 import { levelMissed } from '../scenarios/level-missed.ts';
@@ -98,6 +99,7 @@ export const cellDrills = {
   halves,
   minorityWaits,
   workerAtMinority,
+  vouchRepeated,
   abandonedRequests,
   levelMissed,
   damagedLeftBehind,

@@ -12,6 +12,7 @@ import { damagedAlone } from './damaged-alone.ts';
 import { damagedLog } from './damaged-log.ts';
 import { cellsMeet } from './cells-meet.ts';
 import { minorityWorks } from './minority-works.ts';
+import { vouchRepeated } from './vouch-repeated.ts';
 import { workerAtMinority } from './worker-at-minority.ts';
 import { minorityWaits } from './minority-waits.ts';
 import { levelMissed } from './level-missed.ts';
@@ -214,6 +215,7 @@ export const scenarios: readonly Scenario[] = [
   minorityWorks,
   minorityWaits,
   workerAtMinority,
+  vouchRepeated,
   abandonedRequests,
   levelMissed,
   oldLogLeftAlone,

@@ -1,15 +1,22 @@
 /**
  * An HTTP worker can reach both sides of a partition. The minority must not end a claim that only
- * the majority knows, nor acknowledge a result from entries that the majority will overwrite.
+ * the majority knows, nor acknowledge a result or a registration from entries that the majority
+ * will overwrite.
  */
-import { ScriptedWorker, workerModules } from '../http-workers/scripted-worker.ts';
+import { WorkerClient } from '../http-workers/client.ts';
+import { ScriptedWorker, SILENCE_MS, workerModules } from '../http-workers/scripted-worker.ts';
+import type { SimNode } from '../sim-node.ts';
 import type { Scenario } from './scenario.ts';
+import type { Scene } from './scene.ts';
 import { demandOneCell } from './two-clusters.ts';
 
 export const workerAtMinority: Scenario = {
   name: 'worker-at-minority',
   description: 'a minority gives an HTTP worker no answer that the majority may contradict',
-  proof: { mutants: ['unknown-claim-ended', 'uncommitted-claim-answered'], invariants: ['S93'] },
+  proof: {
+    mutants: ['unknown-claim-ended', 'uncommitted-claim-answered', 'uncommitted-worker-answered'],
+    invariants: ['S93', 'S95'],
+  },
   scenery: { nodes: 3, takeover: 'two' },
   play(scene) {
     const [laptop, server] = scene.three();
@@ -28,11 +35,7 @@ export const workerAtMinority: Scenario = {
     const resultIndex = raft.lastIndex + 2;
     worker.client.send(laptop, early, () => undefined);
     scene.until('the result to be appended', () => raft.lastIndex >= resultIndex, 1000, 0.01);
-    scene.isolate(laptop);
-    scene.run(500);
-    scene.cluster.crashNode(laptop, 'power');
-    scene.cluster.bootNode(laptop);
-    scene.until('the node to be cut off', () => laptop.runtime?.isCutOff === true, 60_000, 10);
+    cutOff(scene, laptop);
 
     keys.push(scene.submit(workerModules(1), { node: server }));
     const late = worker.client.finish(worker.claim(server), true);
@@ -45,5 +48,38 @@ export const workerAtMinority: Scenario = {
     demandOneCell(scene);
     worker.demandReply(laptop, late, 'succeeded');
     for (const key of keys) scene.demandSuccess(key, 5000);
+
+    repeatRegistration(scene);
   },
 };
+
+/** The leader appends a registration that it cannot replicate, and the worker sends it again. */
+function repeatRegistration(scene: Scene): void {
+  scene.until(
+    'three voters',
+    () => scene.replica(scene.leader).config.voters.length === 3,
+    60_000,
+    10,
+  );
+  scene.run(1000);
+  const [leader] = scene.three();
+  const registration = { id: 'newcomer', silenceMs: SILENCE_MS };
+  const { raft } = scene.replica(leader);
+  const { lastIndex } = raft;
+  new WorkerClient(scene.cluster, registration).register(leader, () => undefined);
+  scene.until('the registration to be appended', () => raft.lastIndex > lastIndex, 1000, 0.01);
+  cutOff(scene, leader);
+  const { client } = new ScriptedWorker(scene, leader, registration);
+  scene.healAll();
+  demandOneCell(scene);
+  const { rows } = scene.replica(scene.three()[0]).state.tables.workers;
+  scene.demand('S95', rows.has(client.id), 'an acknowledged registration was lost');
+}
+
+function cutOff(scene: Scene, node: SimNode): void {
+  scene.isolate(node);
+  scene.run(500);
+  scene.cluster.crashNode(node, 'power');
+  scene.cluster.bootNode(node);
+  scene.until('the node to be cut off', () => node.runtime?.isCutOff === true, 60_000, 10);
+}

@@ -39,6 +39,16 @@ export const runtimeMutants = [
     breaks: 'A cut-off node acknowledges the result of an HTTP worker from an uncommitted entry.',
   },
   {
+    name: 'uncommitted-worker-answered',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A cut-off node acknowledges the registration of a worker from an uncommitted entry.',
+  },
+  {
+    name: 'repeated-vouch-refused',
+    rule: 'merges: takeover',
+    breaks: 'The retry of an interrupted recovery is refused, although it has taken effect.',
+  },
+  {
     name: 'minority-founds-at-once',
     rule: 'merges: cut-off nodes',
     breaks: 'A minority founds a cell although no client wants to write.',

@@ -41,12 +41,20 @@ export function* recoverAndVouch(
   if (refusal !== undefined && refusal.code !== 'REQUEST_INVALID') return refusal;
   // A takeover has only begun. This write waits until the new cell has a leader.
   const problem = refusal === undefined ? yield* record(recovery) : undefined;
-  if (problem !== undefined) return problem;
+  // Another attempt of this request may have stored a refusal under the same write ID.
+  if (problem !== undefined && problem.code !== 'REQUEST_INVALID') return problem;
   if (runtime.current === undefined) return withoutLog();
   // A node that had just restarted has only now applied its whole log.
   if (isRecorded(runtime, completion)) return undefined;
   const nodes = absentNodes(runtime.current.state).filter((node) => !isRunning(runtime, node));
-  if (nodes.length === 0 && refusal !== undefined) return refusal;
+  // An interrupted attempt may have confirmed every node, which leaves nothing for its retry.
+  const start = writeId(key, ['recover', 'vouching']);
+  const isRetry =
+    isRecorded(runtime, start) && !mutant(runtime.context.init, 'repeated-vouch-refused');
+  if (refusal !== undefined && !isRetry) {
+    const error = nodes.length === 0 ? refusal : yield* record(start);
+    if (error !== undefined) return error;
+  }
   for (const node of nodes) {
     const error = yield* send({ type: 'vouch', node, by, write: writeId(key, ['vouch', node]) });
     // The node may have joined in the meantime.

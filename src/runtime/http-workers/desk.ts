@@ -14,6 +14,7 @@ import {
   registeredWorkers,
   workerOf,
 } from '../../core/cell/workers/registrations.ts';
+import { mutant } from '../../core/lib/mutants.ts';
 import { holderOf } from '../../core/lib/worker-ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import {
@@ -67,6 +68,7 @@ export class WorkerDesk {
   readonly #context: NodeContext;
   readonly #replica: DeskReplica;
   readonly #claims: ClaimCalls;
+  readonly #isCutOff: boolean;
   /** The modules that were running on a worker when their run was imported from another cell. */
   readonly #carried = new Set<ModuleRecord>();
   /** The workers whose registration is being written. */
@@ -77,6 +79,7 @@ export class WorkerDesk {
     const { context, replica } = init;
     this.#context = context;
     this.#replica = replica;
+    this.#isCutOff = init.foundCell !== undefined;
     this.#reviewedAt = context.now();
     const presence = new Presence(() => context.now());
     this.presence = presence;
@@ -184,7 +187,9 @@ export class WorkerDesk {
     const [first, ...others] = this.#state.tables.workers.rows.get(id) ?? [];
     for (const other of others)
       this.#replica.propose({ type: 'delete', ...this.#row(id), row: other.id });
-    if (first?.versions[0].value !== text) {
+    // On a cut-off node, an equal row may come from an entry that the majority will overwrite.
+    const isInDoubt = this.#isCutOff && !mutant(this.#context.init, 'uncommitted-worker-answered');
+    if (isInDoubt || first?.versions[0].value !== text) {
       this.#registering.add(id);
       const put = { type: 'put', ...this.#row(id), row: first?.id ?? '', value: text } as const;
       const written = yield* this.#write(put);
