@@ -16,7 +16,7 @@ export interface Mutant {
 
 /**
  * All mutants except those for hedging, which have no drills yet. The reference model in
- * test/core/cell catches those.
+ * test/core/cell catches those. `reducerMutants` also have their tests there.
  */
 export const mutants: readonly Mutant[] = [
   ...raftMutants,

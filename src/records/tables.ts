@@ -235,7 +235,7 @@ export const tables = {
   runReruns: {
     ...requestFacts,
     value: struct({
-      /** The failed run. */
+      /** The failed or cancelled run. */
       runId: text(NAME_LENGTH_MAX),
       /** How far its effectful modules were known to have got (`core/cell/rules/requests/reruns.ts`). */
       effects: text(RERUN_EFFECTS_LENGTH_MAX),

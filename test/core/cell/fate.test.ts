@@ -10,6 +10,7 @@ import { awaitsCondition } from '../../../src/core/cell/state/waves.ts';
 import { cellId, nodeId, type Cid } from '../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver } from './halves.ts';
+import { testRule, type ReducerMutant } from './mutation.ts';
 
 const FILE = {
   cid: `bafkrei${'a'.repeat(52)}` as Cid,
@@ -51,8 +52,8 @@ function play(cell: TestCell, steps: string): TestCell {
       const claim =
         session === 0 ? cell.claim(run, at, [...cell.state.sessions.keys()][0]!) : fence;
       assert.notEqual(claim, 0, step);
-      const outcome =
-        verb === 'fail' ? failed() : succeeded({ list: Array<number>(Number(length)).fill(0) });
+      const values = length === 'none' ? {} : { list: Array<number>(Number(length)).fill(0) };
+      const outcome = verb === 'fail' ? failed() : succeeded(values);
       const files = record.spec.modules[at]?.files && { files: { out: FILE } };
       if (verb !== 'start')
         cell.result(
@@ -101,7 +102,10 @@ const undo = (effectful: boolean) => [
 const retried = (attempts: number) => [module('flaky', [], { retry: { attempts, backoffMs: 0 } })];
 
 /** The history is what preceded the partition, and then what each of three sides did. */
-const cases: Record<string, [modules: ModuleSpec[], history: string, fate: string]> = {
+const cases: Record<
+  string,
+  [modules: ModuleSpec[], history: string, fate: string, ...catches: ReducerMutant[]]
+> = {
   'a running execution overrules a failure': [chain, '|fail 0|start 0|', 'succeeded'],
   'a failure reaches an idle side': [chain, '|fail 0||', 'failed'],
   'an execution with other inputs overrules a failure': [
@@ -110,7 +114,12 @@ const cases: Record<string, [modules: ModuleSpec[], history: string, fate: strin
     'succeeded',
   ],
   'an execution does not overrule its own failure': [chain, 'start 0|fail 0||', 'failed'],
-  'a stale copy adds no attempt': [retried(12), `start 0|${'fail 0, '.repeat(12)}||`, 'failed'],
+  'a stale copy adds no attempt': [
+    retried(12),
+    `start 0|${'fail 0, '.repeat(12)}||`,
+    'failed',
+    'dropped-execution-revived',
+  ],
   'many failures yield to a running execution': [
     retried(12),
     `|start 0|${'fail 0, '.repeat(12)}|`,
@@ -127,6 +136,7 @@ const cases: Record<string, [modules: ModuleSpec[], history: string, fate: strin
     fanIn,
     '|ok 0, fail 1, evict|fail 0, ok 1, evict|',
     'succeeded',
+    'foreign-spec-dropped',
   ],
   'one failure stands although another is overruled': [fanIn, '|fail 0, fail 1|ok 0|', 'failed'],
   'two sides overrule one failure each': [fanIn, '|fail 0, fail 1|ok 0|start 1', 'succeeded'],
@@ -142,8 +152,20 @@ const cases: Record<string, [modules: ModuleSpec[], history: string, fate: strin
     [...chain, module('other')],
     '|ok 0 2, ok 2, cancel|ok 0, ok 1|',
     'succeeded',
+    'further-result-dropped',
   ],
-  'fail-fast is taken back': [list, 'ok 0 3|fail 2|ok 2, fail 3|start 3', 'succeeded'],
+  'fail-fast is taken back': [
+    list,
+    'ok 0 3|fail 2|ok 2, fail 3|start 3',
+    'succeeded',
+    'stopped-execution-forgotten',
+  ],
+  'a valid list overrules one that cannot be evaluated': [
+    [...list, module('other')],
+    '|start 2, ok 0 none|ok 0 2|',
+    'succeeded',
+    'unevaluable-inputs-kept',
+  ],
   'progress on another list overrules a failed item': [
     list,
     '|ok 0, fail 2|ok 0 2, start 2|ok 0',
@@ -194,8 +216,8 @@ const specOf = (modules: ModuleSpec[]): RunSpec => ({
   modules,
 });
 
-for (const [title, [modules, history, fate]] of Object.entries(cases))
-  test(title, () => {
+for (const [title, [modules, history, fate, ...mutants]] of Object.entries(cases))
+  testRule(title, mutants, () => {
     for (const [cell, order] of mergesOf(specOf(modules), history))
       assert.equal(finish(cell), fate, order);
   });
@@ -208,13 +230,27 @@ function phasesOf({ state }: TestCell): string {
   return runs.map(({ phase }) => phase).join();
 }
 
-const reruns: Record<string, [history: string, phases: string]> = {
-  'a rerun keeps its original from continuing': ['|fail 0, rerun|start 0|ok 0', 'failed,queued'],
+const reruns: Record<string, [history: string, phases: string, ...catches: ReducerMutant[]]> = {
+  'a rerun keeps its original from continuing': [
+    '|fail 0, rerun|start 0|ok 0',
+    'failed,queued',
+    'rerun-original-reopened',
+  ],
   'a resumed run keeps its original from continuing': ['|fail 0, resume|ok 0|', 'failed,queued'],
   'a removed rerun still counts': ['|fail 0, rerun, ok 0, ok 1, remove|ok 0|', 'failed'],
-  'a rerun is paused if its original has started an effect': [
+  'both runs are paused if the original has started an effect': [
     '|fail 0, rerun|ok 0, start 1|',
-    'failed,paused',
+    'paused,paused',
+    'rerun-interrupts-effect',
+  ],
+  'the rerun of a cancelled run is paused if the effect has run': [
+    '|cancel, rerun|ok 0, ok 1|',
+    'succeeded,paused',
+    'cancelled-rerun-not-recorded',
+  ],
+  'the rerun of a cancelled run continues if no effect has started': [
+    '|cancel, rerun|ok 0|',
+    'cancelled,queued',
   ],
   'the rerun of a rerun is paused if the original has succeeded': [
     '|fail 0, rerun, fail 0, rerun|ok 0, ok 1|',
@@ -226,11 +262,23 @@ const reruns: Record<string, [history: string, phases: string]> = {
   ],
 };
 
-for (const [title, [history, phases]] of Object.entries(reruns))
-  test(title, () => {
+for (const [title, [history, phases, ...mutants]] of Object.entries(reruns))
+  testRule(title, mutants, () => {
     for (const [cell, order] of mergesOf(release, history))
       assert.equal(phasesOf(cell), phases, order);
   });
+
+test('the effect of a paused original finishes, and its user can resume it', () => {
+  const spec = specOf([...release.modules, module('announce', [1])]);
+  const [cell] = mergesOf(spec, '|ok 0, start 1|fail 0, rerun|').next().value as [TestCell];
+  const { number: run, modules } = runOf(cell);
+  cell.result(run, 1, modules[1]!.fence, succeeded());
+  assert.deepEqual([modules[1]!.phase, phasesOf(cell)], ['succeeded', 'paused,paused']);
+  const stale = copyOf(cell);
+  goOn(stale, [], { agreed: cell.index });
+  cell.apply({ type: 'runPause', run, on: false, reason: '', write: 'w' });
+  assert.equal(phasesOf(merge(cell, stale)), 'running,paused');
+});
 
 test('a later merge does not pause a rerun that its user has resumed', () => {
   const [cell] = mergesOf(release, '|fail 0, rerun|ok 0, ok 1|').next().value as [TestCell];
@@ -241,14 +289,18 @@ test('a later merge does not pause a rerun that its user has resumed', () => {
   assert.equal(phasesOf(merge(cell, stale)), 'succeeded,queued');
 });
 
-test('a reopened run has the files of its reused results confirmed again', () => {
-  const made = module('made', [], {
-    files: { inputs: [], outputs: [{ name: 'out', pattern: 'out' }] },
-  });
-  const history = 'ok 3, fail 0, fail 1, rerun|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1';
-  for (const [cell, order] of mergesOf(specOf([...fanIn, made]), history))
-    assert.deepEqual([...newestOf(copyOf(cell)).unconfirmed], [3], order);
-});
+testRule(
+  'a reopened run has the files of its reused results confirmed again',
+  ['reopened-files-trusted'],
+  () => {
+    const made = module('made', [], {
+      files: { inputs: [], outputs: [{ name: 'out', pattern: 'out' }] },
+    });
+    const history = 'ok 3, fail 0, fail 1, rerun|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1';
+    for (const [cell, order] of mergesOf(specOf([...fanIn, made]), history))
+      assert.deepEqual([...newestOf(copyOf(cell)).unconfirmed], [3], order);
+  },
+);
 
 const grouped: RunSpec = {
   ...release,

@@ -11,8 +11,9 @@ import { cellId } from '../../../src/core/lib/ids.ts';
 import { groupReason } from '../../../src/core/plan/explain/reasons.ts';
 import { tables } from '../../../src/records/tables.ts';
 import { queueView } from '../../../src/runtime/client/views/queue-view.ts';
-import { cellName, module, TestCell } from './cells.ts';
+import { cellName, module, succeeded, TestCell } from './cells.ts';
 import { household, chunksOf, copyOf, goOn, importChunks } from './halves.ts';
+import { testRule } from './mutation.ts';
 import { perform } from './merge-histories.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 
@@ -143,17 +144,21 @@ test('a resume outlives its run, and reaches the duplicate that took over the pa
   assert.equal(runOf(here, ours).phase, 'queued');
 });
 
-test('a cancel outlives its run and travels with the tables, also from before an upgrade', () => {
-  for (const level of [4, 5, LEVEL]) {
-    const { here, there, third, ours, theirs } = sides(level);
-    does(there, theirs, 'cancel');
-    for (const cell of [here, there, third]) cell.apply({ type: 'level', level: LEVEL });
-    does(there, theirs, 'remove');
-    merge(there, third);
-    merge(third, here, 2);
-    assert.equal(runOf(here, ours).reason, 'its duplicate was cancelled: unwanted');
-  }
-});
+testRule(
+  'a cancel outlives its run and travels with the tables, also from before an upgrade',
+  ['cancels-not-migrated'],
+  () => {
+    for (const level of [4, 5, LEVEL]) {
+      const { here, there, third, ours, theirs } = sides(level);
+      does(there, theirs, 'cancel');
+      for (const cell of [here, there, third]) cell.apply({ type: 'level', level: LEVEL });
+      does(there, theirs, 'remove');
+      merge(there, third);
+      merge(third, here, 2);
+      assert.equal(runOf(here, ours).reason, 'its duplicate was cancelled: unwanted');
+    }
+  },
+);
 
 test('a cancel counts even if its reason reads like that of a duplicate', () => {
   const { here, there, ours, theirs } = sides();
@@ -163,33 +168,65 @@ test('a cancel counts even if its reason reads like that of a duplicate', () => 
   assert.equal(runOf(here, ours).phase, 'cancelled');
 });
 
-test('a pause survives an upgrade, and a resume on a side of either level ends it', () => {
-  for (const isResumedHere of [false, true]) {
-    const here = founded(5);
-    const id = submit(here);
-    does(here, id, 'pause');
-    const there = split(here, '1');
-    here.apply({ type: 'level', level: LEVEL });
-    assert.equal(runOf(here, id).phase, 'paused');
-    does(isResumedHere ? here : there, id, 'resume');
-    merge(there, here);
-    assert.equal(runOf(here, id).phase, 'queued');
-  }
-});
+testRule(
+  'a pause survives an upgrade, and a resume on a side of either level ends it',
+  ['pauses-not-migrated'],
+  () => {
+    for (const isResumedHere of [false, true]) {
+      const here = founded(5);
+      const id = submit(here);
+      does(here, id, 'pause');
+      const there = split(here, '1');
+      here.apply({ type: 'level', level: LEVEL });
+      assert.equal(runOf(here, id).phase, 'paused');
+      does(isResumedHere ? here : there, id, 'resume');
+      merge(there, here);
+      assert.equal(runOf(here, id).phase, 'queued');
+    }
+  },
+);
 
 test('a rerun is neither cancelled nor paused with its original', () => {
   const cell = founded();
   const id = submit(cell);
   does(cell, id, 'pause', 'cancel');
+  does(cell, rerun(cell, id), 'start 0');
+});
+
+function rerun(cell: TestCell, id: string): string {
+  const run = runOf(cell, id).number;
   const reply = cell.apply({
     type: 'rerun',
-    run: runOf(cell, id).number,
+    run,
     requestKey: 'again',
     failedOnly: false,
     modules: [],
   });
   assert.ok(reply.type === 'run');
-  does(cell, reply.runId, 'start 0');
+  return reply.runId;
+}
+
+testRule('a rerun from before an upgrade stops a duplicate', ['reruns-not-migrated'], () => {
+  const { here, there, ours, theirs } = sides(5);
+  does(there, theirs, 'fail 0');
+  rerun(there, theirs);
+  for (const cell of [here, there]) cell.apply({ type: 'level', level: LEVEL });
+  merge(there, here);
+  assert.equal(runOf(here, ours).phase, 'cancelled');
+});
+
+testRule('a rerun lets the effect of a live duplicate finish', ['live-effect-known'], () => {
+  const { here, there, ours, theirs } = sides(LEVEL, [
+    chain[0]!,
+    module('pay', [0], { effectful: true }),
+  ]);
+  does(there, theirs, 'fail 0');
+  does(here, ours, 'succeed 0', 'start 1');
+  merge(there, here);
+  const again = rerun(here, theirs);
+  const { number, modules } = runOf(here, ours);
+  here.result(number, 1, modules[1]!.fence, succeeded());
+  assert.deepEqual([runOf(here, ours).phase, runOf(here, again).phase], ['succeeded', 'paused']);
 });
 
 /** Fills the table of request keys with those of removed runs. */
@@ -202,32 +239,36 @@ function fillKeys({ state }: TestCell, at: number): void {
   rememberForeignKeys(state, keys, 0);
 }
 
-test('a forgotten key starts afresh, even when a side that remembers it returns', () => {
-  for (const [level, before, after] of [
-    [LEVEL, ['pause', 'cancel'], []],
-    [LEVEL, ['pause', 'cancel', 'remove'], []],
-    [LEVEL, ['succeed 0'], ['remove']],
-    [5, ['cancel'], []],
-    [5, ['succeed 0'], []],
-  ] as const) {
-    const here = founded(level);
-    const first = submit(here, 'k', [module('build')]);
-    does(here, first, ...before);
-    const there = split(here, '1');
-    here.state.requests.delete('k');
-    const id = submit(here);
-    does(here, first, ...after);
-    const [target, source] = [copyOf(there), copyOf(here)];
-    for (const cell of [here, target]) cell.apply({ type: 'level', level: LEVEL });
-    merge(there, here);
-    merge(source, target);
-    assert.equal(here.state.requests.get('k')?.runId, id);
-    for (const cell of [here, target]) {
-      assert.equal(runOf(cell, id).phase, 'queued');
-      does(cell, id, 'pause', 'resume', 'start 0');
+testRule(
+  'a forgotten key starts afresh, even when a side that remembers it returns',
+  ['key-reuse-not-migrated'],
+  () => {
+    for (const [level, before, after] of [
+      [LEVEL, ['pause', 'cancel'], []],
+      [LEVEL, ['pause', 'cancel', 'remove'], []],
+      [LEVEL, ['succeed 0'], ['remove']],
+      [5, ['cancel'], []],
+      [5, ['succeed 0'], []],
+    ] as const) {
+      const here = founded(level);
+      const first = submit(here, 'k', [module('build')]);
+      does(here, first, ...before);
+      const there = split(here, '1');
+      here.state.requests.delete('k');
+      const id = submit(here);
+      does(here, first, ...after);
+      const [target, source] = [copyOf(there), copyOf(here)];
+      for (const cell of [here, target]) cell.apply({ type: 'level', level: LEVEL });
+      merge(there, here);
+      merge(source, target);
+      assert.equal(here.state.requests.get('k')?.runId, id);
+      for (const cell of [here, target]) {
+        assert.equal(runOf(cell, id).phase, 'queued');
+        does(cell, id, 'pause', 'resume', 'start 0');
+      }
     }
-  }
-});
+  },
+);
 
 test('a busy cell does not take a duplicate for a new use of its key', () => {
   for (const step of ['cancel', 'succeed 0']) {
@@ -249,17 +290,21 @@ test('a cancel that arrived without its run applies to a retry of the request', 
   assert.equal(runOf(third, submit(third)).phase, 'cancelled');
 });
 
-test('a full table drops its oldest row, but never that of a live run', () => {
-  const cell = founded();
-  const { rows } = cell.state.tables.runPauses;
-  does(cell, submit(cell), 'pause');
-  while (rows.size < tables.runPauses.keysMax) rows.set(`${rows.size}`, rows.get('k')!);
-  does(cell, submit(cell, 'new'), 'pause');
-  assert.deepEqual(
-    ['k', '1', '2', 'new'].map((key) => rows.has(key)),
-    [true, false, true, true],
-  );
-});
+testRule(
+  'a full table drops its oldest row, but never that of a live run',
+  ['facts-never-evicted', 'live-fact-evicted'],
+  () => {
+    const cell = founded();
+    const { rows } = cell.state.tables.runPauses;
+    does(cell, submit(cell), 'pause');
+    while (rows.size < tables.runPauses.keysMax) rows.set(`${rows.size}`, rows.get('k')!);
+    does(cell, submit(cell, 'new'), 'pause');
+    assert.deepEqual(
+      ['k', '1', '2', 'new'].map((key) => rows.has(key)),
+      [true, false, true, true],
+    );
+  },
+);
 
 test('a run of a stalled merge lets its group pass, and is cancelled only if it was overtaken', () => {
   for (const steps of [[], ['start 0'], ['succeed 0', 'cancel']])

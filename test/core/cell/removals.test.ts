@@ -6,8 +6,10 @@ import { findRun } from '../../../src/core/cell/state/accessors.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import { addTombstones, tombstoneHorizon } from '../../../src/core/cell/state/tombstones.ts';
 import { RUN_TOMBSTONE_LENGTH, RUN_TOMBSTONES_PER_ROW } from '../../../src/records/tables.ts';
+import { answerRemovedRuns } from '../../../src/runtime/client/events/removed-runs.ts';
 import { failed, module, spec, succeeded, TestCell } from './cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from './halves.ts';
+import { testRule } from './mutation.ts';
 
 function officeAt(level = LEVEL): TestCell {
   const office = new TestCell();
@@ -146,6 +148,23 @@ test('tells a renamed copy from another run with the same ID', () => {
   }
 });
 
+testRule(
+  'tells a waiting client whether its run was removed or has yet to arrive',
+  ['removed-run-awaited', 'unmerged-run-removed'],
+  () => {
+    const office = officeAt();
+    const laptop = laptopOf(office);
+    const run = submit(office);
+    const seen = [[office.state.runs.get(run)!.runId, 'pay', office.state.cellId, run]];
+    assert.deepEqual(answerRemovedRuns(office.state, seen), [false]);
+    finishAndExpire(office, run);
+    assert.deepEqual(
+      [office, laptop, merged(laptop, office)].map(({ state }) => answerRemovedRuns(state, seen)),
+      [[true], [false], [true]],
+    );
+  },
+);
+
 test('cancels the duplicate of an expired success', () => {
   const office = officeAt();
   const laptop = laptopOf(office);
@@ -163,18 +182,22 @@ test('keeps a new run that reuses the forgotten key of an expired success', () =
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('honours a removal at level 5, before and after the upgrade', () => {
-  const office = officeAt(5);
-  const run = submit(office);
-  const laptop = laptopOf(office);
-  finishAndExpire(office, run);
-  assert.equal(office.state.tables.removedRuns.rows.size, 0);
-  laptop.apply({ type: 'level', level: LEVEL });
-  assert.deepEqual(phases(merged(laptop, office)), ['cancelled']);
-  outliveRetention(office, laptop);
-  office.apply({ type: 'level', level: LEVEL });
-  assertBothWays(office, laptop, []);
-});
+testRule(
+  'honours a removal at level 5, before and after the upgrade',
+  ['removals-not-migrated'],
+  () => {
+    const office = officeAt(5);
+    const run = submit(office);
+    const laptop = laptopOf(office);
+    finishAndExpire(office, run);
+    assert.equal(office.state.tables.removedRuns.rows.size, 0);
+    laptop.apply({ type: 'level', level: LEVEL });
+    assert.deepEqual(phases(merged(laptop, office)), ['cancelled']);
+    outliveRetention(office, laptop);
+    office.apply({ type: 'level', level: LEVEL });
+    assertBothWays(office, laptop, []);
+  },
+);
 
 test('pauses a run from before the oldest tombstone once, if only one side has it', () => {
   const office = officeAt();

@@ -1,14 +1,28 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { build } from 'esbuild';
-import { cellMutants, policyMutants } from '../../../src/core/cell/spec/mutants.ts';
+import { cellMutants, policyMutants, reducerMutants } from '../../../src/core/cell/spec/mutants.ts';
 import { raftMutants } from '../../../src/core/raft/mutants.ts';
 import { runtimeMutants } from '../../../src/runtime/mutants.ts';
 
-const names = [...cellMutants, ...policyMutants, ...raftMutants, ...runtimeMutants].map(
-  ({ name }) => name,
-);
+const names = [
+  ...cellMutants,
+  ...policyMutants,
+  ...reducerMutants,
+  ...raftMutants,
+  ...runtimeMutants,
+].map(({ name }) => name);
+
+test('every reducer mutant is named by a test', () => {
+  const tests = globSync('test/core/cell/*.test.ts')
+    .map((file) => readFileSync(file, 'utf8'))
+    .join();
+  assert.deepEqual(
+    reducerMutants.filter(({ name }) => !tests.includes(`'${name}'`)),
+    [],
+  );
+});
 
 /** What a node is made of, without packages. */
 async function bundled(define: Record<string, string>, minifySyntax: boolean): Promise<string> {

@@ -1,5 +1,6 @@
 /** Forms the union of the executions that one module had in two cells, by fence. */
 import type { Fence } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { requeueClaim, undoLoss } from '../rules/attempts.ts';
 import { reserveForNode } from '../rules/carried-claims.ts';
 import { moduleEvent } from '../rules/finish.ts';
@@ -100,7 +101,11 @@ export function takeAttempts(
 
 /** Adds the other cell's executions to a module's history, and the ends that only it has seen. */
 export function mergeHistory(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
-  if (isDropped(module, theirs.acceptedFence || theirs.fence)) return;
+  if (
+    isDropped(module, theirs.acceptedFence || theirs.fence) &&
+    !mutant(state.hooks, 'dropped-execution-revived')
+  )
+    return;
   keepHistory(state, module, theirs);
   if (module.past.length === 0) return;
   const ended = executionsOf({ ...theirs, finishedAt: theirs.finishedAt || state.now });

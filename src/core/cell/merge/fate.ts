@@ -11,7 +11,7 @@ import { topologicalOrder } from '../spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { FAILURE, isExcused, isFault, SUCCESS } from '../state/conditions.ts';
 import { producersOf } from '../state/foreach.ts';
-import { rerunsOf } from '../state/requests/facts.ts';
+import { isReplacedByRerun } from '../rules/requests/reruns.ts';
 import {
   isFinal,
   type CancelCode,
@@ -46,7 +46,9 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
   const cancelled = runs.find(
     (one) => one.cancelCode !== 'duplicate' && cancelledFor(one) !== undefined,
   );
-  const isRerun = rerunsOf(state, own).length > 0;
+  const isRerun =
+    runs.every((one) => isReplacedByRerun(state, one)) &&
+    !mutant(state.hooks, 'rerun-original-reopened');
   const [ours, theirs] = [weigh(state, own, foreign, spec), weigh(state, foreign, own, spec)];
   const merits = (one: Verdict, rival: Verdict): boolean[] => [
     waitsOf(one.run).some((module) => isRejected(module) && hasNoPlace(module, rival.run)),
@@ -56,6 +58,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     cancelled === undefined && one.prevails && !rival.fails,
     // A list or a condition that could not be evaluated would fail again with the same inputs.
     cancelled === undefined &&
+      !mutant(state.hooks, 'unevaluable-inputs-kept') &&
       !one.run.modules.some((module) => one.overruled.has(module.index) && isUnevaluable(module)),
     cancelled === undefined
       ? !one.run.summary && rival.continues && !rival.run.modules.some(isInProgress)
@@ -65,6 +68,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     // A cancelled run repeats nothing, so only the further of two results can still complete it.
     cancelled !== undefined &&
       rival.run.flow === null &&
+      !mutant(state.hooks, 'further-result-dropped') &&
       leadOf(one.run, rival.run, spec) > leadOf(rival.run, one.run, spec),
   ];
   const [ourMerits, theirMerits] = [merits(ours, theirs), merits(theirs, ours)];
@@ -75,7 +79,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     base: base.run,
     other: other.run,
     spec,
-    hasFullSpec: full !== undefined,
+    hasFullSpec: full !== undefined && !mutant(state.hooks, 'foreign-spec-dropped'),
     reopened: continues && base.run.phase !== 'cancelled' ? base.overruled : undefined,
     overruled: other.overruled,
     spared: [...new Set([...base.run.spared, ...sparedBy(other.run, base.run, spec)])],

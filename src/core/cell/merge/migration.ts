@@ -4,6 +4,7 @@
  */
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
+import { mutant } from '../../lib/mutants.ts';
 import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { editRun } from '../state/mutate.ts';
@@ -35,15 +36,20 @@ export function raiseLevel(state: CellState, level: number): CellEvent[] {
 
 function migrateToFacts(state: CellState): CellEvent[] {
   const events: CellEvent[] = [];
-  migrateRemovedRuns(state);
+  if (!mutant(state.hooks, 'removals-not-migrated')) migrateRemovedRuns(state);
   for (const run of state.runs.values()) {
     const earlier = earlierInLog(state, run, originOf(state, run.number));
-    if (earlier.length > 0) editRun(state, run).earlierRuns = earlier;
-    if (run.pauses !== null || cancelledFor(run) !== undefined)
+    if (earlier.length > 0 && !mutant(state.hooks, 'key-reuse-not-migrated'))
+      editRun(state, run).earlierRuns = earlier;
+    if (
+      (run.pauses !== null && !mutant(state.hooks, 'pauses-not-migrated')) ||
+      cancelledFor(run) !== undefined
+    )
       deriveFacts(state, editRun(state, run));
-    recordCancel(state, run);
+    if (!mutant(state.hooks, 'cancels-not-migrated')) recordCancel(state, run);
   }
-  for (const run of state.runs.values()) recordRerun(state, run, events);
+  if (!mutant(state.hooks, 'reruns-not-migrated'))
+    for (const run of state.runs.values()) recordRerun(state, run, events);
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase)) settleRequest(state, run, events);
   settleHeld(state, events);

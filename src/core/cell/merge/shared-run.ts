@@ -78,7 +78,7 @@ export function takeResults(
     if (sameResults(own, other, at)) same.add(at);
   }
   // An execution that an imported failure has stopped still overrules its module's failure elsewhere.
-  for (const one of running)
+  for (const one of mutant(state.hooks, 'stopped-execution-forgotten') ? [] : running)
     if (one.phase === 'cancelled' && one.fence !== one.countedFence)
       keepPast(state, one, one.fence, 'stopped');
   for (const approval of unanswered) failIfBypassed(state, approval, other, isSame, events);

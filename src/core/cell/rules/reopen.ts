@@ -1,4 +1,5 @@
 /** Takes back failures of a run, and everything that was decided because of them. */
+import { mutant } from '../../lib/mutants.ts';
 import { runToCompletion } from '../../lib/slice.ts';
 import { ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { topologicalOrder } from '../spec/needs.ts';
@@ -132,7 +133,12 @@ function restoreSpec(state: CellState, run: RunRecord, spec: RunSpec): void {
     editModule(state, module).requirement = fresh.modules[module.index]!.requirement;
     if (module.memoryRaised > 0) raiseMemory(module, module.memoryRaised);
     // A failed run stops waiting for the files of its reused results.
-    if (module.phase === 'succeeded' && module.reusedFrom !== 0 && needsFiles(module, module))
+    if (
+      module.phase === 'succeeded' &&
+      module.reusedFrom !== 0 &&
+      needsFiles(module, module) &&
+      !mutant(state.hooks, 'reopened-files-trusted')
+    )
       run.unconfirmed.add(module.index);
     if (module.item === -1) forgetDerived(state, module);
   }

@@ -602,7 +602,107 @@ export const triggerMutants = [
   },
 ] as const;
 
+/** Mutants that scripted logs catch without a simulated cluster (test/core/cell/mutation.ts). */
+export const reducerMutants = [
+  {
+    name: 'further-result-dropped',
+    rule: 'merges: fate',
+    breaks: 'A cancelled run keeps the result with which it cannot complete.',
+  },
+  {
+    name: 'unevaluable-inputs-kept',
+    rule: 'merges: fate',
+    breaks: 'A run continues with the result whose list could not be evaluated.',
+  },
+  {
+    name: 'foreign-spec-dropped',
+    rule: 'merges: fate',
+    breaks: 'A failed run loses the spec that it needs to continue.',
+  },
+  {
+    name: 'stopped-execution-forgotten',
+    rule: 'merges: fate',
+    breaks: 'An execution that a merge stopped overrules no later failure.',
+  },
+  {
+    name: 'dropped-execution-revived',
+    rule: 'merges: fate',
+    breaks: 'A stale copy brings back an execution that has failed.',
+  },
+  {
+    name: 'reopened-files-trusted',
+    rule: 'merges: fate',
+    breaks: 'A reopened run relies on reused files that may be gone.',
+  },
+  {
+    name: 'rerun-original-reopened',
+    rule: 'merges: reruns',
+    breaks: 'A failed run is reopened although it was rerun.',
+  },
+  {
+    name: 'rerun-interrupts-effect',
+    rule: 'merges: reruns',
+    breaks: 'A rerun stops an effect that its user did not know of.',
+  },
+  {
+    name: 'cancelled-rerun-not-recorded',
+    rule: 'merges: reruns',
+    breaks: 'The rerun of a cancelled run repeats an effect.',
+  },
+  {
+    name: 'live-effect-known',
+    rule: 'merges: reruns',
+    breaks: 'A rerun stops and repeats the effect of a live duplicate.',
+  },
+  {
+    name: 'facts-never-evicted',
+    rule: 'merges: cancels and pauses',
+    breaks: 'A table grows without limit.',
+  },
+  {
+    name: 'live-fact-evicted',
+    rule: 'merges: cancels and pauses',
+    breaks: 'A full table drops the pause of a live run.',
+  },
+  {
+    name: 'removals-not-migrated',
+    rule: 'merges: migration',
+    breaks: 'A run that was removed before an upgrade returns.',
+  },
+  {
+    name: 'key-reuse-not-migrated',
+    rule: 'merges: migration',
+    breaks: 'An upgrade takes two uses of a key for duplicates.',
+  },
+  {
+    name: 'pauses-not-migrated',
+    rule: 'merges: migration',
+    breaks: 'An upgrade resumes a paused run.',
+  },
+  {
+    name: 'cancels-not-migrated',
+    rule: 'merges: migration',
+    breaks: 'A cancel from before an upgrade is lost with its run.',
+  },
+  {
+    name: 'reruns-not-migrated',
+    rule: 'merges: migration',
+    breaks: 'A run continues although it was rerun before an upgrade.',
+  },
+  {
+    name: 'removed-run-awaited',
+    rule: 'merges: removed runs',
+    breaks: 'A wait for a removed run never ends.',
+  },
+  {
+    name: 'unmerged-run-removed',
+    rule: 'merges: removed runs',
+    breaks: 'A wait fails for a run that a merge has yet to bring.',
+  },
+] as const;
+
 export type CellMutant =
+  | (typeof reducerMutants)[number]['name']
   | (typeof cellMutants)[number]['name']
   | (typeof policyMutants)[number]['name']
   | (typeof triggerMutants)[number]['name'];

@@ -157,10 +157,10 @@ export const reasons = {
     shown: 'duplicate of a run on the other side of a partition',
   },
   duplicateCancelled: { stored: 'its duplicate was cancelled: {reason}' },
-  replacedByRerun: { stored: 'its request failed, and was rerun as {run}' },
+  replacedByRerun: { stored: 'its request was rerun as {run}' },
   effectRanElsewhere: {
     stored:
-      'it repeats run {run}, which ran an effectful module on the other side of a partition; check, then resume or cancel it',
+      'a partition hid an effectful module of run {run} from its rerun; check both runs, then resume or cancel this one',
   },
   timeWithdrawn: {
     stored: 'its trigger had been paused, rescheduled or removed on the other side of a partition',

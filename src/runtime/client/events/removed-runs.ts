@@ -5,6 +5,7 @@ import { findRun } from '../../../core/cell/state/accessors.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { findTombstone } from '../../../core/cell/state/tombstones.ts';
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
+import { mutant } from '../../../core/lib/mutants.ts';
 import { SkeinError } from '../../../errors.ts';
 
 /** A run, and the place where a client last saw it. */
@@ -33,7 +34,9 @@ function isSeenRun(value: unknown): value is SeenRun {
 }
 
 function isRemoved(state: CellState, [runId, requestKey, cell, number]: SeenRun): boolean {
-  if (findRun(state, runId) !== undefined) return false;
+  if (findRun(state, runId) !== undefined || mutant(state.hooks, 'removed-run-awaited'))
+    return false;
+  if (mutant(state.hooks, 'unmerged-run-removed')) return true;
   // A run's number is the log index at which it entered the cell.
   if (cell === state.cellId) return number <= state.appliedIndex;
   const { former, divergedCells } = state.lineage;

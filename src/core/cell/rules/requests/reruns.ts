@@ -1,5 +1,5 @@
 /**
- * A rerun or a resumed run takes the place of the failed run that it repeats, which another side of
+ * A rerun or a resumed run takes the place of the run that it repeats, which another side of
  * a partition may still be running. The table `runReruns` says so even after either is removed.
  */
 import { RERUN_EFFECTS_LENGTH_MAX } from '../../../../records/limits.ts';
@@ -10,23 +10,27 @@ import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../../state/accessors.ts';
 import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
-import { addFact, factsOf, rerunsOf } from '../../state/requests/facts.ts';
-import type { CellState, RunRecord } from '../../state/state.ts';
+import { addFact, factsOf, factValue, rerunsOf } from '../../state/requests/facts.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { newRow } from '../../tables/table.ts';
 import { encodeValue } from '../../tables/values.ts';
 
-/** Adds the row for a run that repeats a failed one, and stops the duplicates of that one. */
+/** Adds the row for a run that repeats a failed or cancelled one, and stops its duplicates. */
 export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const { rerunOf, spec, requestKey } = run;
   const before =
     rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
-  if (before?.phase !== 'failed' || before.requestKey === requestKey) return;
+  if (before === undefined || !isReplaceable(state, before) || before.requestKey === requestKey)
+    return;
   if (mutant(state.hooks, 'rerun-not-recorded')) return;
   const runs = runsOfKey(state, before.requestKey);
+  const ended = runs.filter(
+    ({ phase }) => isRunFinal(phase) || mutant(state.hooks, 'live-effect-known'),
+  );
   const value = encodeValue('runReruns', {
     runId: before.runId,
     // An effect that does not fit counts as unknown, so a merge pauses the rerun.
-    effects: [...new Set(runs.flatMap(effectsOf))].join(' ').slice(0, RERUN_EFFECTS_LENGTH_MAX),
+    effects: [...new Set(ended.flatMap(effectsOf))].join(' ').slice(0, RERUN_EFFECTS_LENGTH_MAX),
     rerunId: run.runId,
     rerunKey: requestKey,
   });
@@ -36,13 +40,39 @@ export function recordRerun(state: CellState, run: RunRecord, events: CellEvent[
     before.requestKey,
     newRow(`${run.runId} ${requestKey}`, value, run.submittedAt),
   );
-  for (const one of runs) stopIfRerun(state, one, events);
+  for (const one of runs.filter(isWanted)) {
+    pauseReruns(state, one, events);
+    stopIfRerun(state, one, events);
+  }
 }
 
-/** Ends a live run whose request was rerun. It skips its cleanup, which could undo the rerun's work. */
+function isReplaceable({ hooks }: CellState, { phase, cancelCode }: RunRecord): boolean {
+  if (phase !== 'cancelled') return phase === 'failed';
+  return cancelCode !== 'duplicate' && !mutant(hooks, 'cancelled-rerun-not-recorded');
+}
+
+/** Returns the reruns whose user did not know how far this record has got with its effects. */
+function unawareReruns(state: CellState, run: RunRecord): ReturnType<typeof rerunsOf> {
+  return rerunsOf(state, run).filter(({ effects }) => {
+    const known = new Set(effects.split(' '));
+    return effectsOf(run).some((effect) => !known.has(effect));
+  });
+}
+
+/** Whether a user who knew of all this record's effects has rerun its request. */
+export function isReplacedByRerun(state: CellState, run: RunRecord): boolean {
+  const unaware = mutant(state.hooks, 'rerun-interrupts-effect') ? [] : unawareReruns(state, run);
+  return rerunsOf(state, run).length > unaware.length;
+}
+
+/**
+ * Ends a live run that a rerun replaces, without its cleanup, which could undo the rerun's work. A
+ * run with effects that the rerun's user did not know of is only paused, so that they can finish.
+ */
 export function stopIfRerun(state: CellState, run: RunRecord, events: CellEvent[]): void {
   const [rerun] = rerunsOf(state, run);
-  if (rerun !== undefined && isWanted(run))
+  if (rerun === undefined || !isWanted(run)) return;
+  if (isReplacedByRerun(state, run))
     cancelRun(
       state,
       run,
@@ -51,6 +81,16 @@ export function stopIfRerun(state: CellState, run: RunRecord, events: CellEvent[
       false,
       'duplicate',
     );
+  else {
+    const value = factValue(run, sentence('effectRanElsewhere', { run: run.shortId }));
+    addFact(
+      state,
+      'runPauses',
+      run.requestKey,
+      newRow(`original ${run.requestKey}`, value, state.now),
+    );
+    applyPause(state, run, events);
+  }
 }
 
 /**
@@ -59,11 +99,7 @@ export function stopIfRerun(state: CellState, run: RunRecord, events: CellEvent[
  */
 export function pauseReruns(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (mutant(state.hooks, 'rerun-repeats-effect')) return;
-  const unaware = rerunsOf(state, run).filter(({ effects }) => {
-    const known = new Set(effects.split(' '));
-    return effectsOf(run).some((effect) => !known.has(effect));
-  });
-  const reruns = new Map(unaware.map((one) => [one.rerunKey, one]));
+  const reruns = new Map(unawareReruns(state, run).map((one) => [one.rerunKey, one]));
   for (const [key, { rerunId }] of reruns) {
     const reason = sentence('effectRanElsewhere', { run: run.shortId });
     const value = encodeValue('runPauses', { reason, runId: rerunId, stage: 0 });

@@ -111,7 +111,7 @@ export function addFact(state: CellState, table: FactTable, key: string, row: Ro
   factsChanged(state, table);
 }
 
-/** Returns the reruns that followed a failure of this run, or of one of its duplicates. */
+/** Returns the reruns that followed a failure or cancel of this run, or of one of its duplicates. */
 export function rerunsOf(state: CellState, run: RunRecord): Fact<'runReruns'>[] {
   return factsAbout(state, 'runReruns', run);
 }
@@ -127,7 +127,8 @@ export function factsChanged(state: CellState, table: FactTable): void {
   state.sharedRevision = state.appliedIndex;
   const { rows } = state.tables[table];
   for (const key of rows.keys()) {
-    if (rows.size <= tables[table].keysMax) return;
-    if (runsOfKey(state, key).every(({ phase }) => isRunFinal(phase))) rows.delete(key);
+    if (rows.size <= tables[table].keysMax || mutant(state.hooks, 'facts-never-evicted')) return;
+    const isOver = runsOfKey(state, key).every(({ phase }) => isRunFinal(phase));
+    if (isOver || mutant(state.hooks, 'live-fact-evicted')) rows.delete(key);
   }
 }
