@@ -165,7 +165,7 @@ function flagsOf(state: CellState, target: string): boolean[] {
   const live = [...state.runs.values()].filter(
     (run) => `run ${run.requestKey}` === target && continues(run),
   );
-  // No client has written the pause that a merge gives a rerun.
+  // No client has written the pause that a merge gives a rerun and its original.
   return live
     .filter(({ paused }) => !beginsAs(paused?.reason ?? '', 'effectRanElsewhere'))
     .map(({ paused }) => paused !== null);
