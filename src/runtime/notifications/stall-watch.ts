@@ -10,7 +10,7 @@ import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { scheduleAdvice } from '../../core/plan/explain/health.ts';
+import { keyAdvice, scheduleAdvice } from '../../core/plan/explain/health.ts';
 import type { Notification, NotifyTarget } from '../../ports/notifier.ts';
 import type { DeliveryProblem } from '../api.ts';
 import type { NodeContext } from '../context.ts';
@@ -84,6 +84,10 @@ export class StallWatch {
   #withAdvice(state: CellState | undefined, reason: string): string {
     if (mutant(this.#context.init, 'shutdown-unexplained')) return reason;
     const absent = new Set([...this.#hooks.cutOffFrom(), ...(state ? absentNodes(state) : [])]);
+    const rejecting = [...new Set([...absent, ...(state?.nodeNames.keys() ?? [])])]
+      .filter((node) => this.#context.ports.isRejectedBy?.(node) === true)
+      .map((node) => this.#context.nameOf(node));
+    if (rejecting.length > 0) return `${reason}. ${keyAdvice(rejecting)}`;
     return `${reason}. ${scheduleAdvice(Array.from(absent, (node) => this.#context.nameOf(node)))}`;
   }
 

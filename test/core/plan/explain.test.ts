@@ -553,6 +553,24 @@ test('files: fetched, copied, lost, made again', () => {
   assert.match(at.why(1), /^waiting for split \(ready\)/);
 });
 
+test('advises joining again if an absent node rejects the handshake', () => {
+  for (const yields of [false, true]) {
+    const mail = new Case([module('mail', [], { effectful: true })]);
+    mail.cell.open('a');
+    succeed(mail.cell.state, {
+      cellId: cellId('f'.repeat(32)),
+      agreed: 0,
+      absent: [nodeId('a')],
+      yields,
+      level: 3,
+    });
+    const advice = mail.why(0, { isRejectedBy: (node) => node === nodeId('a') });
+    assert.match(advice, /node-a is rejecting connections.*skein join/);
+    assert.doesNotMatch(advice, /vouch|recover/);
+    assert.match(mail.why(0, { isRejectedBy: () => false }), /vouch|recover/);
+  }
+});
+
 test('a command that is to be typed holds whatever a machine is called', () => {
   const test = new Case([module('mail', [], { effectful: true })]);
   const { cell } = test;

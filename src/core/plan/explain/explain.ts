@@ -114,6 +114,8 @@ export interface ExplainInit {
   readonly keptSpec?: (module: ModuleRecord) => ModuleSpec | undefined;
   /** The leader's view of the HTTP workers, or undefined if only the log is available. */
   readonly workers?: WorkerOutlook | undefined;
+  /** Whether a node's address responds but rejects the handshake. */
+  readonly isRejectedBy?: ((node: NodeId) => boolean) | undefined;
 }
 
 /** Grouping one module costs 50 steps of the `Slice` work budget. */
@@ -139,14 +141,16 @@ export class Explainer {
   readonly #progress: ExplainInit['progress'];
   readonly #workers: WorkerReasons;
   readonly #keptSpec: ExplainInit['keptSpec'];
+  readonly #isRejectedBy: ExplainInit['isRejectedBy'];
 
   constructor(
     state: CellState,
-    { now, outlook, placements, progress, keptSpec, workers }: ExplainInit = {},
+    { now, outlook, placements, progress, keptSpec, workers, isRejectedBy }: ExplainInit = {},
   ) {
     this.#workers = new WorkerReasons(state, workers);
     this.#progress = progress;
     this.#keptSpec = keptSpec;
+    this.#isRejectedBy = isRejectedBy;
     this.#state = state;
     this.#now = Math.max(now ?? 0, state.now);
     this.#placements = placements;
@@ -185,11 +189,12 @@ export class Explainer {
     if (isFinal(phase)) return [{ code: 'ended', text: this.#ended(module) }];
     if (phase === 'claimed') return [{ code: 'executing', text: this.#executing(module) }];
     if (phase === 'expanded') return [{ code: 'items', text: itemsText(module) }];
-    if (specOf(module).wait !== undefined) return waitReasons(this.#state, module, this.#now);
+    if (specOf(module).wait !== undefined)
+      return waitReasons(this.#state, module, this.#now, this.#isRejectedBy);
     const kept =
       phase === 'waiting'
         ? waitingReasons(this.#state, module, this.#now)
-        : admissionReasons(this.#state, module, this.#now);
+        : admissionReasons(this.#state, module, this.#now, this.#isRejectedBy);
     const placement = isForWorkers(module)
       ? this.#workers.of(module, this.#now)
       : this.#view(module).placement;

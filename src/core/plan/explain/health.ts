@@ -95,6 +95,11 @@ export function scheduleAdvice(names: readonly string[]): string {
   return `No schedule fires here without ${missing}. If ${they} off, and ${their} latest work may be repeated: skein cluster recover --vouch`;
 }
 
+/** Says what to do about nodes that reject this one. They are running, so nobody may vouch for them. */
+export function keyAdvice(names: readonly string[]): string {
+  return `${listed(names)} ${verb(names)} rejecting connections, most likely because the cluster keys differ; run \`skein invite\` on a node with the current key and \`skein join\` on the other`;
+}
+
 /** Says how the offline nodes, and those that a key rotation left out, will rejoin. */
 function rejoinAdvice(offline: HealthFacts['offline'], leftOut: readonly string[]): string[] {
   if (leftOut.length > 0)

@@ -42,6 +42,8 @@ import {
   ordinal,
   formatSpan,
 } from './format.ts';
+import { keyAdvice } from './health.ts';
+import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { awaitsCancelledRun } from '../../cell/state/requests/facts.ts';
 import { queuedBehind } from '../../cell/state/trigger-runs.ts';
@@ -59,8 +61,13 @@ export function waitingReasons(state: CellState, module: ModuleRecord, now: numb
 }
 
 /** Returns the reasons why a `wait` module has not ended. */
-export function waitReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
-  const apart = mayDecide(state, module.run) ? [] : apartReasons(state, module, now);
+export function waitReasons(
+  state: CellState,
+  module: ModuleRecord,
+  now: number,
+  isRejectedBy?: (node: NodeId) => boolean,
+): Reason[] {
+  const apart = mayDecide(state, module.run) ? [] : apartReasons(state, module, now, isRejectedBy);
   if (isOpen(module)) return [{ code: 'wait', text: waitText(module) }, ...apart];
   const held = [...waitingReasons(state, module, now), ...apart];
   if (held.length > 0) return held;
@@ -70,13 +77,18 @@ export function waitReasons(state: CellState, module: ModuleRecord, now: number)
 }
 
 /** Returns the reasons why a ready module cannot be claimed. */
-export function admissionReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
+export function admissionReasons(
+  state: CellState,
+  module: ModuleRecord,
+  now: number,
+  isRejectedBy?: (node: NodeId) => boolean,
+): Reason[] {
   return [
     ...retryReason(module, now),
     ...groupReason(state, module.run),
     ...pauseReasons(state, module.run, now),
     ...parallelReason(module.run),
-    ...apartReasons(state, module, now),
+    ...apartReasons(state, module, now, isRejectedBy),
     ...limitReasons(state, module, now),
   ];
 }
@@ -284,13 +296,21 @@ function parallelReason(run: RunRecord): Reason[] {
  * Explains that a module is blocked by a network partition: the other side is either unreachable or
  * has only just reconnected.
  */
-function apartReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
+function apartReasons(
+  state: CellState,
+  module: ModuleRecord,
+  now: number,
+  isRejectedBy?: (node: NodeId) => boolean,
+): Reason[] {
   const isLeft = yieldProblem(state, module.run) !== '';
   const waits =
     waitsWithGroup(state, module.run) ||
     specOf(module).wait !== undefined ||
     limitsOf(module).some(({ key }) => key === REMOTE_KEY || !isOwnKey(key));
   if (!isLeft && !(waits && hasExclusiveDivergedCell(state))) return [];
+  const rejecting = absentNodes(state).filter((node) => isRejectedBy?.(node) === true);
+  if (rejecting.length > 0)
+    return [{ code: 'apart', text: keyAdvice(rejecting.map((node) => nodeName(state, node))) }];
   const names = absentNodes(state).map((node) => nodeName(state, node));
   const since = Math.min(
     ...Array.from(state.lineage.divergedCells.values(), (rival) => rival.since),

@@ -34,6 +34,7 @@ export function queryContext(
       : {
           now: replica.logNow,
           leaders,
+          isRejectedBy: context.ports.isRejectedBy,
           evaluateCondition: context.ports.evaluateCondition,
           ageOf: (finishedAt: number) => replica.ages.of(finishedAt),
           leaptMs: replica.ages.leaptMs,
