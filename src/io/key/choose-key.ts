@@ -11,7 +11,7 @@ import { programName } from '../program-name.ts';
 import { clearAcceptedKey, isKeyAccepted } from './accepted-key.ts';
 import { loadClusterKey, pskOf, type ClusterKey, type ClusterKeyInit } from './cluster-key.ts';
 import { Keyring } from './keyring.ts';
-import { readRetiredKeys } from './retired-keys.ts';
+import { keepRetiredKey, readRetiredKeys } from './retired-keys.ts';
 
 export interface ChosenKey {
   /** The key to use. Its `source` and `path` describe the key that the node was given. */
@@ -76,9 +76,10 @@ function reconcile(keyring: Keyring, given: ClusterKey, isDefaultFile: boolean):
   const { dataDir, pending } = keyring;
   // A new key is shown or written to a key file only after its rotation has taken effect.
   if (pending?.key === given.text) {
+    const warnings = tryToKeepKey(keyring, given.path);
     keyring.commit(pending);
     keyring.confirm();
-    return [];
+    return warnings;
   }
   const origin = given.path === '' ? 'SKEIN_KEY' : given.path;
   const command = (verb: string): string =>
@@ -104,4 +105,16 @@ function reconcile(keyring: Keyring, given: ClusterKey, isDefaultFile: boolean):
   return [
     `the data directory ${dataDir} now uses the key in ${origin}; its runs are kept, and are merged into the cluster that has this key`,
   ];
+}
+
+/** Returns a warning on failure, because a read-only key directory must not stop the node. */
+function tryToKeepKey(keyring: Keyring, keyFile: string): string[] {
+  try {
+    keepRetiredKey(keyFile, keyring.key);
+    return [];
+  } catch (error) {
+    return [
+      `cannot keep the old key beside ${keyFile}: ${(error as Error).message}; earlier backups need it, and it remains in ${keyring.path}`,
+    ];
+  }
 }

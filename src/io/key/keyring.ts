@@ -10,7 +10,7 @@ import { replaceSecretFile } from './secret-file.ts';
 
 const KEYRING_FILE = 'keyring.json';
 
-const keySchema = z.string().regex(/^[\w-]{43}$/);
+export const keySchema = z.string().regex(/^[\w-]{43}$/);
 
 /** What a repeated request needs to know about a finished rotation. */
 const outcomeSchema = z.object({

@@ -5,12 +5,21 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fingerprintOf } from './cluster-key.ts';
-import type { Keyring } from './keyring.ts';
+import { keySchema, type Keyring } from './keyring.ts';
+import { replaceSecretFile } from './secret-file.ts';
 
 const INFIX = '.retired-';
 
 export function retiredKeyFile(keyFile: string, key: string): string {
   return `${keyFile}${INFIX}${fingerprintOf(key)}`;
+}
+
+/**
+ * Writes a key beside the key file, if there is one. Call this before the rotation is committed,
+ * because nothing would repeat it after a crash. Throws disk errors.
+ */
+export function keepRetiredKey(keyFile: string, key: string): void {
+  if (keyFile !== '') replaceSecretFile(retiredKeyFile(keyFile, key), key);
 }
 
 /** Returns the file that holds a retired key. `keyFile` is '' for a node that uses SKEIN_KEY. */
@@ -27,7 +36,7 @@ export function readRetiredKeys(keyFile: string): string[] {
     .filter((name) => name.startsWith(basename(keyFile) + INFIX))
     .flatMap((name) =>
       orNone(() => [readFileSync(join(directory, name), 'utf8').trim()]).filter(
-        (key) => /^[\w-]{43}$/.test(key) && name.endsWith(fingerprintOf(key)),
+        (key) => keySchema.safeParse(key).success && name.endsWith(fingerprintOf(key)),
       ),
     );
 }

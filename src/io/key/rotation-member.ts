@@ -17,7 +17,7 @@ import {
   type RotationAnswer,
   type RotationRequest,
 } from './rotation-messages.ts';
-import { retiredKeyFile } from './retired-keys.ts';
+import { keepRetiredKey, retiredKeyFile } from './retired-keys.ts';
 import { replaceSecretFile } from './secret-file.ts';
 
 const POLL_EVERY_MS = 1000;
@@ -116,7 +116,6 @@ export class RotationMember {
     const { channel, observer } = this.#init;
     const { dataDir, key: old } = this.#keyring;
     if (isKeyAccepted(dataDir, old)) clearAcceptedKey(dataDir);
-    // This comes first, because nothing would repeat it after a crash.
     this.#keepRetired(old);
     this.#keyring.commit(rotation);
     this.#admitKeys();
@@ -145,9 +144,8 @@ export class RotationMember {
 
   #keepRetired(old: string): void {
     const { path } = this.#init.key;
-    if (path === '') return;
     const retired = retiredKeyFile(path, old);
-    this.#tryTo(`keep the old key in ${retired}`, () => replaceSecretFile(retired, old));
+    this.#tryTo(`keep the old key in ${retired}`, () => keepRetiredKey(path, old));
   }
 
   /**

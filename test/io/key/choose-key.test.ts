@@ -7,6 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { acceptKey } from '../../../src/io/key/accepted-key.ts';
 import { chooseKey, type ChosenKey } from '../../../src/io/key/choose-key.ts';
 import { defaultKeyFile, formatKey, pskOf } from '../../../src/io/key/cluster-key.ts';
+import { readRetiredKeys, retiredKeyFile } from '../../../src/io/key/retired-keys.ts';
 import { saveClusterKey } from '../../../src/io/key/save-key.ts';
 import { defaultDataDir } from '../../../src/io/paths.ts';
 import { rememberDataDir } from '../../../src/io/data-dir/known-dirs.ts';
@@ -152,6 +153,19 @@ test('a start with the key of an unfinished rotation finishes it', (t) => {
   assert.equal(start({ key: B }).keyring.pending, undefined);
   assert.equal(start({ key: A }).key.text, B);
 });
+
+for (const isWritable of [true, false])
+  test(`a start that finishes a rotation ${isWritable ? 'keeps' : 'warns if it cannot keep'} the retired key`, (t) => {
+    const { start, keyFile } = host(t);
+    start({ key: A });
+    start().keyring.prepare(toB);
+    writeFileSync(keyFile, B);
+    if (!isWritable) mkdirSync(retiredKeyFile(keyFile, A));
+    const chosen = start();
+    assert.deepEqual(outcome(chosen), [B, 'ready']);
+    assert.deepEqual(readRetiredKeys(keyFile), isWritable ? [A] : []);
+    assert.match(chosen.key.warnings.join(), isWritable ? /^$/ : /cannot keep the old key/);
+  });
 
 test('a damaged keyring stops the node, and is not quoted', (t) => {
   const { start, dataDir } = host(t);
