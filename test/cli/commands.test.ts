@@ -242,6 +242,13 @@ test('who is off is said by a person, and so is that the others are gone', async
   assert.deepEqual(api.vouched, ['node2 by anna', 'all']);
 });
 
+test('confirming that a node is off warns about restarting it in isolation', async (t) => {
+  const bed = new TestBed(t);
+  await bed.serve();
+  for (const command of ['node vouch node2', 'cluster recover --vouch'])
+    assert.match((await bed.run(command.split(' '))).stdout, /can repeat effects/);
+});
+
 test('node list, drain and undrain', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();

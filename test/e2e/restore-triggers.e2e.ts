@@ -131,7 +131,9 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
 
   await step('a restore holds the earlier time and file, and runs a later file', async () => {
     await cluster.kill(original);
-    assert.match(await cli('n2', 'restore', path('backup')), /Trigger bills .*\nTrigger daily /);
+    const output = await cli('n2', 'restore', path('backup'));
+    assert.match(output, /Trigger bills .*\nTrigger daily /);
+    assert.deepEqual(output.match(/\w+(?= cannot recognise webhook deliveries)/g), ['daily']);
     const node = await cluster.launch('n2', { args, bootstrap: [] });
     await cluster.ready([node]);
     await until('two held runs', async () => (await phasesOn(node)) === 'paused paused');

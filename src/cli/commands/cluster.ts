@@ -5,6 +5,7 @@ import type { CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
 import { action, clientFor, type AddCommand } from '../command.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
+import { VOUCH_WARNING } from '../output/vouch-warning.ts';
 
 interface ClusterFlags extends WriteFlags {
   readonly output: Format;
@@ -54,7 +55,7 @@ async function recoverAndVouch(io: CliIo, flags: ClusterFlags): Promise<ExitCode
     status,
     status.cellId ?? '',
     () =>
-      'The unreachable nodes are confirmed to be off. All runs and schedules continue in a few seconds. Nodes that return will rejoin automatically.',
+      `The unreachable nodes are confirmed to be off. All runs and schedules continue in a few seconds. Nodes that return will rejoin automatically.\n${VOUCH_WARNING}`,
   );
   return exitCodes.ok;
 }

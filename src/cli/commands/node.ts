@@ -26,6 +26,7 @@ import {
 } from '../command.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
 import { waitForDrain } from '../client/wait-for-drain.ts';
+import { VOUCH_WARNING } from '../output/vouch-warning.ts';
 
 interface NodeFlags extends WriteFlags {
   readonly output: Format;
@@ -346,7 +347,7 @@ async function vouch(io: CliIo, name: string, flags: VouchFlags): Promise<ExitCo
     status,
     name,
     () =>
-      `${oneLine(name)} is confirmed to be off; modules will stop waiting for it in a few seconds`,
+      `${oneLine(name)} is confirmed to be off; modules will stop waiting for it in a few seconds\n${VOUCH_WARNING}`,
   );
   return exitCodes.ok;
 }
