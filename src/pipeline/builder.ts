@@ -489,7 +489,8 @@ export interface ModuleDefinition extends PassthroughFields {
   /** Retries the module when it fails. A number is the total number of attempts. */
   readonly retry?: number | RetryDefinition;
   /**
-   * Marks a module with side effects, such as a deployment. It never runs on two nodes at once.
+   * Marks a module with side effects, such as a deployment. Within one run, it never runs on two
+   * nodes at once, unless a node that was confirmed as off is running.
    * @default false
    */
   readonly effectful?: boolean;

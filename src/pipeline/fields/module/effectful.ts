@@ -11,7 +11,7 @@ export const effectfulField = defineField({
     effectful: {
       type: types.boolean,
       description:
-        'Marks a module with side effects, such as a deployment. It never runs on two nodes at once, even during a partition.',
+        'Marks a module with side effects, such as a deployment. Within one run, it never runs on two nodes at once, even during a partition, unless a node that was confirmed as off is running.',
       default: '`false`',
     },
   },
