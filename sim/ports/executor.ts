@@ -16,6 +16,7 @@ import {
   behaviourOf,
   listOutput,
   MEMORY_VARIABLE,
+  inputsSumOf,
   sumOf,
   SERVICE_VARIABLE,
   TEXT_VARIABLE,
@@ -213,7 +214,7 @@ export class SimExecutor implements Executor {
     const reached = readSimCheckpoint(this.#shelf, execution.checkpoint);
     if (reached === undefined) return 0;
     this.#ledger.resumedFromCheckpoint += 1;
-    if (reached.sum !== sumOf(execution)) this.#ledger.onForeignCheckpoint?.(record);
+    if (reached.sum !== inputsSumOf(execution)) this.#ledger.onForeignCheckpoint?.(record);
     return reached.doneMs;
   }
 
@@ -231,7 +232,7 @@ export class SimExecutor implements Executor {
       this.#kernel.after(0, this.#process, () => {
         const files = storeSimCheckpoint(
           this.#shelf,
-          { sum: sumOf(execution), doneMs },
+          { sum: inputsSumOf(execution), doneMs },
           this.#process.wall(),
           this.#added,
         );

@@ -77,6 +77,11 @@ export function sumOf({ spec, needs, item, generation }: Execution): number {
   );
 }
 
+/** Identifies an execution's inputs. Its own generation is not one of them, and a merge may raise it. */
+export function inputsSumOf(execution: Execution): number {
+  return sumOf({ ...execution, generation: 1 });
+}
+
 /** Environment variable that makes a module produce a different output each time it is rebuilt. */
 export const VARIES_VARIABLE = 'VARIES';
 

@@ -19,7 +19,7 @@ const EVERY_MS = [1000, 1000, 2000];
 const VARIES_RATE = 0.5;
 
 export interface CheckpointProgress {
-  /** The output that the module will produce, which identifies its inputs. */
+  /** Identifies the inputs of the execution that saved the checkpoint. */
   readonly sum: number;
   readonly doneMs: number;
 }
