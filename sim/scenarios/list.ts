@@ -63,6 +63,7 @@ import { triggerEditsRace } from './trigger-edits-race.ts';
 import { restoredTriggers } from './restored-triggers.ts';
 import { filesApart } from './files-apart.ts';
 import { rowsWithoutRuns } from './rows-without-runs.ts';
+import { triggerInLastLog } from './trigger-in-last-log.ts';
 import { cancelResent } from './cancel-resent.ts';
 import { publishedApart } from './published-apart.ts';
 import { groupApart } from './group-apart.ts';
@@ -187,6 +188,7 @@ export const scenarios: readonly Scenario[] = [
   resumeAfterFailure,
   replacedApart,
   rowsWithoutRuns,
+  triggerInLastLog,
   filesApart,
   restoredTriggers,
   imagesApart,

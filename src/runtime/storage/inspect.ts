@@ -3,6 +3,7 @@
  * other nodes are known to have all its entries (`CellHost.heldByCell`).
  */
 import { LEVEL } from '../../core/cell/spec/level.ts';
+import type { Command } from '../../core/cell/spec/types.ts';
 import type { CellId, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { isMemberOf } from '../../core/lib/ids.ts';
 import type { Config, Entry } from '../../core/raft/types.ts';
@@ -167,12 +168,21 @@ export function holdsRuns({ snapshot, entries }: Pick<Recovered, 'snapshot' | 'e
   }
 }
 
-/** Whether an entry creates a run or a table row. */
+/** The commands that can bring a cell its first run or row. A part may belong to any of them. */
+const ESTABLISHING: ReadonlySet<Command['type'] | undefined> = new Set([
+  'submit',
+  'submitPart',
+  'put',
+  'trigger',
+  'adopt',
+  'commandPart',
+] as const);
+
+/** Whether an entry may create a cell's first run or table row. */
 export function establishesCell({ kind, data }: Entry): boolean {
   if (kind !== 'command') return false;
   const type = commandType(data);
-  if (type !== 'nodeDrain' && type !== 'queuePause')
-    return type === 'submit' || type === 'submitPart' || type === 'put';
+  if (type !== 'nodeDrain' && type !== 'queuePause') return ESTABLISHING.has(type);
   // Drains and queue pauses create a table row only if the entry has a write ID. Entries without
   // one predate replicated tables.
   const command = decodeCommand(data);
