@@ -1,6 +1,7 @@
 /** What the reducer owes to whom, and how much of it it keeps. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { waitModule } from '../../../sim/workload/waits.ts';
 import { notifyApproval, notifyReplaced } from '../../../src/core/cell/notifications/causes.ts';
 import { displayAddress } from '../../../src/core/cell/notifications/receivers.ts';
 import { read } from '../../../src/core/cell/notifications/rows.ts';
@@ -13,8 +14,10 @@ import { OWED_MAX, OWED_PER_RECEIVER_MAX } from '../../../src/records/limits.ts'
 import { messageOf } from '../../../src/io/notify/message.ts';
 import { deliveryProblems } from '../../../src/runtime/notifications/views.ts';
 import { Schedules } from '../../runtime/triggers/schedules.ts';
-import { failed, module, spec, succeeded, TestCell } from './cells.ts';
-import { copyOf, goOn, handOver, isWhole } from './halves.ts';
+import { cellName, failed, module, spec, succeeded, TestCell } from './cells.ts';
+import { chunksOf, copyOf, goOn, handOver, importChunks, isWhole } from './halves.ts';
+import { perform } from './merge-histories.ts';
+import { testRule } from './mutation.ts';
 
 function newCell(): TestCell {
   const cell = new TestCell();
@@ -261,4 +264,65 @@ test('the display form of an address has no credentials', () => {
     'a-bare-token': '…',
   };
   for (const [url, shown] of Object.entries(cases)) assert.equal(displayAddress(url), shown);
+});
+
+/** Partitions a run. The merge source will replace it with a newer run of its group. */
+function partitioned(modules: RunSpec['modules']) {
+  const source = newCell();
+  const concurrency = { group: 'deploy', cancelInProgress: true, queue: 'single' } as const;
+  add(source, 'ops', ['failure']);
+  source.open('a');
+  const run = start(source, { modules, concurrency });
+  const target = copyOf(source);
+  goOn(target, [], { agreed: source.index });
+  target.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  /** Merges the run, and returns the endings that waiting clients see. */
+  const merge = (): string[] => {
+    start(source, { concurrency });
+    importChunks(target, cellName, chunksOf(source.state, target).slice(0, -1));
+    isWhole(target);
+    return target.events.flatMap((event) => (event.type === 'runFinal' ? [event.phase] : []));
+  };
+  return { source, target, run, merge };
+}
+
+testRule(
+  'a merge reports a rejection that outranks a cancel',
+  ['corrected-ending-unreported'],
+  () => {
+    const { source, target, run, merge } = partitioned([waitModule('gate', []), module('lint')]);
+    assert.ok(perform(source, source.state.runs.get(run)!, 'a', 'reject 0'));
+    assert.deepEqual(merge(), ['failed']);
+    assert.deepEqual(deliver(target), ['ops failure 1']);
+    handOver(source.state, target);
+    assert.deepEqual(deliver(target), []);
+  },
+);
+
+testRule(
+  'a merge does not report a failure that a cancel outranks',
+  ['interim-ending-notified'],
+  () => {
+    const container = { image: 'app', options: [], volumes: [] };
+    const modules = ['a', 'b', 'c'].map((name) => module(name, [], { container }));
+    const { source, target, run, merge } = partitioned(modules);
+    for (const [at, cell] of [source, target].entries()) {
+      const images = [{ name: 'app', arch: 'x64', id: `image ${at}` }];
+      cell.apply({ type: 'pin', run, images });
+      cell.result(run, at, cell.claim(run, at, cell.open('b')), { ...succeeded(), images });
+    }
+    assert.deepEqual(merge(), ['cancelled']);
+    assert.deepEqual(deliver(target), []);
+  },
+);
+
+test('a failure that a merge imports names its item', () => {
+  const list = { type: 'value', module: 0, output: 'list' } as const;
+  const each = module('each', [0], { foreach: { source: list, failFast: true, parallelMax: 0 } });
+  const { source, target, run, merge } = partitioned([module('build'), each]);
+  add(target, 'late', ['failure']);
+  for (const step of ['succeed 0', 'fail 2'])
+    perform(source, source.state.runs.get(run)!, 'a', step);
+  assert.deepEqual(merge(), ['failed']);
+  assert.equal(owed(target).find(({ name }) => name === 'late')?.occurrence.module, 'each (x)');
 });

@@ -12,7 +12,7 @@ import { raiseGeneration, reopenRun, supersedeClaims, unlistFinished } from '../
 import { insertRun } from '../snapshot/restore.ts';
 import { REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { sentence } from '../spec/sentences.ts';
-import type { CellEvent } from '../spec/types.ts';
+import type { CellEvent, RunPhase } from '../spec/types.ts';
 import { cancelledFor, isRejected, moduleName } from '../state/accessors.ts';
 import { isFault } from '../state/conditions.ts';
 import { lastTurn } from '../state/groups.ts';
@@ -81,6 +81,8 @@ export function mergeRun(
   const other = isReplaced ? detached(own) : fate.other;
   const wasComplete = [run, other].some((one) => isComplete(one, spec));
   const hasFailed = [run, other].some((one) => one.hasFailed || one.phase === 'failed');
+  const phases = [run.phase, other.phase];
+  state.merging = mutant(state.hooks, 'interim-ending-notified') ? null : run;
   const startedAt = run.startedAt || other.startedAt;
   Object.assign(editRun(state, run), { hasFailed, spared, startedAt });
   if (run.phase === 'queued' && startedAt !== 0) editRun(state, run).phase = 'running';
@@ -101,11 +103,37 @@ export function mergeRun(
   maybeEndRun(state, run, events);
   stopIfRerun(state, run, events);
   if (run.phase !== 'succeeded') correctEnding(state, fate, wasComplete);
+  state.merging = null;
+  announceEnding(state, run, phases, events);
   // A third side may overrule the failure, and the run then needs its spec.
   if (run.phase === 'failed' && run.source === null && fate.hasFullSpec)
     keepSource(state, run, spec);
   if (isReplaced) keepGenerations(state, run, other);
   settle(state, run, isNew, events);
+}
+
+/**
+ * Reports only the ending that the merge has arrived at. On the way, the run may have ended
+ * differently, or ended and been reopened.
+ * @param known The phases of the two records, which their cells have already reported.
+ */
+function announceEnding(
+  state: CellState,
+  run: RunRecord,
+  known: readonly RunPhase[],
+  events: CellEvent[],
+): void {
+  const { number, phase, summary } = run;
+  if (!known.includes(phase) && mutant(state.hooks, 'corrected-ending-unreported')) return;
+  let hasEnded = false;
+  for (let at = events.length - 1; at >= 0; at--) {
+    const event = events[at]!;
+    if (event.type !== 'runFinal' || event.run !== number) continue;
+    if (summary && !hasEnded) events[at] = { ...event, phase };
+    else events.splice(at, 1);
+    hasEnded = true;
+  }
+  if (summary && (hasEnded || !known.includes(phase))) notifyRunEnded(state, run);
 }
 
 /** Returns a copy of a record without its claims, as another cell would receive it. */
@@ -131,10 +159,8 @@ function replaceRecord(
     const ending: CellEvent[] = [];
     cancelRun(state, own, '', ending, false);
     events.push(...ending.filter(({ type }) => type === 'runTurn'));
-    if (run.summary) {
-      notifyRunEnded(state, run);
+    if (run.summary)
       events.push({ type: 'runFinal', run: number, runId, phase: run.phase, at: state.now });
-    }
   }
   forgetResultsOf(state, own);
   unlistFinished(state, own);
@@ -170,9 +196,8 @@ function correctEnding(state: CellState, { base, spec, cancel }: Fate, wasComple
       phase: 'failed',
       reason: clip(reason, REASON_LENGTH_MAX),
     });
-  } else if (run.summary && !wasComplete && isComplete(run, spec)) {
+  } else if (run.summary && !wasComplete && isComplete(run, spec))
     Object.assign(run, { phase: 'succeeded', reason: '', cancelCode: '' });
-    notifyRunEnded(state, run);
-  } else if (run.phase === 'failed' && cancel !== undefined && run.cancelCode === '')
+  else if (run.phase === 'failed' && cancel !== undefined && run.cancelCode === '')
     Object.assign(run, { phase: 'cancelled', reason: cancel.reason, cancelCode: cancel.code });
 }

@@ -639,7 +639,7 @@ function endRun(
   writable.reason = clip(reason, REASON_LENGTH_MAX);
   Object.assign(writable, { paused: null, pauses: null, legacyKeyPrefix: '', turn: 0 });
   writable.waves = null;
-  notifyRunEnded(state, run);
+  if (state.merging !== run) notifyRunEnded(state, run);
   if (run.flow !== null) forgetFlow(run);
   run.unconfirmed.clear();
   const hasNewResults = run.deferred !== null && recordDeferred(state, run);

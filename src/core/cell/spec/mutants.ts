@@ -605,6 +605,16 @@ export const triggerMutants = [
 /** Mutants that scripted logs catch without a simulated cluster (test/core/cell/mutation.ts). */
 export const reducerMutants = [
   {
+    name: 'corrected-ending-unreported',
+    rule: 'merges: fate',
+    breaks: 'Neither receivers nor waiting clients learn how a merge has ended a run.',
+  },
+  {
+    name: 'interim-ending-notified',
+    rule: 'merges: fate',
+    breaks: 'A failure is notified although the same merge takes it back.',
+  },
+  {
     name: 'further-result-dropped',
     rule: 'merges: fate',
     breaks: 'A cancelled run keeps the result with which it cannot complete.',

@@ -2,6 +2,7 @@
  * Display names for the items of a `foreach`. For example, `test[1]` is shown as `test (linux,
  * 3.10)`.
  */
+import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
 import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
@@ -72,7 +73,8 @@ function titleOf(module: ModuleRecord, name: string): string {
  */
 export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
   const { run, template, item } = module;
-  const { foreach } = run.spec.modules[template]!;
+  const { foreach, itemNames } = run.spec.modules[template]!;
+  if (run.summary && level >= MERGE_FACTS_LEVEL) return titleOf(module, itemNames?.[item] ?? '');
   if (item === -1 || foreach === undefined || level < 3) return moduleName(module);
   return titleOf(module, distinct(namesOf(run, template, level))[item] ?? '');
 }

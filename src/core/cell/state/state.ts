@@ -608,6 +608,8 @@ export interface CellState {
   readonly held: Map<RunNumber, RunNumber>;
   /** Derived: while any run is held, the request keys of the runs that the current entry has edited. */
   readonly editedKeys: Set<string>;
+  /** The run whose two records are being merged, so that its ending may still change, or null. */
+  merging: RunRecord | null;
   /** Derived: the finished runs, in the order in which they ended. */
   readonly finished: Map<RunNumber, RunRecord>;
   /** Derived: the result cache, which maps each `cacheKey` to the module that has the result. */
@@ -758,6 +760,7 @@ export function createCell(hooks: CellHooks): CellState {
     runsByKey: new Map(),
     held: new Map(),
     editedKeys: new Set(),
+    merging: null,
     finished: new Map(),
     cache: new ResultCache(),
     sources: new Map(),
