@@ -78,6 +78,8 @@ function comparableLog(text: string): string {
     withoutChance(text)
       // An idempotency key is opaque, and belongs to one run.
       .replaceAll(/(?<=^publish --key )\S+/gm, 'KEY')
+      // A module gets whichever of the two GPUs is free first.
+      .replaceAll(/(?<= on GPU )[01]$/gm, '0 OR 1')
       // `ls -l` shows the size of an archive with times in it, its own time and a working directory.
       .replaceAll(/\d+ \w{3} +\d+ \d\d:\d\d \S+(?=\/in\/)/g, 'SIZE TIME DIRECTORY')
       // The releases disagree on whether a service, here a web server, prints to its module's log.
