@@ -122,6 +122,9 @@ function summarize(outcomes: readonly Outcome[], note: string | undefined): stri
     '',
     ...Array.from(skipped, ([reason, { length }]) => `Skipped ${length}: ${reason}`),
     ...(note === undefined ? [] : [note]),
+    ...failures.flatMap(({ name, failedTests }) =>
+      failedTests.map((text) => `FAILED in ${name}: ${text}`),
+    ),
     ...(failedFiles.size > 0 ? [`To rerun: npm test -- ${[...failedFiles].join(' ')}`] : []),
     `${failures.length > 0 ? 'FAILED' : 'All passed'}: ${outcomes.map(describe).join(' · ')}`,
     `${total('pass')} passed, ${total('fail')} failed, ${total('skipped')} skipped\n`,

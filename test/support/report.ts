@@ -3,17 +3,22 @@ import path from 'node:path';
 import type { TestsStream } from 'node:test';
 import { spec } from 'node:test/reporters';
 
+const ERROR_LENGTH_MAX = 300;
+
 export interface Results {
   /** The number of tests by outcome: `pass`, `fail` and `skipped`. Empty if the output is not from a test run. */
   readonly counts: ReadonlyMap<string, number>;
   /** One reason for each skipped test. */
   readonly skipReasons: readonly string[];
   readonly failedFiles: readonly string[];
+  /** One line for each failed test, with its name and the start of its error. */
+  readonly failedTests: readonly string[];
 }
 
-/** Prints every result, followed by the skipped tests and the files with failures. Sets the exit code. */
+/** Prints every result, followed by the skipped tests, the failed tests and their files. Sets the exit code. */
 export function report(tests: TestsStream): void {
   const skipped: string[] = [];
+  const failedTests: string[] = [];
   const failedFiles = new Set<string>();
   tests.on('test:pass', ({ name, skip }) => {
     if (skip === undefined || skip === false) return;
@@ -23,8 +28,9 @@ export function report(tests: TestsStream): void {
     if (file !== '' && !/[\\/]support[\\/]/.test(path.relative('.', file)))
       failedFiles.add(`Failed file: ${path.relative('.', file)}\n`);
   };
-  tests.on('test:fail', ({ file }) => {
+  tests.on('test:fail', ({ file, name, details }) => {
     process.exitCode = 1;
+    failedTests.push(`Failed test: ${oneLine(name)}: ${describeError(details.error)}\n`);
     addFile(file);
   });
   // A failure names the file that called `test`, which for a scenario is a support file.
@@ -33,8 +39,22 @@ export function report(tests: TestsStream): void {
   });
   tests
     .compose(spec)
-    .on('end', () => process.stdout.write([...skipped, ...failedFiles].join('')))
+    .on('end', () => process.stdout.write([...skipped, ...failedTests, ...failedFiles].join('')))
     .pipe(process.stdout);
+}
+
+function describeError({ cause, message }: Error): string {
+  // node:test wraps what the test has thrown.
+  const text = oneLine((cause as Partial<Error> | undefined)?.message ?? message);
+  return text.length > ERROR_LENGTH_MAX ? `${text.slice(0, ERROR_LENGTH_MAX)}…` : text;
+}
+
+/** Also shortens rules, with which Python's unittest would fill the line. */
+function oneLine(text: string): string {
+  return text
+    .replaceAll(/\s+/g, ' ')
+    .replaceAll(/([-=.])\1{3,}/g, '$1$1$1')
+    .trim();
 }
 
 /** Reads the output of `report`. */
@@ -49,6 +69,7 @@ export function parseResults(output: string): Results {
       ]),
     ),
     skipReasons: captures(/^Skipped: .* # (.*)$/gm),
+    failedTests: captures(/^Failed test: (.*)$/gm),
     failedFiles: captures(/^Failed file: (.*)$/gm),
   };
 }
