@@ -13,6 +13,7 @@ scenario('a cut-off node waits until a client writes', { size: 2 }, async (clust
   const pipeline = { ledger: cluster.ledger, modules: { greet: { run: 'echo hello' } } };
   const runId = await cluster.submit(cluster.node(name), pipeline);
   await cluster.final(runId, cluster.node(name));
+  await cluster.redundant();
   await cluster.kill(...cluster.alive);
   const node = await cluster.launch(name);
 
@@ -48,6 +49,7 @@ scenario('an operator recovers a cut-off node', { size: 2 }, async (cluster, ste
     const { name } = cluster.others(await cluster.leader())[0]!;
     const pipeline = { ledger: cluster.ledger, modules: { greet: { run: 'true' } } };
     await cluster.final(await cluster.submit(cluster.node(name), pipeline), cluster.node(name));
+    await cluster.redundant();
     await cluster.kill(...cluster.alive);
     const node = await cluster.launch(name);
     await until('the node to be cut off', async () => (await node.status()).cutOff === true);

@@ -33,6 +33,7 @@ scenario('an offline node is named until it is removed', { size: 2 }, async (clu
     const runId = await cluster.submit(stays, { ledger: cluster.ledger, name: 'held', modules });
     const watch = new Cli(cluster, ['runs', 'watch', runId, '--data-dir', cluster.dataDir(name)]);
     await until('the watcher to start', () => watch.stdout.includes('held'));
+    await cluster.redundant();
     await cluster.kill(lost);
     await until('the countdown', () => /takes over in \d+ second/.test(watch.stderr));
     await until('the takeover', () => stays.event('cell-succeeded'));

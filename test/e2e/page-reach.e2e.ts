@@ -102,6 +102,7 @@ scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
     const { page: other } = await openPage(second, '/machines');
     await other.getByText('Connected to n1').waitFor();
 
+    await cluster.redundant();
     await cluster.kill(node);
     await other.getByText(/^Can’t reach n0\. This node takes over in \d+ seconds?\.$/).waitFor();
     await page.getByRole('heading', { name: 'Can’t reach n0' }).waitFor();

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Locator, Page } from 'playwright-core';
 import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
 import { assertAccessible, noBrowser, openPage } from './support/browser.ts';
@@ -60,12 +59,8 @@ async function pairOf(cluster: Cluster, earlier?: TestNode): Promise<[TestNode, 
     await until('the vote has returned', async () => (await cluster.leader()) === earlier);
   const leader = await cluster.leader();
   const standby = cluster.others(leader)[0]!;
-  await until('the standby has the log', async () => {
-    const [own, leaders] = await Promise.all([standby.status(), leader.status()]);
-    return own.node.phase === 'member' && leaders.health?.code === 'healthy';
-  });
-  // A standby continues the leader's runs only if it has seen that leader on one of its ticks.
-  await sleep(500);
+  await until('a healthy cluster', async () => (await leader.status()).health?.code === 'healthy');
+  await cluster.redundant();
   return [leader, standby];
 }
 

@@ -59,10 +59,7 @@ scenario('second copies', { size: 1 }, async (cluster, step) => {
     await cluster.kill(second);
     const returned = await cluster.launch('n0');
     const roomy = await cluster.launch('n1');
-    await cluster.ready();
-    await until('two copies', async () =>
-      (await roomy.status()).advice.startsWith('either node can fail'),
-    );
+    await cluster.redundant();
     assert.equal(await metric(roomy, 'skein_single_copy_files'), 0);
     await cluster.kill(returned);
     const logs = await cli(roomy, 'logs', runId, 'make');

@@ -37,10 +37,7 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
   writeFileSync(pipeline, USES_SECRET);
   await cluster.node('n0').ask('PUT', '/api/v1/secrets/TOKEN', { value: 'swordfish' });
   await cli('n1', ['run', pipeline]);
-  await until(
-    'n1 is a standby',
-    async () => (await cluster.node('n1').status()).node.phase === 'member',
-  );
+  await cluster.redundant();
   await cluster.kill(...cluster.alive);
 
   await step('a voter and a standby with different new keys wait, and say why', async () => {

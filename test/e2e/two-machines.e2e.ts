@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { waitingFor, working } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';
@@ -18,12 +17,6 @@ scenario(
         const gone = await cluster.leader();
         const [stays] = cluster.others(gone);
         assert.ok(stays);
-        await until(
-          'it has the log, too',
-          async () => (await stays.status()).node.phase === 'member',
-        );
-        // A standby continues the leader's runs only if it has seen that leader on one of its ticks.
-        await sleep(1000);
         const runId = await cluster.submit(stays, {
           ledger,
           name: round,
@@ -36,6 +29,7 @@ scenario(
           },
         });
         await cluster.run(runId, 'both execute it', ({ modules }) => modules.claimed === 2, stays);
+        await cluster.redundant();
         await cluster.kill(gone);
         await until('it takes over', async () => (await stays.status()).leader === stays.name);
         writeFileSync(gate, '');

@@ -7,6 +7,8 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { nodeOfMember } from '../../../src/core/lib/ids.ts';
 import type { StatusJson } from '../../../src/io/http/views/cluster.ts';
 import type { AcceptedJson, RunJson } from '../../../src/io/http/views/runs.ts';
 import { checkEvidence } from './evidence.ts';
@@ -15,8 +17,9 @@ import { specOf, type Work } from './pipelines.ts';
 import { MARK, markedProcesses } from './processes.ts';
 import { programsWithoutTools } from './programs.ts';
 import { plainEnvironment } from '../../support/environment.ts';
+import { storedLog } from './stored-log.ts';
 import { TestNode } from './test-node.ts';
-import { until } from './until.ts';
+import { PATIENCE_MS, until } from './until.ts';
 
 /**
  * The time within which all module processes must be gone once their killed node has exited. The
@@ -24,6 +27,8 @@ import { until } from './until.ts';
  * executions are checked separately.
  */
 const ORPHANS_MS = 5000;
+/** The longest time between two ticks of a node, in the profiles `test` and `default`. */
+const TICK_MS_MAX = 500;
 
 /** How to start a node on its own host instead of on the loopback interface. */
 export interface Place {
@@ -62,6 +67,22 @@ export interface LaunchOptions {
   readonly bootstrap?: readonly string[];
   /** @default the cluster's program */
   readonly program?: string;
+}
+
+/**
+ * A status lists the voters while their change is still in progress, and a node works before it has
+ * the log. If the leader is killed at that time, the others rightly wait for it.
+ */
+function hasStoredMembership(node: TestNode, status: StatusJson, isPair: boolean): boolean {
+  const isVoter = status.voters.some(({ nodeId }) => nodeId === status.node.nodeId);
+  if (node.isOtherBuild || !(isVoter || (isPair && node.mayVote))) return true;
+  if (status.node.phase !== 'member') return false;
+  const { config } = storedLog(node.dataDir);
+  return (
+    config?.outgoing.length === 0 &&
+    config.voters.length === status.voters.length &&
+    [...config.voters, ...config.standbys].some((one) => nodeOfMember(one) === status.node.nodeId)
+  );
 }
 
 export class Cluster {
@@ -192,7 +213,7 @@ export class Cluster {
 
   /**
    * Waits until the nodes belong to one cell, follow one leader and have the expected number of
-   * voters.
+   * voters. Those voters, and the standby of a pair, then have that membership on their disks.
    */
   async ready(
     nodes = this.alive,
@@ -216,10 +237,28 @@ export class Cluster {
             status.voters.length === voters &&
             status.voters.every((voter) => voter.alive) &&
             status.quorum,
-        )
+        ) &&
+        nodes.every((node, at) => hasStoredMembership(node, statuses[at]!, nodes.length === 2))
         ? first
         : undefined;
     });
+  }
+
+  /**
+   * Waits until the standby of a pair could continue with everything that was written so far. Call
+   * this before the leader is killed, frozen or partitioned.
+   */
+  async redundant(): Promise<void> {
+    await this.ready();
+    // A standby continues the leader's runs only if it has seen that leader on one of its ticks.
+    // No status shows this, but an overdue tick runs before the requests below are answered.
+    await sleep(TICK_MS_MAX);
+    const { commitIndex } = await (await this.leader()).status();
+    for (const node of this.alive)
+      await until(`${node.name} has a copy of everything`, async () => {
+        assert.match((await node.status()).advice, /^either node can fail/);
+        return storedLog(node.dataDir).lastIndex >= commitIndex;
+      });
   }
 
   /** Waits until all of `nodes` agree on a live leader, and returns it. */
@@ -252,7 +291,8 @@ export class Cluster {
   // ── Runs ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
   async submit(node: TestNode, work: Work, phase: RunJson['phase'] = 'succeeded'): Promise<string> {
-    const { status, body } = await node.ask('POST', '/api/v1/runs', { spec: await specOf(work) });
+    const spec = await specOf(work);
+    const { status, body } = await node.ask('POST', '/api/v1/runs', { spec }, {}, PATIENCE_MS);
     assert.equal(status, 202, JSON.stringify(body));
     const { runId } = body as AcceptedJson;
     this.accepted.set(runId, phase);

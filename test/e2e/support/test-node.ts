@@ -74,6 +74,8 @@ export function spawnTied(
 export class TestNode {
   /** Whether the node runs another program than this build, such as an earlier release. */
   readonly isOtherBuild: boolean;
+  /** Whether the node may store the log, as a voter or a standby. */
+  readonly mayVote: boolean;
   readonly name: string;
   readonly dataDir: string;
   readonly mark: string;
@@ -86,6 +88,7 @@ export class TestNode {
 
   constructor(init: TestNodeInit) {
     this.isOtherBuild = (init.program ?? script) !== script;
+    this.mayVote = !init.args.includes('--no-vote');
     this.name = init.name;
     this.dataDir = init.dataDir;
     this.mark = init.mark;

@@ -6,18 +6,10 @@ import { Cli } from '../../e2e/support/cli.ts';
 import { readLedger } from '../../e2e/support/ledger.ts';
 import { layers, waitingFor, working } from '../../e2e/support/pipelines.ts';
 import { until } from '../../e2e/support/until.ts';
-import type { HostCase, World } from '../support/world.ts';
+import type { HostCase } from '../support/world.ts';
 
 const CLAIMED_AGAIN_MS = 20_000;
 const ONE_CLUSTER_MS = 30_000;
-
-/** Waits until the second node has a complete copy of the log, without which it cannot take over. */
-async function untilRedundant(cluster: World['cluster']): Promise<void> {
-  await until('either node can fail', async () => {
-    const statuses = await Promise.all(cluster.alive.map((node) => node.status()));
-    return statuses.every(({ advice }) => advice.startsWith('either node can fail'));
-  });
-}
 
 const eitherOfTwo: HostCase = {
   name: 'either-of-two',
@@ -26,7 +18,7 @@ const eitherOfTwo: HostCase = {
   async body({ cluster }) {
     const leader = await cluster.leader();
     for (const gone of [leader, ...cluster.others(leader)]) {
-      await untilRedundant(cluster);
+      await cluster.redundant();
       const [stays] = cluster.others(gone);
       assert.ok(stays);
       const runId = await cluster.submit(stays, layers(cluster.ledger, 3, 8, 0.5));
@@ -84,7 +76,7 @@ const cable: HostCase = {
     const [second] = others;
     assert.ok(second);
     await cluster.final(await cluster.submit(leader, layers(cluster.ledger, 1, 1, 0)));
-    await untilRedundant(cluster);
+    await cluster.redundant();
     world.cut([leader], [second]);
     await until('the second one goes on', () => second.event('cell-succeeded'));
     const gate = join(cluster.root, 'gate');
