@@ -101,7 +101,8 @@ export const shard = ({ itemIndex }) => ({ v: content + itemIndex });`,
       );
       const values = async (content: string, ...argv: string[]): Promise<unknown[]> => {
         writeFileSync(share, content);
-        const { moduleList } = await run(cluster, node!, argv);
+        const { runId, moduleList } = await run(cluster, node!, argv);
+        await cluster.final(runId, other);
         return moduleList.filter(({ item }) => item !== null).map((item) => item.values['v']);
       };
       assert.deepEqual(await values('x', 'run', file), ['x0', 'x1']);

@@ -67,7 +67,11 @@ while :; do sleep 0.1 & wait; done`;
     writeFileSync(file, JSON.stringify({ modules: { m: { run, checkpoint: 'state every 1s' } } }));
     const { dataDir } = await cluster.leader();
     const runId = (await runCli(cluster, ['run', file, '-d', '--data-dir', dataDir])).stdout.trim();
-    const begun = await cluster.run(runId, 'it has a checkpoint', () => existsSync(ready));
+    const begun = await cluster.run(
+      runId,
+      'it has a checkpoint',
+      ({ moduleList }) => moduleList[0]?.phase === 'running' && existsSync(ready),
+    );
     const worker = cluster.alive.find(({ name }) => name === begun.moduleList[0]?.node)!;
     await runCli(cluster, ['stop', '--now', '--data-dir', worker.dataDir]);
     await worker.exited;

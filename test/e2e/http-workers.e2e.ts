@@ -36,6 +36,10 @@ modules:
   'gated/sleep': `#!/bin/sh
 while [ "$1" = 0 ] && [ ! -e gate ]; do /bin/sleep 0.1; done
 exec /bin/sleep "$1"`,
+  // The work of worker.py is to watch its clock, which stands still until the file `clock` exists.
+  'gated/sitecustomize.py': `import os, time
+real = time.monotonic
+time.monotonic = lambda: real() if os.path.exists("clock") else 0`,
 };
 
 interface Worker {
@@ -181,7 +185,8 @@ async function silentWorker(cluster: Cluster, user: User): Promise<void> {
 async function lostNodes(cluster: Cluster, user: User): Promise<void> {
   const leader = await cluster.leader();
   const [polled, third] = cluster.others(leader) as [TestNode, TestNode];
-  const python = await user.startWorker('worker.py', 'WORKER_ID=py', [polled, leader, third]);
+  const env = 'WORKER_ID=py PYTHONPATH=gated';
+  const python = await user.startWorker('worker.py', env, [polled, leader, third]);
   const shell = await user.startWorker('worker.sh', 'WORKER_ID=sh', [polled, leader, third]);
 
   const cancelled = await user.submit(`${example} -p seconds=600`);
@@ -191,13 +196,11 @@ async function lostNodes(cluster: Cluster, user: User): Promise<void> {
 
   const run = await user.submit(`${example} -p seconds=2`);
   await user.worker('py', 'holds the claim', isBusy);
-  // The pause keeps the claim open for as long as the nodes take to fail.
-  python.child.kill('SIGSTOP');
   await cluster.kill(polled);
   await cluster.launch(polled.name);
   await cluster.ready();
   await cluster.kill(await cluster.leader());
-  python.child.kill('SIGCONT');
+  await user.shell(': > clock');
   assert.equal((await cluster.final(run)).phase, 'succeeded');
   await python.printed(/cancelled.*\ncount: succeeded\n$/);
   await shell.printed(/^shout: 200 .*\n$/);

@@ -1,11 +1,11 @@
 /** Rotating the cluster key of real nodes, and restarting them afterwards. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KeyJson } from '../../src/io/http/routes/key.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
-import { layers } from './support/pipelines.ts';
+import { endingAt, layers } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';
 
@@ -37,7 +37,9 @@ scenario('key rotation', { size: 2, profile: 'default' }, async (cluster, step) 
   });
 
   await step('a run continues through a rotation', async () => {
-    const runId = await cluster.submit(cluster.node('n0'), layers(cluster.ledger, 4, 8, 0.3));
+    const gate = join(cluster.root, 'rotated');
+    const work = endingAt(gate, layers(cluster.ledger, 4, 8, 0.3));
+    const runId = await cluster.submit(cluster.node('n0'), work);
     await cluster.middle(runId);
     const { code, stdout, stderr } = await runCli(cluster, ['key', 'rotate']);
     assert.equal(code, 0, stderr);
@@ -45,6 +47,7 @@ scenario('key rotation', { size: 2, profile: 'default' }, async (cluster, step) 
       stdout,
       /^Rotated the cluster key on 3 nodes.*\n.*earlier backups need the old key.*\nn2 still has .* in SKEIN_KEY.*\n$/,
     );
+    writeFileSync(gate, '');
     await cluster.check();
     const key = await keyOf(cluster, 'n0');
     assert.notEqual(key, first);

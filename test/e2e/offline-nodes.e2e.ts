@@ -8,7 +8,10 @@ import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';
 import { until } from './support/until.ts';
 
-scenario('an offline node is named until it is removed', { size: 2 }, async (cluster, step) => {
+// The test profile's countdown is so short that a client on a busy host can miss it.
+const options = { size: 2, profile: 'default' } as const;
+
+scenario('an offline node is named until it is removed', options, async (cluster, step) => {
   const lost = await cluster.leader();
   const { name } = cluster.others(lost)[0]!;
   const skein = (...args: string[]): ReturnType<typeof runCli> =>

@@ -10,7 +10,8 @@ import { scenario } from './support/scenario.ts';
 const token = 'secret-of-this-test';
 const shell = promisify(execFile);
 
-scenario('reaching the page', { skip: noBrowser }, async (cluster, step) => {
+// The test profile's countdown is so short that a client on a busy host can miss it.
+scenario('reaching the page', { skip: noBrowser, profile: 'default' }, async (cluster, step) => {
   const node = await cluster.launch('n0', { env: { SKEIN_HTTP_TOKEN: token } });
   await cluster.ready();
   const { ledger } = cluster;

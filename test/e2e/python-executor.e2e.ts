@@ -6,7 +6,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { readPythonClient } from '../../src/io/http/client/client-route.ts';
-import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
+import type { ModuleJson, RunJson, RunListJson } from '../../src/io/http/views/run-lists.ts';
 import type { Cluster } from './support/cluster.ts';
 import { programsWithoutTools } from './support/programs.ts';
 import { scenario } from './support/scenario.ts';
@@ -58,7 +58,8 @@ async function runScript(cluster: Cluster, args: string[], script: Script = {}):
   return lines;
 }
 
-scenario('SkeinExecutor', { skip }, async (cluster, step) => {
+// With short timeouts, a busy host loses sessions, and with them the processes that cases observe.
+scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) => {
   mkdirSync(join(cluster.root, 'bin'));
   symlinkSync(python, join(cluster.root, 'bin/python3'));
   const first = await launch(cluster, 'n0');
@@ -104,17 +105,26 @@ scenario('SkeinExecutor', { skip }, async (cluster, step) => {
     const urls = await Promise.all(
       [leader, survivor!].map(async (node) => (await node.status()).httpUrl),
     );
-    // The script requests the kill while a call is blocked in every slot.
-    await runScript(cluster, [integrations, 'GridSearch'], {
+    const untilModule = (what: string, wanted: (module: ModuleJson) => boolean): Promise<boolean> =>
+      until(what, async () => {
+        const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
+        const views = await Promise.all(
+          runs.map(({ runId }) => survivor!.get<RunJson>(`/api/v1/runs/${runId}`)),
+        );
+        return views.some(({ moduleList }) => moduleList.some(wanted));
+      });
+    // A call is blocked in every slot until the script's request has been answered.
+    const requests = await runScript(cluster, [integrations, 'GridSearch'], {
       env: { SKEIN_API: urls.join(',') },
-      onRequest: () => cluster.kill(leader),
+      async onRequest() {
+        await untilModule('a call on the leader is in the log', ({ node }) => node === leader.name);
+        await cluster.kill(leader);
+        await untilModule('that call is lost', ({ losses }) => losses > 0);
+      },
     });
+    assert.deepEqual(requests, ['kill']);
     const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
-    const finals = await Promise.all(runs.map(({ runId }) => cluster.final(runId)));
-    assert.ok(
-      finals.some(({ moduleList }) => moduleList.some(({ losses }) => losses > 0)),
-      'the leader was running calls when it was killed',
-    );
+    for (const { runId } of runs) await cluster.final(runId);
     await launch(cluster, leader.name);
     await cluster.ready();
   });

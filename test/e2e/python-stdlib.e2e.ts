@@ -14,7 +14,10 @@ const skip = hasSuite
   ? undefined
   : `it needs Linux and the test suite of ${PYTHON}, which is libpython3.N-testsuite on Debian`;
 
-scenario("SkeinExecutor with the system's Python", { skip }, async (cluster, step) => {
+// With short timeouts, a busy host loses sessions, and with them the processes that cases observe.
+const options = { skip, profile: 'default' } as const;
+
+scenario("SkeinExecutor with the system's Python", options, async (cluster, step) => {
   const bin = join(cluster.root, 'bin');
   mkdirSync(bin);
   symlinkSync(PYTHON, join(bin, 'python3'));

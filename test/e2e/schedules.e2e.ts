@@ -101,10 +101,7 @@ describe('schedules', { concurrency: true }, () => {
           const standby = others[0]!;
           const due = new Date(Math.ceil((Date.now() + 20_000) / MINUTE_MS) * MINUTE_MS);
           await addTrigger(cluster, leader, `${due.getUTCMinutes()} * * * *`, true);
-          await until('the standby has the log', async () => {
-            const [here, there] = await Promise.all([leader.status(), standby.status()]);
-            return there.advice.startsWith('either') && there.appliedIndex >= here.appliedIndex;
-          });
+          await cluster.redundant();
           world.cut([leader], [standby]);
           await until('the standby takes over', () => standby.event('cell-succeeded'));
           await sleepUntil(due.getTime());

@@ -1,7 +1,11 @@
 /** Cuts and broken connections between hosts, while runs go on and clients ask. */
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { withClients } from '../../e2e/support/clients.ts';
-import { layers } from '../../e2e/support/pipelines.ts';
+import { WAIT_FOR_QUORUM } from '../../e2e/support/cluster.ts';
+import { endingAt, layers } from '../../e2e/support/pipelines.ts';
 import { never, until } from '../../e2e/support/until.ts';
 import type { TestNode } from '../../e2e/support/test-node.ts';
 import { connected, transportBetween } from '../support/connections.ts';
@@ -32,14 +36,19 @@ async function inTheMiddle(
   contact: TestNode,
   fault: () => Promise<void> | void,
 ): Promise<void> {
-  const runId = await cluster.submit(contact, layers(cluster.ledger, 6, 6, 0.2));
+  const gate = join(cluster.root, randomUUID());
+  const runId = await cluster.submit(contact, endingAt(gate, layers(cluster.ledger, 6, 6, 0.2)));
   await cluster.middle(runId, contact);
   await fault();
+  writeFileSync(gate, '');
   await cluster.final(runId, contact);
 }
 
 const split: HostCase = {
   name: 'split',
+  // On a busy machine the partition outlasts the takeover delay, and two cells are not linearizable.
+  // The case `halves` covers that takeover.
+  env: WAIT_FOR_QUORUM,
   what: 'split 3|2 with the leader among the two, in the middle of a run: the three go on; healed, every result is there once',
   async body(world) {
     const { cluster } = world;

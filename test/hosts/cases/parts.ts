@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Cli } from '../../e2e/support/cli.ts';
 import { readLedger } from '../../e2e/support/ledger.ts';
 import { layers, waitingFor, working } from '../../e2e/support/pipelines.ts';
+import type { TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';
 import type { HostCase } from '../support/world.ts';
 
@@ -18,22 +19,29 @@ const eitherOfTwo: HostCase = {
   async body({ cluster }) {
     const leader = await cluster.leader();
     for (const gone of [leader, ...cluster.others(leader)]) {
-      await cluster.redundant();
       const [stays] = cluster.others(gone);
       assert.ok(stays);
-      const runId = await cluster.submit(stays, layers(cluster.ledger, 3, 8, 0.5));
-      const { modules } = await cluster.middle(runId, stays);
+      await cluster.redundant();
+      const gate = join(cluster.root, `${gone.name}-killed`);
+      const held = { run: waitingFor(gate) };
+      // Three modules need the slots of both nodes.
+      const runId = await cluster.submit(stays, {
+        ledger: cluster.ledger,
+        modules: { a: held, b: held, c: held, last: { run: working(0), needs: ['a', 'b', 'c'] } },
+      });
+      const begunOn = ({ name }: TestNode): string[] =>
+        readLedger(cluster.ledger)
+          .filter((one) => one.runId === runId && one.node === name)
+          .map(({ module }) => module);
+      const lost = await until(`${gone.name} runs a module`, () => begunOn(gone)[0]);
+      await cluster.run(runId, 'runs on both nodes', ({ modules }) => modules.claimed === 3, stays);
       await cluster.kill(gone);
       const killedAt = performance.now();
-      await cluster.run(
-        runId,
-        'goes on',
-        ({ modules: now }) => now.succeeded > modules.succeeded + 3,
-        stays,
-      );
+      writeFileSync(gate, '');
+      await until('the lost module begins again', () => begunOn(stays).includes(lost));
       const tookMs = performance.now() - killedAt;
-      assert.ok(tookMs < CLAIMED_AGAIN_MS, `goes on after ${Math.round(tookMs)} ms`);
-      await cluster.final(runId, stays);
+      assert.ok(tookMs < CLAIMED_AGAIN_MS, `it began again after ${Math.round(tookMs)} ms`);
+      assert.equal((await cluster.final(runId, stays)).phase, 'succeeded');
       await cluster.launch(gone.name);
       await cluster.ready();
       await until(

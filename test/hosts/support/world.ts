@@ -26,6 +26,7 @@ export interface HostCase {
    */
   readonly profile?: ClusterOptions['profile'];
   readonly slots?: number;
+  readonly env?: ClusterOptions['env'];
   /** Returns the reason why the case cannot run on this machine, or false. */
   readonly impossible?: () => string | false;
   /** Whether the case is left out of `npm run test:full` and only runs in `npm run sim:hosts`. */
@@ -41,7 +42,7 @@ export class World {
   readonly #remove = (): void =>
     rmSync(this.cluster.root, { recursive: true, force: true, maxRetries: 5 });
 
-  constructor({ hosts = 5, profile = 'default', slots = 2 }: HostCase) {
+  constructor({ hosts = 5, profile = 'default', slots = 2, env = {} }: HostCase) {
     this.lan = makeLan(hosts);
     // This handles Ctrl-C. The LAN's exit listener was registered first, so it has already killed
     // all processes.
@@ -49,6 +50,7 @@ export class World {
     this.cluster = new Cluster({
       profile,
       slots,
+      env,
       place: (name) => ({ prefix: this.home(name).prefix, args: [] }),
     });
   }
