@@ -157,6 +157,12 @@ export const hunts: readonly Hunt[] = [
     drill: 'workerAtMinority',
     seed: '1',
   },
+  {
+    mutant: 'uncommitted-removal-answered',
+    invariants: ['S95'],
+    drill: 'workerAtMinority',
+    seed: '1',
+  },
   { mutant: 'repeated-vouch-refused', invariants: ['L9'], drill: 'vouchRepeated', seed: '1' },
   { mutant: 'minority-founds-at-once', invariants: ['L5'], drill: 'minorityWaits', seed: '1' },
   { mutant: 'write-founds-no-cell', invariants: ['L9'], drill: 'minorityWaits', seed: '1' },

@@ -1,7 +1,7 @@
 /**
  * An HTTP worker can reach both sides of a partition. The minority must not end a claim that only
- * the majority knows, nor acknowledge a result or a registration from entries that the majority
- * will overwrite.
+ * the majority knows, nor acknowledge a result, a registration or a removal from entries that the
+ * majority will overwrite.
  */
 import { WorkerClient } from '../http-workers/client.ts';
 import { ScriptedWorker, SILENCE_MS, workerModules } from '../http-workers/scripted-worker.ts';
@@ -14,7 +14,12 @@ export const workerAtMinority: Scenario = {
   name: 'worker-at-minority',
   description: 'a minority gives an HTTP worker no answer that the majority may contradict',
   proof: {
-    mutants: ['unknown-claim-ended', 'uncommitted-claim-answered', 'uncommitted-worker-answered'],
+    mutants: [
+      'unknown-claim-ended',
+      'uncommitted-claim-answered',
+      'uncommitted-worker-answered',
+      'uncommitted-removal-answered',
+    ],
     invariants: ['S93', 'S95'],
   },
   scenery: { nodes: 3, takeover: 'two' },
@@ -50,11 +55,30 @@ export const workerAtMinority: Scenario = {
     for (const key of keys) scene.demandSuccess(key, 5000);
 
     repeatRegistration(scene);
+    repeatRemoval(scene, worker.client);
   },
 };
 
-/** The leader appends a registration that it cannot replicate, and the worker sends it again. */
 function repeatRegistration(scene: Scene): void {
+  const registration = { id: 'newcomer', silenceMs: SILENCE_MS };
+  const node = interruptWrite(scene, (leader) =>
+    new WorkerClient(scene.cluster, registration).register(leader, () => undefined),
+  );
+  const { client } = new ScriptedWorker(scene, node, registration);
+  scene.demand('S95', healAndFind(scene, client), 'an acknowledged registration was lost');
+}
+
+function repeatRemoval(scene: Scene, client: WorkerClient): void {
+  scene.cluster.checkers.httpWorkers.expectRegistered.set(client.id, false);
+  const node = interruptWrite(scene, (leader) => client.remove(leader, () => undefined));
+  let isGone = false;
+  client.remove(node, (error) => (isGone = error?.code === 'WORKER_NOT_FOUND'));
+  scene.until('the worker to be reported as removed', () => isGone, 10_000, 1);
+  scene.demand('S95', !healAndFind(scene, client), 'a removed worker is back');
+}
+
+/** Cuts off the leader when it has appended a write but not replicated it, and returns that node. */
+function interruptWrite(scene: Scene, write: (leader: SimNode) => void): SimNode {
   scene.until(
     'three voters',
     () => scene.replica(scene.leader).config.voters.length === 3,
@@ -63,17 +87,19 @@ function repeatRegistration(scene: Scene): void {
   );
   scene.run(1000);
   const [leader] = scene.three();
-  const registration = { id: 'newcomer', silenceMs: SILENCE_MS };
   const { raft } = scene.replica(leader);
   const { lastIndex } = raft;
-  new WorkerClient(scene.cluster, registration).register(leader, () => undefined);
-  scene.until('the registration to be appended', () => raft.lastIndex > lastIndex, 1000, 0.01);
+  write(leader);
+  scene.until('the write to be appended', () => raft.lastIndex > lastIndex, 1000, 0.01);
   cutOff(scene, leader);
-  const { client } = new ScriptedWorker(scene, leader, registration);
+  return leader;
+}
+
+/** Ends the partition, and returns whether the worker is then registered. */
+function healAndFind(scene: Scene, { id }: WorkerClient): boolean {
   scene.healAll();
   demandOneCell(scene);
-  const { rows } = scene.replica(scene.three()[0]).state.tables.workers;
-  scene.demand('S95', rows.has(client.id), 'an acknowledged registration was lost');
+  return scene.replica(scene.three()[0]).state.tables.workers.rows.has(id);
 }
 
 function cutOff(scene: Scene, node: SimNode): void {

@@ -44,6 +44,11 @@ export const runtimeMutants = [
     breaks: 'A cut-off node acknowledges the registration of a worker from an uncommitted entry.',
   },
   {
+    name: 'uncommitted-removal-answered',
+    rule: 'merges: cut-off nodes',
+    breaks: 'A cut-off node reports a worker as already removed from an uncommitted entry.',
+  },
+  {
     name: 'repeated-vouch-refused',
     rule: 'merges: takeover',
     breaks: 'The retry of an interrupted recovery is refused, although it has taken effect.',

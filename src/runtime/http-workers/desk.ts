@@ -68,7 +68,7 @@ export class WorkerDesk {
   readonly #context: NodeContext;
   readonly #replica: DeskReplica;
   readonly #claims: ClaimCalls;
-  readonly #isCutOff: boolean;
+  readonly #foundCell: WorkerDeskInit['foundCell'];
   /** The modules that were running on a worker when their run was imported from another cell. */
   readonly #carried = new Set<ModuleRecord>();
   /** The workers whose registration is being written. */
@@ -79,7 +79,7 @@ export class WorkerDesk {
     const { context, replica } = init;
     this.#context = context;
     this.#replica = replica;
-    this.#isCutOff = init.foundCell !== undefined;
+    this.#foundCell = init.foundCell;
     this.#reviewedAt = context.now();
     const presence = new Presence(() => context.now());
     this.presence = presence;
@@ -143,8 +143,7 @@ export class WorkerDesk {
   *#ofWorker(call: CallOf<'get' | 'heartbeat' | 'remove' | 'poll' | 'abandon'>): Flow<Answer> {
     const { worker: id } = call;
     const worker = workerOf(this.#state, id);
-    if (worker === undefined)
-      return new SkeinError('WORKER_NOT_FOUND', `no worker has the ID ${JSON.stringify(id)}`);
+    if (worker === undefined) return this.#notFound(call);
     const problem = ownerProblem(id, worker, call.owner);
     if (problem !== undefined) return problem;
     switch (call.op) {
@@ -168,6 +167,18 @@ export class WorkerDesk {
     }
   }
 
+  /** A cut-off node first commits its state, which may include an earlier attempt at a removal. */
+  #notFound({ op, worker }: { op: Call['op']; worker: string }): SkeinError | undefined {
+    if (
+      op !== 'remove' ||
+      this.#foundCell === undefined ||
+      mutant(this.#context.init, 'uncommitted-removal-answered')
+    )
+      return new SkeinError('WORKER_NOT_FOUND', `no worker has the ID ${JSON.stringify(worker)}`);
+    this.#foundCell();
+    return undefined;
+  }
+
   *#register({ worker: id, owner, value }: CallOf<'register'>): Flow<Answer<'register'>> {
     if (!WORKER_NAME.test(id))
       return new SkeinError(
@@ -188,7 +199,8 @@ export class WorkerDesk {
     for (const other of others)
       this.#replica.propose({ type: 'delete', ...this.#row(id), row: other.id });
     // On a cut-off node, an equal row may come from an entry that the majority will overwrite.
-    const isInDoubt = this.#isCutOff && !mutant(this.#context.init, 'uncommitted-worker-answered');
+    const isInDoubt =
+      this.#foundCell !== undefined && !mutant(this.#context.init, 'uncommitted-worker-answered');
     if (isInDoubt || first?.versions[0].value !== text) {
       this.#registering.add(id);
       const put = { type: 'put', ...this.#row(id), row: first?.id ?? '', value: text } as const;
