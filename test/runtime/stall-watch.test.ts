@@ -3,9 +3,12 @@ import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
 import type { NodeContext } from '../../src/runtime/context.ts';
 import { StallWatch } from '../../src/runtime/notifications/stall-watch.ts';
+import { TestCell } from '../core/cell/cells.ts';
 
 /** Returns what a node sends once it has been cut off from the server for long enough. */
-function notificationOf(isRejected: boolean): string {
+function notificationOf(rejecting: string): string {
+  const cell = new TestCell();
+  for (const node of ['a', 'b']) cell.open(node);
   const sent: unknown[] = [];
   const context = {
     init: { name: 'laptop', stallTarget: { url: 'http://127.0.0.1/' } },
@@ -13,7 +16,7 @@ function notificationOf(isRejected: boolean): string {
     ports: {
       clock: { wall: () => 0 },
       notifier: { send: (_target: unknown, notification: unknown) => sent.push(notification) },
-      isRejectedBy: () => isRejected,
+      isRejectedBy: (node: string) => node === nodeId(rejecting),
     },
     now: () => 0,
     nameOf: () => 'server',
@@ -21,7 +24,7 @@ function notificationOf(isRejected: boolean): string {
     onStop: () => undefined,
   };
   new StallWatch(context as unknown as NodeContext, {
-    state: () => undefined,
+    state: () => cell.state,
     lacksLeader: () => true,
     isCutOff: () => true,
     cutOffFrom: () => [nodeId('a')],
@@ -30,7 +33,11 @@ function notificationOf(isRejected: boolean): string {
 }
 
 test('a stall notification does not advise vouching for a node that rejects the handshake', () => {
-  assert.match(notificationOf(false), /--vouch/);
-  assert.match(notificationOf(true), /server is rejecting connections.*`skein join` on the other/);
-  assert.doesNotMatch(notificationOf(true), /vouch/);
+  assert.match(notificationOf('c'), /--vouch/);
+  assert.match(notificationOf('a'), /server is rejecting connections.*`skein join` on the other/);
+  assert.doesNotMatch(notificationOf('a'), /vouch/);
+});
+
+test('a stall notification ignores a rejection by a node that it does not wait for', () => {
+  assert.match(notificationOf('b'), /--vouch/);
 });

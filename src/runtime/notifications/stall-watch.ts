@@ -84,7 +84,8 @@ export class StallWatch {
   #withAdvice(state: CellState | undefined, reason: string): string {
     if (mutant(this.#context.init, 'shutdown-unexplained')) return reason;
     const absent = new Set([...this.#hooks.cutOffFrom(), ...(state ? absentNodes(state) : [])]);
-    const rejecting = [...new Set([...absent, ...(state?.nodeNames.keys() ?? [])])]
+    // If the awaited nodes are known, another node's key is not the cause.
+    const rejecting = [...(absent.size > 0 ? absent : (state?.nodeNames.keys() ?? []))]
       .filter((node) => this.#context.ports.isRejectedBy?.(node) === true)
       .map((node) => this.#context.nameOf(node));
     if (rejecting.length > 0) return `${reason}. ${keyAdvice(rejecting)}`;
