@@ -7,12 +7,15 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
+import { encodeValue } from '../../src/core/cell/tables/values.ts';
+import { encodeStoredRun } from '../../src/core/cell/triggers/stored-run.ts';
 import { memberId, nodeId, type NodeId } from '../../src/core/lib/ids.ts';
 import { acquireDataDir } from '../../src/io/data-dir/data-dir.ts';
 import { loadNodeKey } from '../../src/io/key/node-key.ts';
 import { checkLog } from '../../src/io/log-directory/check-log.ts';
 import { segmentFile } from '../../src/runtime/storage/names.ts';
 import { decodeSnapshot, snapshotSlices } from '../../src/runtime/storage/snapshot-file.ts';
+import { module, spec } from '../core/cell/cells.ts';
 import {
   acceptedRuns,
   filesOf,
@@ -20,6 +23,7 @@ import {
   framesOf,
   joinedBy,
   visitedBy,
+  withCommand,
   without,
   type Image,
 } from '../runtime/storage/accepted-runs.ts';
@@ -196,6 +200,43 @@ test('effectful modules that may have been executed wait for their owner', async
   assert.equal(done.stdout.match(/skein runs resume \w+/g)?.length, 3);
   const { salvaged } = checkLog(join(machine.dataDir, 'log'), machine.nodeId);
   assert.ok([...salvaged.state.runs.values()].every(({ phase }) => phase === 'paused'));
+});
+
+test('a recovery names the webhooks whose redeliveries can repeat an effect', async (t) => {
+  const machine = await Machine.make(t);
+  const now = 1_700_000_000_500;
+  const webhook = {
+    provider: 'github',
+    secret: 'HOOK',
+    events: [],
+    branches: [],
+    tags: [],
+    payload: '',
+    params: {},
+    runsMax: 1,
+    fetches: false,
+  } as const;
+  let image = withCommand(machine.accepted(20), { type: 'level', now, level: 5 });
+  for (const name of ['build', 'deploy']) {
+    const value = encodeValue('triggers', {
+      on: { schedule: [], overlap: 'default', catchUpMs: 0, webhook },
+      spec: encodeStoredRun(spec([module(name, [], { effectful: name === 'deploy' })])),
+      by: '',
+      placeholders: [],
+    });
+    image = withCommand(image, {
+      type: 'trigger',
+      now,
+      wall: now,
+      action: 'put',
+      name,
+      row: '',
+      value,
+    });
+  }
+  machine.store(damaged(image));
+  const { stdout } = await machine.bed.run(['log', 'recover', '--yes']);
+  assert.deepEqual(stdout.match(/\w+(?= cannot recognise webhook deliveries)/g), ['deploy']);
 });
 
 test('the log of a node that runs is left alone, and so is one without any run', async (t) => {

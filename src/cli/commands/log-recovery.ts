@@ -142,6 +142,10 @@ async function perform(
       (name) =>
         `Trigger ${name} may have fired in the lost part of the log, so its effectful runs for times and files from before this recovery start paused. To list them: skein runs list --phase paused`,
     ),
+    ...(rebuilt?.held.webhooks ?? []).map(
+      (name) =>
+        `Trigger ${name} cannot recognise webhook deliveries from the lost part of the log. Redelivering one repeats its effects, so check first whether it ran.`,
+    ),
     `Done: start the node on ${dataDir}`,
   ].join('\n');
 }

@@ -23,6 +23,8 @@ export interface HeldEffects {
   readonly runs: readonly string[];
   /** The names of the effectful triggers whose runs for earlier times and files start paused. */
   readonly triggers: readonly string[];
+  /** The names of the effectful webhooks. They cannot be held, because a redelivery looks new. */
+  readonly webhooks: readonly string[];
 }
 
 /**
@@ -35,9 +37,11 @@ export function holdEffects(
   now: number,
 ): HeldEffects {
   const triggers = new Set<string>();
+  const webhooks = new Set<string>();
   for (const [name, rows] of state.tables.triggers.rows)
     for (const { id, versions } of rows) {
       const { on, spec } = triggerValueOf(versions[0]);
+      if (on.webhook !== undefined && hasEffects(decodeStoredRun(spec))) webhooks.add(name);
       if (on.schedule.length === 0 && on.files === undefined) continue;
       // A missed time fires before the leader would raise the level.
       if (state.level < MERGE_FACTS_LEVEL)
@@ -50,7 +54,11 @@ export function holdEffects(
   const runs = [...state.runs.values()].filter(({ modules }) =>
     modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
   );
-  return { runs: pauseRuns(state, runs, reasons[cause], now), triggers: [...triggers].sort() };
+  return {
+    runs: pauseRuns(state, runs, reasons[cause], now),
+    triggers: [...triggers].sort(),
+    webhooks: [...webhooks].sort(),
+  };
 }
 
 /**

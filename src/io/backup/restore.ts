@@ -37,7 +37,6 @@ import { writeLog } from '../log-directory/recover-log.ts';
 import { inspectBackup, type Inspected } from './inspect.ts';
 import { markRehearsal, REHEARSAL_FILE } from './rehearsal.ts';
 import { HOST_FILE } from '../data-dir/host-dirs.ts';
-import { effectfulWebhooks } from './effectful-webhooks.ts';
 
 /** Everything is written here first. A directory left by an interrupted restore is deleted. */
 const STAGING = 'restoring';
@@ -48,8 +47,6 @@ export interface Restored extends Inspected {
   readonly isLevelRaised: boolean;
   /** The names of the file triggers that only a node of the original cluster watches. */
   readonly unwatched: readonly string[];
-  /** The names of the triggers for which a redelivered webhook can repeat an effect. */
-  readonly webhooks: readonly string[];
   /** The number of files that were already damaged when they were backed up. */
   readonly damagedFiles: number;
   /** The fingerprints of the cluster keys that its secrets are encrypted with. */
@@ -163,15 +160,7 @@ async function unpack(
     files.labels.length === 0 ? [name] : [],
   );
   const isLevelRaised = state.level > level;
-  return {
-    ...inspected,
-    held,
-    isLevelRaised,
-    unwatched,
-    webhooks: effectfulWebhooks(state),
-    damagedFiles,
-    keyIds: keyIdsInUse(state),
-  };
+  return { ...inspected, held, isLevelRaised, unwatched, damagedFiles, keyIds: keyIdsInUse(state) };
 }
 
 /** If root restores into another user's directory, that user must own the restored files. */

@@ -53,7 +53,9 @@ export async function rebuildLog(
   const { state, config } = salvaged;
   const lostBytes = salvaged.losses.reduce((sum, { bytes }) => sum + bytes, 0);
   const isComplete = lostBytes + salvaged.missing === 0;
-  const held = isComplete ? { runs: [], triggers: [] } : holdEffects(state, 'recovery', now);
+  const held = isComplete
+    ? { runs: [], triggers: [], webhooks: [] }
+    : holdEffects(state, 'recovery', now);
   skip(
     state,
     Math.max(state.appliedIndex, salvaged.lastIndex) +

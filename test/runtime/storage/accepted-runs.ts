@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { CellHost } from '../../../src/runtime/cell-host.ts';
 import { memberId, nodeId } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
-import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
+import type { Command, ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { NodeContext } from '../../../src/runtime/context.ts';
 import type { StorageTuning } from '../../../src/runtime/init.ts';
@@ -143,19 +143,20 @@ export function joinedBy(image: Image, other: string, as: 'voters' | 'standbys')
 
 /** Returns the same log after `other`, which could store a log, opened a session. */
 export function visitedBy(image: Image, other: string): Image {
-  return appended(image, () => ({
-    kind: 'command',
-    data: encodeCommand({
-      type: 'sessionOpen',
-      now: 1_700_000_000_500,
-      node: nodeId(other),
-      member: memberId(nodeId(other), '1'),
-      bootId: 'boot',
-      name: other,
-      capabilities: capabilities(),
-      running: [],
-    }),
-  }));
+  return withCommand(image, {
+    type: 'sessionOpen',
+    now: 1_700_000_000_500,
+    node: nodeId(other),
+    member: memberId(nodeId(other), '1'),
+    bootId: 'boot',
+    name: other,
+    capabilities: capabilities(),
+    running: [],
+  });
+}
+
+export function withCommand(image: Image, command: Command): Image {
+  return appended(image, () => ({ kind: 'command', data: encodeCommand(command) }));
 }
 
 function appended(

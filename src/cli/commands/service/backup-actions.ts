@@ -141,7 +141,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   return exitCodes.ok;
 }
 
-function printHeld(io: CliIo, { held, unwatched, webhooks }: Restored): void {
+function printHeld(io: CliIo, { held, unwatched }: Restored): void {
   for (const id of held.runs)
     line(
       io.stdout,
@@ -152,7 +152,7 @@ function printHeld(io: CliIo, { held, unwatched, webhooks }: Restored): void {
       io.stdout,
       `Trigger ${trigger} may have fired after the backup, so its effectful runs for times and files from before this restore start paused. To list them: skein runs list --phase paused`,
     );
-  for (const trigger of webhooks)
+  for (const trigger of held.webhooks)
     line(
       io.stdout,
       `Trigger ${trigger} cannot recognise webhook deliveries that arrived after the backup. Redelivering one repeats its effects, so check first whether it ran.`,
