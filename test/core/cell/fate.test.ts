@@ -23,10 +23,16 @@ const FILE = {
 const runOf = ({ state }: TestCell): RunRecord => [...state.runs.values()][0]!;
 const newestOf = ({ state }: TestCell): RunRecord => [...state.runs.values()].at(-1)!;
 
-/** @param steps Each is `VERB MODULE LENGTH`, with the length of the list that a success returns. */
+const firstOutputOf = ({ modules }: RunRecord): string =>
+  JSON.stringify(modules[0]!.outcome?.values['list'] ?? null);
+
+/**
+ * @param steps Each is `VERB MODULE LENGTH ITEM`, where the last two describe the list that a success
+ * returns. A module that depends on the first one also returns its input.
+ */
 function play(cell: TestCell, steps: string): TestCell {
   for (const step of steps.split(', ').filter(Boolean)) {
-    const [verb, position, length = 1] = step.split(' ');
+    const [verb, position, length = 1, item = 0] = step.split(' ');
     const [record, at] = [newestOf(cell), Number(position)];
     const run = record.number;
     const requestKey = `${record.requestKey}+`;
@@ -48,12 +54,16 @@ function play(cell: TestCell, steps: string): TestCell {
       const inputsHash = inputsHashOf(cell.state, run, at);
       cell.apply({ type: 'decide', items: [{ run, module: at, inputsHash, ...decision }] });
     } else {
-      const { session, fence, generation } = record.modules[at]!;
+      const { session, fence, generation, template } = record.modules[at]!;
       const claim =
         session === 0 ? cell.claim(run, at, [...cell.state.sessions.keys()][0]!) : fence;
       assert.notEqual(claim, 0, step);
-      const values = length === 'none' ? {} : { list: Array<number>(Number(length)).fill(0) };
-      const outcome = verb === 'fail' ? failed() : succeeded(values);
+      const values =
+        length === 'none' ? {} : { list: Array<number>(Number(length)).fill(Number(item)) };
+      const input = record.spec.modules[template]!.needs.includes(0) && {
+        input: firstOutputOf(record),
+      };
+      const outcome = verb === 'fail' ? failed() : succeeded({ ...values, ...input });
       const files = record.spec.modules[at]?.files && { files: { out: FILE } };
       if (verb !== 'start')
         cell.result(
@@ -221,6 +231,56 @@ for (const [title, [modules, history, fate, ...mutants]] of Object.entries(cases
     for (const [cell, order] of mergesOf(specOf(modules), history))
       assert.equal(finish(cell), fate, order);
   });
+
+const fanOut = (effectful: boolean) => [
+  first,
+  module('left', [0], { effectful }),
+  module('right', [0]),
+];
+
+/** The first module has two results here, and the order of merges decides which one is kept. */
+const differing: Record<string, [modules: ModuleSpec[], history: string, fates: string[]]> = {
+  'lists of two lengths': [list, '|ok 0 2, ok 2|ok 0 2, fail 3|ok 0 3', ['failed', 'succeeded']],
+  'half of each list': [list, '|ok 0 2, ok 2|ok 0 2 1, ok 3|', ['succeeded']],
+  'half of each list, and a cancel': [list, '|ok 0 2, ok 2|ok 0 2 1, ok 3|cancel', ['cancelled']],
+  'two halves that match': [
+    fanOut(false),
+    '|ok 0, ok 1|ok 0, ok 2|ok 0 2, ok 1, cancel',
+    ['cancelled', 'succeeded'],
+  ],
+  'two halves that do not match': [fanOut(false), '|ok 0, ok 1|ok 0 2, ok 2|cancel', ['cancelled']],
+  'two failed halves': [
+    fanOut(false),
+    '|ok 0, ok 1, fail 2|ok 0 2, ok 2, fail 1|ok 0',
+    ['succeeded'],
+  ],
+};
+
+for (const [title, [modules, history, fates]] of Object.entries(differing))
+  test(`a run succeeds only with the results of one input: ${title}`, () => {
+    const seen = new Set<string>();
+    for (const [cell, order] of mergesOf(specOf(modules), history)) {
+      seen.add(finish(cell));
+      const run = runOf(cell);
+      if (run.phase !== 'succeeded') continue;
+      for (const { index, outcome } of run.modules.slice(1))
+        if (!run.expansions.has(index))
+          assert.equal(outcome?.values['input'], firstOutputOf(run), order);
+    }
+    assert.deepEqual([...seen].sort(), fates);
+  });
+
+test('an effect is not repeated, whichever of its inputs is kept', () => {
+  for (const third of ['ok 0 3', 'ok 0 2, fail 2'])
+    for (const [cell, order] of mergesOf(
+      specOf(fanOut(true)),
+      `|ok 0, ok 1 5|ok 0 2, start 2|${third}`,
+    )) {
+      assert.equal(finish(cell), 'succeeded', order);
+      // A second execution would return a list of one item.
+      assert.deepEqual(runOf(cell).modules[1]!.outcome?.values['list'], [0, 0, 0, 0, 0], order);
+    }
+});
 
 const release = specOf([first, module('deploy', [0], { effectful: true })]);
 
