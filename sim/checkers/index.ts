@@ -145,6 +145,7 @@ export class Checkers {
     this.timing = new TimingChecker(report, () => conditions.now());
     this.triggers = new TriggerChecker(report, this.logs, () => conditions.now(), confirmations);
     this.merges = new MergeChecker(report, knowledge, ledger);
+    this.removals.onRemovedInTakeover = (cell, runId) => this.merges.removed(cell, runId);
     this.notifications = new NotificationChecker(report);
     this.tables = new TableChecker(report);
     this.#all = [

@@ -52,7 +52,7 @@ export class MergeChecker implements Checker {
     if (!first || state === undefined) return;
     const claimed = new Set<RunRecord>();
     for (const event of events) {
-      if (event.type === 'runRetired') this.#removed(cell, event.runId);
+      if (event.type === 'runRetired') this.removed(cell, event.runId);
       const run = 'run' in event ? state.runs.get(event.run) : undefined;
       if (run === undefined) continue;
       if (event.type === 'runSubmitted' && command?.type !== 'adopt' && run.runId.endsWith(cell))
@@ -80,7 +80,7 @@ export class MergeChecker implements Checker {
   }
 
   /** A removed record takes its successes with it. Those that only another copy has still count. */
-  #removed(cell: CellId, runId: RunId): void {
+  removed(cell: CellId, runId: RunId): void {
     const id = this.#ledger.canonicalId(runId);
     this.#successes = this.#successes.filter(
       (one) => this.#ledger.canonicalId(one.runId) !== id || !this.#knowledge.knows(cell, one),

@@ -5,8 +5,8 @@
  */
 import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
-import { moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
-import type { RunRecord } from '../../../src/core/cell/state/state.ts';
+import { findRun, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
+import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { CellId, RunId } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
@@ -34,10 +34,13 @@ export class RemovalChecker implements Checker, LogListener {
   /** The removals, by request key. */
   readonly #removals = new Map<string, Removal[]>();
   readonly #removedIds = new Set<string>();
-  /** The runs whose removal is in any log. A takeover commits entries that no replica applies. */
-  readonly #loggedIds = new Set<string>();
+  /** The removals in any log, committed or not. */
+  readonly #logged: (SeenRun & Position)[] = [];
+  /** The cells that have applied an entry. */
+  readonly #cells = new Set<CellId>();
   /** The other IDs of each run that has several. */
   readonly #aliases = new Map<string, readonly RunId[]>();
+  onRemovedInTakeover?: (cell: CellId, runId: RunId) => void;
 
   constructor(report: Report, knowledge: Knowledge) {
     this.#report = report;
@@ -49,18 +52,22 @@ export class RemovalChecker implements Checker, LogListener {
     return (this.#aliases.get(runId) ?? [runId]).some((id) => this.#removedIds.has(id));
   }
 
-  appended(_node: NodeView, { cell }: ReplicaView, _track: LogTrack, { kind, data }: Entry): void {
+  appended(_node: NodeView, { cell }: ReplicaView, _track: LogTrack, entry: Entry): void {
+    const { kind, data, index } = entry;
     const type = kind === 'command' && commandType(data);
     if (type !== 'remove' && type !== 'retire') return;
     const command = decodeCommand(data) as Extract<Command, { type: typeof type }>;
-    for (const number of command.type === 'remove' ? [command.run] : command.runs)
-      for (const id of this.#seen.get(`${cell} ${number}`)?.ids ?? []) this.#loggedIds.add(id);
+    for (const number of command.type === 'remove' ? [command.run] : command.runs) {
+      const run = this.#seen.get(`${cell} ${number}`);
+      if (run !== undefined) this.#logged.push({ ...run, cell, index });
+    }
   }
 
   applied(applied: Applied): void {
     const { node, cell, command, events, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
+    if (!this.#cells.has(cell)) this.#founded(positionOf(applied), state);
     for (const event of events) {
       if (event.type !== 'runRetired') continue;
       const run = this.#seen.get(`${cell} ${event.run}`);
@@ -72,7 +79,7 @@ export class RemovalChecker implements Checker, LogListener {
           level: state.level,
           isDeleted: event.asked,
         });
-      else if (!run.ids.some((id) => this.has(id) || this.#loggedIds.has(id)))
+      else if (!run.ids.some((id) => this.has(id)))
         this.#report('S35', `a merge removed run ${run.ids[0]}, which no cell had removed`);
     }
     for (const run of this.#knowledge.affected) {
@@ -96,6 +103,17 @@ export class RemovalChecker implements Checker, LogListener {
           `${moduleName(module)} of ${run.runId} repeats the effect of a run that succeeded and was removed`,
         );
     }
+  }
+
+  /** A takeover carries out the uncommitted removals in its log, and reports no events for them. */
+  #founded(start: Position, state: CellState): void {
+    this.#cells.add(start.cell);
+    const predecessors = this.#knowledge.predecessorsOf(start.cell);
+    for (const { cell, index, ids } of this.#logged)
+      if (predecessors.includes(cell) && index < start.index && !findRun(state, ids[0]!)) {
+        for (const id of ids) this.#removedIds.add(id);
+        this.onRemovedInTakeover?.(start.cell, ids[0]!);
+      }
   }
 
   #removed(removal: Removal): void {
