@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { shownNote, warningIn } from '../../../src/core/cell/spec/sentences.ts';
 import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { fullSpecOf } from '../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../src/core/cell/state/inputs.ts';
@@ -195,7 +196,7 @@ const cases: Record<
   'an effectful cleanup seals a failure': [undo(true), '|fail 0, start 1|ok 0|start 0', 'failed'],
 };
 
-/** Yields the merged cell for each order and grouping of a history's three sides. */
+/** Yields the merged cell for each order and grouping of a history's two or three sides. */
 function* mergesOf(spec: RunSpec, history: string): Generator<[TestCell, string]> {
   const [before, ...steps] = history.split('|');
   const origin = new TestCell();
@@ -210,6 +211,11 @@ function* mergesOf(spec: RunSpec, history: string): Generator<[TestCell, string]
     cell.apply({ type: 'rival', cell: cellName, to: 'gone' });
     return play(copyOf(cell), own);
   });
+  if (sides.length === 2) {
+    yield [merge(sides[0]!, sides[1]!), '01'];
+    yield [merge(sides[1]!, sides[0]!), '10'];
+    return;
+  }
   for (const order of ['012', '021', '102', '120', '201', '210']) {
     const [a, b, c] = Array.from(order, (at) => sides[Number(at)]!);
     const both = merge(a!, b!);
@@ -280,6 +286,58 @@ test('an effect is not repeated, whichever of its inputs is kept', () => {
       // A second execution would return a list of one item.
       assert.deepEqual(runOf(cell).modules[1]!.outcome?.values['list'], [0, 0, 0, 0, 0], order);
     }
+});
+
+const warningsOf = (cell: TestCell): string[] =>
+  runOf(copyOf(cell)).modules.flatMap(({ note }) => warningIn(shownNote(note)) ?? []);
+const warningAbout = (effect: string): string =>
+  `${effect} may have used another result of first, which differed between the sides of a partition`;
+const effect = (name: string, needs: number[]) => module(name, needs, { effectful: true });
+
+/** In each history, an effect has used the result `[0]` of the first module. */
+const used: Record<string, [modules: ModuleSpec[], history: string, fate?: string]> = {
+  'a finished effect': [fanOut(true), '|ok 0, ok 1|ok 0 2, ok 2'],
+  'a running effect': [fanOut(true), '|ok 0, start 1|ok 0 2, start 2'],
+  'an indirect dependency': [[...chain, effect('deploy', [1])], '|ok 0, ok 1, start 2|ok 0 2'],
+  'a run that is reopened': [fanOut(true), '|ok 0, ok 1, fail 2|ok 0 2, start 2'],
+  'a failed effect': [fanOut(true), '|ok 0, fail 1|ok 0 2', 'failed'],
+  'a cancelled run': [fanOut(true), '|ok 0, start 1, cancel|ok 0 2', 'cancelled'],
+  'an effectful item': [[first, { ...list[1]!, effectful: true }], '|ok 0, start 2|ok 0 2'],
+  'three sides': [fanOut(true), '|ok 0, ok 1|ok 0 2, start 2|ok 0 3'],
+};
+
+for (const [title, [modules, history, fate = 'succeeded']] of Object.entries(used))
+  testRule(`keeps the result that an effect has used: ${title}`, ['used-result-dropped'], () => {
+    for (const [cell, order] of mergesOf(specOf(modules), history)) {
+      assert.equal(finish(cell), fate, order);
+      assert.deepEqual([firstOutputOf(runOf(cell)), warningsOf(cell)], ['[0]', []], order);
+      for (const { outcome } of fate === 'succeeded' ? runOf(cell).modules : [])
+        assert.equal(outcome?.values['input'] ?? '[0]', '[0]', order);
+    }
+  });
+
+testRule('warns if effects have used both results', ['used-result-unreported'], () => {
+  const spec = specOf([first, effect('left', [0]), effect('right', [0]), module('other')]);
+  for (const third of ['', '|', '|ok 0', '|ok 0 2', '|ok 0 3'])
+    for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 2, start 2${third}`)) {
+      assert.equal(finish(cell), 'succeeded', order);
+      const misled = firstOutputOf(runOf(cell)) === '[0]' ? 'right' : 'left';
+      assert.deepEqual(warningsOf(cell), [warningAbout(misled)], `${third} ${order}`);
+    }
+});
+
+test('warns if both sides have finished the run with different results', () => {
+  const spec = specOf([first, effect('deploy', [0])]);
+  for (const length of [1, 2])
+    for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 ${length}, ok 1`))
+      assert.deepEqual(warningsOf(cell), length === 1 ? [] : [warningAbout('deploy')], order);
+});
+
+testRule('does not stop an effect to keep a used result', ['effect-stopped-for-result'], () => {
+  const spec = specOf([first, effect('deploy', [0]), effect('migrate', [])]);
+  const [cell] = mergesOf(spec, '|ok 0 2, start 2|ok 0, ok 1').next().value as [TestCell];
+  assert.equal(runOf(cell).modules[2]!.phase, 'claimed');
+  assert.deepEqual(warningsOf(cell), [warningAbout('deploy')]);
 });
 
 const release = specOf([first, module('deploy', [0], { effectful: true })]);

@@ -340,13 +340,22 @@ test('a run warns about the items of a list that a merge has discarded', () => {
     }
 });
 
+/** An effect has used the list on each side, so the target keeps its own. */
 function deployedApart(listHere: string[]) {
   const { there, here } = parted((cell) =>
-    cell.submit([module('list'), module('deploy', [0], { foreach, ...effectful })], 'k'),
+    cell.submit(
+      [
+        module('list'),
+        module('deploy', [0], { foreach, ...effectful }),
+        module('announce', [0], effectful),
+      ],
+      'k',
+    ),
   );
   execute(there, 0, succeeded({ list: ['a', 'b'] }));
-  execute(there, 2);
+  execute(there, 3);
   execute(here, 0, succeeded({ list: listHere }));
+  execute(here, 2);
   return { there, here };
 }
 
@@ -360,7 +369,7 @@ test('an effectful item counts as done only if both sides have the same list', (
     assert.equal(runOf(here).phase, phase);
     if (first === undefined)
       assert.match(runOf(here).modules[1]!.outcome!.error!.message, /different lists/);
-    else assert.deepEqual(phasesOf(runOf(here)).slice(2), [first, 'ready']);
+    else assert.deepEqual(phasesOf(runOf(here)).slice(3), [first, 'ready']);
   }
 });
 
@@ -375,7 +384,7 @@ test('a rerun executes an effectful item whose kept result belongs to another li
     failedOnly: true,
     modules: [],
   });
-  assert.deepEqual(phasesOf(runOf(here, 'again')).slice(2), ['ready', 'ready']);
+  assert.deepEqual(phasesOf(runOf(here, 'again')).slice(3), ['ready', 'ready']);
 });
 
 test('a duplicate that published and then failed stops the one that has not published', () => {
@@ -410,17 +419,24 @@ test('items that an effectful module needed there do not fill in for another lis
         module('each', [0], { foreach }),
         module('publish', [1], effectful),
         module('report', [1]),
+        module('announce', [0], effectful),
       ],
       'k',
     ),
   );
   execute(there, 0, succeeded({ list: ['a', 'b'] }));
-  for (const index of [4, 5, 2]) execute(there, index);
+  for (const index of [5, 6, 2]) execute(there, index);
   execute(here, 0, succeeded({ list: ['c', 'd'] }));
-  execute(here, 4);
+  for (const index of [4, 5]) execute(here, index);
   merge(there, here);
-  assert.deepEqual(phasesOf(runOf(here)).slice(2), ['succeeded', 'waiting', 'succeeded', 'ready']);
-  for (const index of [5, 3]) execute(here, index);
+  assert.deepEqual(phasesOf(runOf(here)).slice(2), [
+    'succeeded',
+    'waiting',
+    'succeeded',
+    'succeeded',
+    'ready',
+  ]);
+  for (const index of [6, 3]) execute(here, index);
   assert.equal(runOf(here).phase, 'succeeded');
 });
 

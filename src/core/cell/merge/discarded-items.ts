@@ -4,11 +4,8 @@ import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
 import { clip, setNote } from '../state/mutate.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
-import { withWarning } from '../state/note-warnings.ts';
+import { NAME_SHOWN_MAX, withWarning } from '../state/note-warnings.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-
-/** This leaves room for the whole warning in a note. */
-const NAME_SHOWN_MAX = 40;
 
 /**
  * Adds a warning to the note of a `foreach` module. An unfinished module's note will be replaced,

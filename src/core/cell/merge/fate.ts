@@ -1,6 +1,6 @@
 /**
- * Weighs two records of one run against each other. Nothing here changes a record, and every rule
- * applies to both in the same way. See docs/internals/merges.md.
+ * Weighs two records of one run against each other. Nothing here changes a record, and the rules for
+ * the run's fate apply to both in the same way. See docs/internals/merges.md.
  */
 import { mutant } from '../../lib/mutants.ts';
 import { isMixed } from '../images/pins.ts';
@@ -21,7 +21,8 @@ import {
 } from '../state/state.ts';
 import { ancestorsOfAll, waitsOf } from '../waits/status.ts';
 import { outlives } from './executions.ts';
-import { counterpart, hasBegun, isInProgress, sameResults } from './pairs.ts';
+import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './pairs.ts';
+import { hasUsedOwnResult } from './used-results.ts';
 
 export interface Fate {
   /** The record that is kept. */
@@ -50,6 +51,14 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     runs.every((one) => isReplacedByRerun(state, one)) &&
     !mutant(state.hooks, 'rerun-original-reopened');
   const [ours, theirs] = [weigh(state, own, foreign, spec), weigh(state, foreign, own, spec)];
+  // Replacing this cell's record stops its executions, and an effect cannot be started again.
+  const isActing =
+    own.modules.some((module) => module.session !== 0 && specOf(module).effectful) &&
+    !mutant(state.hooks, 'effect-stopped-for-result');
+  const keepsUsedResult = (one: Verdict, rival: Verdict): boolean =>
+    (one.run === own || !isActing) &&
+    !mutant(state.hooks, 'used-result-dropped') &&
+    hasUsedOwnResult(one.run, rival.run, spec);
   const merits = (one: Verdict, rival: Verdict): boolean[] => [
     waitsOf(one.run).some((module) => isRejected(module) && hasNoPlace(module, rival.run)),
     one.run.phase === 'succeeded',
@@ -60,6 +69,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
     cancelled === undefined &&
       !mutant(state.hooks, 'unevaluable-inputs-kept') &&
       !one.run.modules.some((module) => one.overruled.has(module.index) && isUnevaluable(module)),
+    cancelled === undefined && !isAborted(one.run) && keepsUsedResult(one, rival),
     cancelled === undefined
       ? !one.run.summary && rival.continues && !rival.run.modules.some(isInProgress)
       : one.run.flow !== null &&
@@ -70,6 +80,7 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
       rival.run.flow === null &&
       !mutant(state.hooks, 'further-result-dropped') &&
       leadOf(one.run, rival.run, spec) > leadOf(rival.run, one.run, spec),
+    cancelled !== undefined && keepsUsedResult(one, rival),
   ];
   const [ourMerits, theirMerits] = [merits(ours, theirs), merits(theirs, ours)];
   const isTheirs = theirMerits.find((merit, at) => merit !== ourMerits[at]) === true;
@@ -164,10 +175,6 @@ function hasNoPlace(module: ModuleRecord, other: RunRecord): boolean {
     ? counterpart(module, other)
     : other.modules[template];
   return theirs === undefined || isFinal(theirs.phase);
-}
-
-function lastFence(module: ModuleRecord | undefined): number | undefined {
-  return module?.acceptedFence || module?.fence;
 }
 
 function followsFailure({ condition, after }: ModuleSpec): boolean {

@@ -47,6 +47,10 @@ export function isInProgress(module: ModuleRecord): boolean {
   return module.session !== 0 || (wasRunning(module) && !isReturned);
 }
 
+export function lastFence(module: ModuleRecord | undefined): number | undefined {
+  return module?.acceptedFence || module?.fence;
+}
+
 export function hasBegun(module: ModuleRecord): boolean {
   return module.phase === 'succeeded' || module.phase === 'failed' || isInProgress(module);
 }

@@ -97,7 +97,7 @@ export function mergeRun(
     cancelRun(state, run, cancel.reason, events, cancel.cleansUp, cancel.code);
     takeResults(state, run, other, overruled, events);
   }
-  keepResults(state, run, other, events);
+  keepResults(state, run, other, spec, events);
   keepReplacements(state, run, other);
   failIfValuesDropped(state, run, events);
   maybeEndRun(state, run, events);

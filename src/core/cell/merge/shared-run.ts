@@ -14,18 +14,20 @@ import { supersedeClaims } from '../rules/reopen.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import { sentence } from '../spec/sentences.ts';
-import type { CellEvent } from '../spec/types.ts';
+import type { CellEvent, RunSpec } from '../spec/types.ts';
 import { childrenOf, moduleName, specOf } from '../state/accessors.ts';
 import { isFault } from '../state/conditions.ts';
 import { keepHolders } from '../state/copies.ts';
 import { itemsOf, producersOf } from '../state/foreach.ts';
 import { editModule, keepPast, setNote, setOutcome } from '../state/mutate.ts';
+import { hasNoteCode } from '../state/note-codes.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import { ancestorsOf, ancestorsOfAll, isApproval, waitsOf } from '../waits/status.ts';
 import { warnOfDiscardedItems } from './discarded-items.ts';
 import { isExhausted, mergeHistory, takeAttempts } from './executions.ts';
 import { keepPinsOf } from './images.ts';
 import { canonical, hasBegun, isInProgress, pairs, sameResults } from './pairs.ts';
+import { usedResults, warnOfUsedResult } from './used-results.ts';
 import { failIfBypassed, takeWait } from './waits.ts';
 
 /** Ends or reserves the unfinished modules of a live run according to the other record. */
@@ -164,9 +166,11 @@ export function keepResults(
   state: CellState,
   own: RunRecord,
   other: RunRecord,
+  spec: RunSpec,
   events: CellEvent[],
 ): void {
   const same = new Set<number>();
+  const used = usedResults(other, spec);
   for (const at of topologicalOrder(own.spec.modules)) {
     const { needs, wait } = own.spec.modules[at]!;
     const inputs = wait === undefined ? needs : [...ancestorsOf(own.modules[at]!)];
@@ -177,6 +181,7 @@ export function keepResults(
       if (changed !== undefined) keepPinsOf(state, changed, other);
       if (changed !== undefined && !own.summary) events.push(moduleEvent(state, changed));
     }
+    warnOfUsedResult(state, own.modules[at]!, other, used.get(at));
     for (const [module, theirs] of pairs(own, other, at)) {
       noteIfRanTwice(state, module, theirs);
       mergeHistory(state, module, theirs);
@@ -191,6 +196,7 @@ export function keepResults(
 function noteIfRanTwice(state: CellState, module: ModuleRecord, theirs: ModuleRecord): void {
   if ([module, theirs].some((one) => one.phase !== 'succeeded' || one.reusedFrom !== 0)) return;
   if (theirs.nodeId === module.nodeId && theirs.acceptedFence === module.acceptedFence) return;
+  if (hasNoteCode(module, 'usedResultDiscarded')) return;
   const node = state.nodeNames.get(theirs.nodeId as NodeId) ?? fallbackName(theirs.nodeId);
   setNote(state, module, sentence('ranTwice', { node }));
 }

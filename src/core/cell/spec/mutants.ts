@@ -615,6 +615,21 @@ export const reducerMutants = [
     breaks: 'A failure is notified although the same merge takes it back.',
   },
   {
+    name: 'used-result-dropped',
+    rule: 'merges: fate',
+    breaks: 'A run continues with another result than its effect has used.',
+  },
+  {
+    name: 'used-result-unreported',
+    rule: 'merges: fate',
+    breaks: 'A result that an effect has used is discarded without a warning.',
+  },
+  {
+    name: 'effect-stopped-for-result',
+    rule: 'merges: fate',
+    breaks: 'A running effect is stopped to keep the result that another has used.',
+  },
+  {
     name: 'further-result-dropped',
     rule: 'merges: fate',
     breaks: 'A cancelled run keeps the result with which it cannot complete.',

@@ -120,6 +120,10 @@ export const notes = {
     stored: 'executed twice, also on {node}: the cluster was in two parts',
     shown: 'ran twice during a partition, also on {node}',
   },
+  usedResultDiscarded: {
+    stored:
+      '{module} may have used another result of {input}, which differed between the sides of a partition',
+  },
   itemsDiscarded: {
     stored:
       '{module} had another list on one side of a partition; the results of its items are not recorded ({count} of {total} had started)',

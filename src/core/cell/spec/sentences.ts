@@ -167,6 +167,7 @@ export function shownError(error: ModuleError | null | undefined): ModuleError |
 const warnings: readonly SentenceCode[] = [
   'failedValuesUnset',
   'itemsDiscarded',
+  'usedResultDiscarded',
   'imageDoubtful',
   'valueLoses',
   'untypedNode',

@@ -13,6 +13,7 @@ export const NOTE_CODES = {
   failedValuesUnset: 8,
   untypedResult: 16,
   itemsDiscarded: 32,
+  usedResultDiscarded: 64,
 } as const;
 
 /**

@@ -4,6 +4,9 @@ import { sentence } from '../spec/sentences.ts';
 import { clip } from './mutate.ts';
 import { NOTE_CODES, type CodedNote } from './note-codes.ts';
 
+/** Clipping a module's name to this length leaves room for the whole warning in a note. */
+export const NAME_SHOWN_MAX = 40;
+
 /** Appends a warning and its code. The earlier text is shortened so that the warning fits. */
 export function withWarning(
   { note, noteCodes }: CodedNote,
