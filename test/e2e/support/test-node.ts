@@ -88,7 +88,7 @@ export class TestNode {
 
   constructor(init: TestNodeInit) {
     this.isOtherBuild = (init.program ?? script) !== script;
-    this.mayVote = !init.args.includes('--no-vote');
+    this.mayVote = !init.args.some((arg) => ['--no-vote', '--exit-when-idle'].includes(arg));
     this.name = init.name;
     this.dataDir = init.dataDir;
     this.mark = init.mark;
