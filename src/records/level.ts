@@ -6,6 +6,9 @@ import type { AnyShape, FieldsShape, Infer, StructShape } from './shape.ts';
 
 type Change = (value: any) => unknown;
 
+/** The downgrade functions of each shape, by level. Building one walks the whole shape. */
+const downgrades = new WeakMap<FieldsShape, Change[]>();
+
 /**
  * Returns a function that removes the fields added after `level`. That function returns its
  * argument unchanged if it has no such fields.
@@ -14,7 +17,10 @@ export function atLevel<S extends FieldsShape>(
   shape: S,
   level: number,
 ): <T extends Infer<S>>(value: T) => T {
-  return (changeOf(shape, level) ?? ((value) => value)) as <T extends Infer<S>>(value: T) => T;
+  const byLevel = downgrades.get(shape) ?? [];
+  downgrades.set(shape, byLevel);
+  byLevel[level] ??= changeOf(shape, level) ?? ((value) => value);
+  return byLevel[level] as <T extends Infer<S>>(value: T) => T;
 }
 
 /**
