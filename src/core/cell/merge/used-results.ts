@@ -14,7 +14,7 @@ import { lastFence, sameResults } from './pairs.ts';
 /** Maps the position of each direct or indirect dependency of a started effect to that effect's name. */
 export function usedResults(run: RunRecord, { modules }: RunSpec): Map<number, string> {
   const used = new Map<number, string>();
-  for (const at of [...topologicalOrder(modules)].reverse()) {
+  for (const at of topologicalOrder(modules).toReversed()) {
     const { name, needs, effectful } = modules[at]!;
     const hasActed = effectful && producersOf(run, at).some((one) => lastFence(one) !== 0);
     const effect = hasActed ? name : used.get(at);
