@@ -4,6 +4,8 @@
  * submitted before an upgrade keeps its old-style keys.
  */
 import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
+import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
+import { originsOf } from '../../src/core/cell/state/lineage.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
 import type { Execution } from '../../src/ports/executor.ts';
 import type { Ledger } from '../ledger.ts';
@@ -12,6 +14,8 @@ import type { Applied, Checker, NodeView, Report } from './checker.ts';
 export class IdempotencyChecker implements Checker {
   readonly #report: Report;
   readonly #runs = new Map<string, { readonly requestKey: string; readonly isLegacy: boolean }>();
+  /** Every ID that each run has had. A takeover may rename a run, which keeps its keys. */
+  readonly #ids = new Map<string, Set<string>>();
   readonly #keyOfWork = new Map<string, string>();
   readonly #moduleOfKey = new Map<string, string>();
 
@@ -26,9 +30,12 @@ export class IdempotencyChecker implements Checker {
     const submitted = events.flatMap((event) =>
       event.type === 'runSubmitted' ? (state.runs.get(event.run) ?? []) : [],
     );
-    for (const { runId, requestKey, legacyKeyPrefix } of [...submitted, ...inherited]) {
+    for (const { number, runId, requestKey, legacyKeyPrefix } of [...submitted, ...inherited]) {
       const isLegacy = state.level < TABLES_LEVEL || legacyKeyPrefix !== '';
       if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy });
+      const ids = this.#ids.get(runId) ?? new Set<string>([runId]);
+      for (const origin of originsOf(state, number)) ids.add(runIdOf(origin.cell, origin.number));
+      this.#ids.set(runId, ids);
     }
   }
 
@@ -41,7 +48,7 @@ export class IdempotencyChecker implements Checker {
     if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);
     this.#moduleOfKey.set(key, module);
     if (run.isLegacy) {
-      if (!key.startsWith(`${runId}/${spec.name}/`))
+      if (![...this.#ids.get(runId)!].some((id) => key.startsWith(`${id}/${spec.name}/`)))
         this.#report(
           'S51',
           `${module} was submitted before the upgrade but got the new-style idempotency key ${key}`,
