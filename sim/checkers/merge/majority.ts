@@ -39,7 +39,7 @@ export function demandMajorityProgress(cluster: Cluster, nodes: readonly SimNode
     const run = probe(client, leader, state);
     if (run === undefined) continue;
     if (run.startedAt !== 0) return;
-    idleMs = isIdle(state, majority) ? idleMs + STEP_MS : 0;
+    idleMs = isIdle(leader, state, majority) ? idleMs + STEP_MS : 0;
     if (idleMs > IDLE_MS_MAX)
       cluster.report('L12', `the majority does not start ${run.runId} without ${absent.join()}`);
   }
@@ -53,9 +53,20 @@ function probe(client: TriggerClient, leader: SimNode, state: CellState): RunRec
   return run;
 }
 
-function isIdle({ sessions, drained, lineage }: CellState, nodes: readonly SimNode[]): boolean {
-  const offered = [...sessions.values()].filter(
-    ({ nodeId }) => !drained.has(nodeId) && nodes.some(({ id }) => id === nodeId),
-  );
-  return lineage.mergingInto === '' && offered.some(({ claims }) => claims.size === 0);
+/** Whether a node offers slots and uses none. A back-off after failures outlasts their cause. */
+function isIdle(
+  { runtime }: SimNode,
+  { sessions, drained, lineage, now }: CellState,
+  nodes: readonly SimNode[],
+): boolean {
+  const planning = runtime?.host.leader?.planning;
+  if (planning === undefined || lineage.mergingInto !== '') return false;
+  const avoided = planning.failingNodes().filter(({ isWhole, until }) => isWhole && until > now);
+  return planning.plannable().some(({ session, slots }) => {
+    const record = sessions.get(session);
+    if (record === undefined || slots === 0 || record.claims.size > 0) return false;
+    const { nodeId } = record;
+    if (drained.has(nodeId) || avoided.some((node) => node.nodeId === nodeId)) return false;
+    return nodes.some(({ id }) => id === nodeId);
+  });
 }
