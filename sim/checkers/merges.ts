@@ -116,12 +116,14 @@ export class MergeChecker implements Checker {
   #isOlder({ cellId, lineage }: CellState, run: RunRecord, other: RunRecord): boolean {
     const [one, two] = [this.#accepted.get(run.runId), this.#accepted.get(other.runId)];
     if (one !== undefined && one.cell === two?.cell) return one.index < two.index;
+    const isOwn = (at: Position | undefined): at is Position =>
+      at?.cell === cellId ||
+      lineage.former.some(({ id, agreed }) => id === at?.cell && at.index <= agreed);
+    // An expired run that a merge brings back has a new number, but this log had it earlier.
+    const cameFirst =
+      (isOwn(one) ? one.index : run.number) < (isOwn(two) ? two.index : other.number);
     // A run that this log accepted is newer than all runs that it already had.
-    const later = run.number > other.number ? one : two;
-    const isOwn =
-      later?.cell === cellId ||
-      lineage.former.some(({ id, agreed }) => id === later?.cell && later.index <= agreed);
-    return isOwn ? run.number < other.number : run.submittedAt < other.submittedAt;
+    return isOwn(cameFirst ? two : one) ? cameFirst : run.submittedAt < other.submittedAt;
   }
 
   /** @param state The state of the final merged cell after all runs have ended. */
