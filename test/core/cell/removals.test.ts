@@ -102,6 +102,30 @@ test('keeps history that has expired only by the clock of a laptop', () => {
   assertBothWays(office, laptop, []);
 });
 
+testRule(
+  'keeps the place of an expired run in its group',
+  ['returned-run-ordered-by-clock'],
+  () => {
+    const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
+    const deploy = { ...spec([module('deploy')]), concurrency };
+    const office = officeAt();
+    office.apply({ type: 'submit', requestKey: 'older', spec: deploy });
+    const older = office.index;
+    finish(office, older);
+    const laptop = laptopOf(office);
+    for (const [target, source] of [
+      [copyOf(laptop), office],
+      [copyOf(office), laptop],
+    ] as const) {
+      target.apply({ type: 'submit', requestKey: 'newer', spec: deploy });
+      outliveRetention(target);
+      target.apply({ type: 'retire', runs: [older] });
+      assert.deepEqual(phases(target), ['queued']);
+      assert.deepEqual(phases(merged(target, source)), ['queued', 'succeeded']);
+    }
+  },
+);
+
 test('pauses a run once if its expired copy had failed in an effect', () => {
   const office = officeAt();
   const run = submit(office);

@@ -630,6 +630,11 @@ export const reducerMutants = [
     breaks: 'A running effect is stopped to keep the result that another has used.',
   },
   {
+    name: 'returned-run-ordered-by-clock',
+    rule: 'merges: concurrency groups',
+    breaks: 'An expired run that a merge brings back cancels a newer run of its group.',
+  },
+  {
     name: 'further-result-dropped',
     rule: 'merges: fate',
     breaks: 'A cancelled run keeps the result with which it cannot complete.',

@@ -4,6 +4,7 @@
  * An overtaken run is cancelled, because it would overwrite newer work. See
  * docs/internals/merges.md.
  */
+import type { RunNumber } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { hasEffects, liveClaims } from '../../state/accessors.ts';
 import { cancelRun } from '../finish.ts';
@@ -160,11 +161,23 @@ export function isOlder(state: CellState, run: RunRecord, other: RunRecord): boo
 
 /** Returns a negative number if `run` came first, or undefined if only clocks can tell. */
 function knownOrder(state: CellState, run: RunRecord, other: RunRecord): number | undefined {
-  if (!state.lineage.origins.has(Math.max(run.number, other.number)))
-    return run.number - other.number;
+  const [one, two] = [firstNumberOf(state, run), firstNumberOf(state, other)];
+  // A run that this log accepted is newer than all runs that it already had.
+  if (!state.lineage.origins.has(Math.max(one, two))) return one - two;
   const [home, otherHome] = [originOf(state, run.number), originOf(state, other.number)];
   if (home.cell !== otherHome.cell || hasTriggered(state, run, other)) return undefined;
   return home.number - otherHome.number;
+}
+
+/** Returns a run's number, or its earlier one if it was accepted here, expired and was imported. */
+function firstNumberOf(state: CellState, run: RunRecord): RunNumber {
+  if (state.level < MERGE_FACTS_LEVEL || mutant(state.hooks, 'returned-run-ordered-by-clock'))
+    return run.number;
+  const { cell, number } = originOf(state, run.number);
+  const isOwn =
+    cell === state.cellId ||
+    state.lineage.former.some(({ id, agreed }) => id === cell && number <= agreed);
+  return isOwn && number < run.number ? number : run.number;
 }
 
 /** Whether any of the runs has the origin of a trigger, whose number is a hash and gives no order. */
