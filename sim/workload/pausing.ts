@@ -27,7 +27,7 @@ const DRAIN_RATE = 0.3;
 
 type PauseMix = Pick<PolicyMix, 'pauseEveryMs' | 'pauseMeanMs' | 'queueRate'>;
 
-/** Pauses nothing, but still resumes the reruns that a merge has paused. */
+/** Pauses nothing, but still resumes the runs that a merge has paused. */
 export const NO_PAUSES: PauseMix = { pauseEveryMs: 0, pauseMeanMs: 0, queueRate: 0 };
 
 export class Pausing {

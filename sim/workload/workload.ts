@@ -197,7 +197,7 @@ export class Workload {
     this.#fleet = mix.httpWorkers && new Fleet(cluster, mix.httpWorkers, random.fork('fleet'));
     this.#secrets = mix.secrets && new Secrets(cluster, mix.secrets, random.fork('secrets'));
     this.#pausing =
-      (mix.policies ?? mix.repeats) === undefined
+      (mix.policies ?? mix.repeats ?? mix.partitioned) === undefined
         ? undefined
         : new Pausing(cluster, mix.policies ?? NO_PAUSES, random.fork('pausing'), this.#known);
     this.#repeating =
