@@ -347,3 +347,12 @@ test('a worker without fences does not get work that it may still report for a d
   merge(there, here);
   assert.deepEqual([claims(theirs, 'first'), claims(theirs, 'second')], [false, true]);
 });
+
+testRule('an upgrade points a key at the duplicate that succeeded', ['keys-not-migrated'], () => {
+  const { here, there, ours, theirs } = sides(5, [module('build')]);
+  does(here, ours, 'fail 0');
+  does(there, theirs, 'succeed 0');
+  merge(there, here);
+  here.apply({ type: 'level', level: LEVEL });
+  assert.equal(here.state.requests.get('k')?.runId, theirs);
+});

@@ -21,7 +21,7 @@ import { emptyTable, newRow, type Table } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import { recordCancel } from '../state/requests/facts.ts';
-import { settleHeld, settleRequest } from '../rules/requests/duplicates.ts';
+import { resolveKey, settleHeld, settleRequest } from '../rules/requests/duplicates.ts';
 import { recordRerun } from '../rules/requests/reruns.ts';
 import { originOf } from '../state/lineage.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
@@ -53,6 +53,10 @@ function migrateToFacts(state: CellState): CellEvent[] {
   for (const run of state.runs.values())
     if (!isRunFinal(run.phase)) settleRequest(state, run, events);
   settleHeld(state, events);
+  // A merge at a lower level may have left a key at a failed duplicate of a succeeded run.
+  if (!mutant(state.hooks, 'keys-not-migrated'))
+    for (const run of state.runs.values())
+      if (state.requests.get(run.requestKey)?.run === run.number) resolveKey(state, run);
   return events;
 }
 

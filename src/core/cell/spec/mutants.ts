@@ -635,6 +635,11 @@ export const reducerMutants = [
     breaks: 'An expired run that a merge brings back cancels a newer run of its group.',
   },
   {
+    name: 'keys-not-migrated',
+    rule: 'merges: duplicate runs',
+    breaks: 'After an upgrade, a request key still resolves to the failed one of two duplicates.',
+  },
+  {
     name: 'further-result-dropped',
     rule: 'merges: fate',
     breaks: 'A cancelled run keeps the result with which it cannot complete.',

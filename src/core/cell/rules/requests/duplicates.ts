@@ -44,6 +44,11 @@ export function settleRequest(state: CellState, changed: RunRecord, events: Cell
     cancelOvertaken(state, run, events);
     placeInGroup(state, run, events);
   }
+  resolveKey(state, changed);
+}
+
+/** Points a run's request key at the duplicate with the highest rank. */
+export function resolveKey(state: CellState, changed: RunRecord): void {
   const answered = answeredRun(state, changed.requestKey);
   const ranked = [answered ?? changed, ...duplicatesOf(state, answered ?? changed)];
   ranked.sort((a, b) => rankOf(state, b) - rankOf(state, a));
