@@ -31,10 +31,10 @@ const entries = {
   library: 'src/index.ts',
   supported: 'src/supported.ts',
   builder: 'src/pipeline/builder.ts',
-  host: 'src/io/executor/drivers/function/host.ts',
+  host: 'src/executor/drivers/function/host.ts',
   'local-node': 'src/cli/local/node-process.ts',
   scanner: 'src/io/watch/scanner-main.ts',
-  'copy-thread': 'src/io/executor/workdir/copy-thread.ts',
+  'copy-thread': 'src/executor/workdir/copy-thread.ts',
   'small-io-thread': 'src/io/blobs/small-io-thread.ts',
   'submission-thread': 'src/io/submissions/submission-thread.ts',
 };
@@ -150,7 +150,7 @@ async function bundle() {
   // A module may wait for the supervisor to start, so it shares no chunks with the node.
   const supervisor = await build({
     ...options,
-    entryPoints: { supervisor: 'src/io/executor/supervisor/supervisor.ts' },
+    entryPoints: { supervisor: 'src/executor/supervisor/supervisor.ts' },
     splitting: true,
     plugins: [requiredBuiltins],
     metafile: true,
@@ -204,7 +204,7 @@ function onlyCommand(name) {
 
 function copyPythonRunner() {
   cpSync(
-    path.join(root, 'src/io/executor/drivers/python/skein_runner'),
+    path.join(root, 'src/executor/drivers/python/skein_runner'),
     path.join(dist, 'skein_runner'),
     { recursive: true, filter: (file) => path.basename(file) !== '__pycache__' },
   );

@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import type { ModuleAction, Outcome } from '../src/core/cell/spec/types.ts';
 import type { RunId } from '../src/core/lib/ids.ts';
 import { realClock } from '../src/io/clock.ts';
-import { createExecutor, type ProcessExecutor } from '../src/io/executor/node/executor.ts';
+import { createExecutor, type ProcessExecutor } from '../src/executor/node/executor.ts';
 import type { Execution } from '../src/ports/executor.ts';
 
 export interface ExecutorFigures {

@@ -2,7 +2,7 @@
  * Measures the CPU time of this process's descendants. On a busy host it is more reliable than
  * elapsed time.
  */
-import { readProcesses } from '../src/io/executor/process/process-table.ts';
+import { readProcesses } from '../src/executor/process/process-table.ts';
 import { textOf } from '../src/io/process-limits.ts';
 
 const TICK_MS = 10;

@@ -7,13 +7,13 @@ import { fileURLToPath } from 'node:url';
 
 const sources = {
   builder: './pipeline/builder.ts',
-  'copy-thread': './io/executor/workdir/copy-thread.ts',
-  host: './io/executor/drivers/function/host.ts',
+  'copy-thread': './executor/workdir/copy-thread.ts',
+  host: './executor/drivers/function/host.ts',
   'local-node': './cli/local/node-process.ts',
   scanner: './io/watch/scanner-main.ts',
   'small-io-thread': './io/blobs/small-io-thread.ts',
   'submission-thread': './io/submissions/submission-thread.ts',
-  supervisor: './io/executor/supervisor/supervisor.ts',
+  supervisor: './executor/supervisor/supervisor.ts',
 } as const;
 
 export function programPath(name: keyof typeof sources): string {
@@ -25,7 +25,7 @@ export function programPath(name: keyof typeof sources): string {
 /** The entry point of the processes that run Python functions. */
 export const pythonRunnerPath = fileURLToPath(
   new URL(
-    `${import.meta.url.endsWith('.ts') ? './io/executor/drivers/python' : '.'}/skein_runner/__main__.py`,
+    `${import.meta.url.endsWith('.ts') ? './executor/drivers/python' : '.'}/skein_runner/__main__.py`,
     import.meta.url,
   ),
 );

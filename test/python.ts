@@ -7,7 +7,7 @@ import { readPythonClient } from '../src/io/http/client/client-route.ts';
 
 const ALL = ['clients', 'src', 'examples', 'bench', 'test'];
 const CLIENT = 'clients/python/src/skein';
-const RUNNER = 'src/io/executor/drivers/python/skein_runner';
+const RUNNER = 'src/executor/drivers/python/skein_runner';
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'skein-python-'));
 const served = path.join(scratch, 'served_client.py');

@@ -28,7 +28,7 @@ const layers = {
     // No rule may import these, or a change of cache keys would change how a log replays.
     'lookups',
   ],
-  'src/io/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
+  'src/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':
     'text expressions params fields git files python reusable check print compile import'.split(
       ' ',

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { baseEnvironment } from '../../src/io/executor/shared/environment.ts';
+import { baseEnvironment } from '../../src/executor/shared/environment.ts';
 import { launchdAgent } from '../../src/io/service/launchd-agent.ts';
 import { TestBed } from './harness.ts';
 import { launchd } from '../../src/io/service/launchd.ts';

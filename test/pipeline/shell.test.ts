@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { findShell } from '../../src/io/executor/drivers/command/shell.ts';
+import { findShell } from '../../src/executor/drivers/command/shell.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';

@@ -1,5 +1,5 @@
 /** Adapts the blob store to the interface that the executor uses. */
-import type { BlobFileStore } from '../executor/node/files.ts';
+import type { BlobFileStore } from '../../executor/node/files.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
 import { importBytes, moveFilesIn } from './import-file.ts';
 import { wholeFile } from './layout.ts';

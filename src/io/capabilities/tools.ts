@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
-import { baseEnvironment } from '../executor/shared/environment.ts';
+import { baseEnvironment } from '../../executor/shared/environment.ts';
 import {
   invocationOf,
   programFileNames,
   searchDirectories,
-} from '../executor/shared/search-path.ts';
+} from '../../executor/shared/search-path.ts';
 import { probeError, type OnProbeError } from './probe-error.ts';
 
 /**

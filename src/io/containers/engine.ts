@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { findTool } from '../capabilities/tools.ts';
-import { baseEnvironment } from '../executor/shared/environment.ts';
+import { baseEnvironment } from '../../executor/shared/environment.ts';
 import { probeError, type OnProbeError } from '../capabilities/probe-error.ts';
 
 export interface Engine {

@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { programPath } from '../../programs.ts';
 import { FILE_TRIGGERS_MAX, type FilesTrigger } from '../../records/automation/files.ts';
-import { supervisorEnvironment } from '../executor/shared/environment.ts';
+import { supervisorEnvironment } from '../../executor/shared/environment.ts';
 import type { FromScanner, ScannerRequest, ScannerResults, ToScanner } from './messages.ts';
 
 /** Each directory needs one thread. The others replace threads that a hanging mount has kept. */

@@ -11,9 +11,9 @@ import {
   type Detected,
 } from '../../../src/io/capabilities/gpus/devices.ts';
 import { parseNvidia } from '../../../src/io/capabilities/gpus/nvidia.ts';
-import { runArguments } from '../../../src/io/executor/drivers/container/run-arguments.ts';
-import { killGpuUsers } from '../../../src/io/executor/process/kill-gpu-users.ts';
-import { gpuOptions, withGpus } from '../../../src/io/executor/shared/gpus.ts';
+import { runArguments } from '../../../src/executor/drivers/container/run-arguments.ts';
+import { killGpuUsers } from '../../../src/executor/process/kill-gpu-users.ts';
+import { gpuOptions, withGpus } from '../../../src/executor/shared/gpus.ts';
 import { parseGpus, type DeclaredGpu } from '../../../src/options/gpus.ts';
 import type { GpuDevice } from '../../../src/records/gpus.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { expandImageName, type Engine } from '../../../src/io/containers/engine.ts';
-import { ReportFilter } from '../../../src/io/executor/drivers/container/report-filter.ts';
-import { runArguments } from '../../../src/io/executor/drivers/container/run-arguments.ts';
+import { ReportFilter } from '../../../src/executor/drivers/container/report-filter.ts';
+import { runArguments } from '../../../src/executor/drivers/container/run-arguments.ts';
 import type { GpuDevice } from '../../../src/records/gpus.ts';
 
 test('short image names are expanded as Docker does', () => {

@@ -1,13 +1,13 @@
 /** The error that a function reports after the OOM killer has hit one of its processes. */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { CallJob, type JobHost } from '../../../src/io/executor/drivers/function/call-job.ts';
-import type { JobTools } from '../../../src/io/executor/drivers/job.ts';
-import { MemoryUse } from '../../../src/io/executor/process/memory-watch.ts';
-import type { CallHead } from '../../../src/io/executor/drivers/function/messages.ts';
-import type { EndHead } from '../../../src/io/executor/shared/messages.ts';
-import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
-import { SupervisorDirectory } from '../../../src/io/executor/workdir/supervisor-directory.ts';
+import { CallJob, type JobHost } from '../../../src/executor/drivers/function/call-job.ts';
+import type { JobTools } from '../../../src/executor/drivers/job.ts';
+import { MemoryUse } from '../../../src/executor/process/memory-watch.ts';
+import type { CallHead } from '../../../src/executor/drivers/function/messages.ts';
+import type { EndHead } from '../../../src/executor/shared/messages.ts';
+import { StopSignals } from '../../../src/executor/process/stop-signals.ts';
+import { SupervisorDirectory } from '../../../src/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 /** Starts a job that is marked as OOM-killed, lets `end` finish it, and returns its result. */

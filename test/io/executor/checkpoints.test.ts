@@ -14,8 +14,8 @@ import type {
   Outcome,
 } from '../../../src/core/cell/spec/types.ts';
 import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
-import { Checkpoints } from '../../../src/io/executor/hooks/checkpoint.ts';
-import type { BlobFileStore } from '../../../src/io/executor/node/files.ts';
+import { Checkpoints } from '../../../src/executor/hooks/checkpoint.ts';
+import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 import { bench, bundled, command, temporaryFolder, until, type Bench } from './harness.ts';
 

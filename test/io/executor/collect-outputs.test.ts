@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test from 'node:test';
-import { collectOutputs } from '../../../src/io/executor/hooks/outputs.ts';
+import { collectOutputs } from '../../../src/executor/hooks/outputs.ts';
 
 test('a file that links lead to has its own bytes under each name, and so has every other file', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-links-'));

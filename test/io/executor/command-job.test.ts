@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { CommandJob, type RunHead } from '../../../src/io/executor/drivers/command/command-job.ts';
-import { Launchers } from '../../../src/io/executor/drivers/command/launchers.ts';
-import { MemoryWatch } from '../../../src/io/executor/process/memory-watch.ts';
-import type { EndHead } from '../../../src/io/executor/shared/messages.ts';
-import { PipePool } from '../../../src/io/executor/process/output-pipe.ts';
-import { ProcessKiller } from '../../../src/io/executor/process/process-killer.ts';
-import { findShell } from '../../../src/io/executor/drivers/command/shell.ts';
-import { StopSignals } from '../../../src/io/executor/process/stop-signals.ts';
-import { SupervisorDirectory } from '../../../src/io/executor/workdir/supervisor-directory.ts';
+import { CommandJob, type RunHead } from '../../../src/executor/drivers/command/command-job.ts';
+import { Launchers } from '../../../src/executor/drivers/command/launchers.ts';
+import { MemoryWatch } from '../../../src/executor/process/memory-watch.ts';
+import type { EndHead } from '../../../src/executor/shared/messages.ts';
+import { PipePool } from '../../../src/executor/process/output-pipe.ts';
+import { ProcessKiller } from '../../../src/executor/process/process-killer.ts';
+import { findShell } from '../../../src/executor/drivers/command/shell.ts';
+import { StopSignals } from '../../../src/executor/process/stop-signals.ts';
+import { SupervisorDirectory } from '../../../src/executor/workdir/supervisor-directory.ts';
 import { temporaryFolder } from './harness.ts';
 
 interface Lab {

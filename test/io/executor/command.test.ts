@@ -180,7 +180,7 @@ test(
   { skip: process.platform === 'linux' ? false : 'needs /proc' },
   (t) => {
     const program = `
-    import { createExecutor } from ${JSON.stringify(new URL('../../../src/io/executor/node/executor.ts', import.meta.url).href)};
+    import { createExecutor } from ${JSON.stringify(new URL('../../../src/executor/node/executor.ts', import.meta.url).href)};
     import { command, realClock } from ${JSON.stringify(new URL('./harness.ts', import.meta.url).href)};
     const executor = createExecutor({ workDir: process.argv[1], nodeName: 'a', nodeId: 'a', clock: realClock, observer: { notify() {} } });
     executor.start(command('ulimit -Sn; ulimit -Hn'), ({ tail }) => { console.log(tail); executor.stop(() => process.exit()); });`;

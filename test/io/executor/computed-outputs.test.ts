@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { itemFileOf } from '../../../src/core/lib/paths/item-file.ts';
-import { resolveOutputs } from '../../../src/io/executor/shared/computed-outputs.ts';
-import { NothingFound, OutputFinder } from '../../../src/io/executor/workdir/find-outputs.ts';
+import { resolveOutputs } from '../../../src/executor/shared/computed-outputs.ts';
+import { NothingFound, OutputFinder } from '../../../src/executor/workdir/find-outputs.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 
 const resolved = (pattern: string, v: string) =>

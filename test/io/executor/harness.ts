@@ -7,15 +7,15 @@ import type { TestContext } from 'node:test';
 import { createHash } from 'node:crypto';
 import type { ModuleAction, ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
-import { createExecutor } from '../../../src/io/executor/node/executor.ts';
-import type { ExecutorInit } from '../../../src/io/executor/node/executor-init.ts';
-import type { ProcessExecutor } from '../../../src/io/executor/node/executor.ts';
+import { createExecutor } from '../../../src/executor/node/executor.ts';
+import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';
+import type { ProcessExecutor } from '../../../src/executor/node/executor.ts';
 import {
   LAUNCHER_NAME,
   launcherProgram,
-} from '../../../src/io/executor/drivers/command/launcher-program.ts';
-import { readProcesses } from '../../../src/io/executor/process/process-table.ts';
-import { findPerl } from '../../../src/io/executor/drivers/command/shell.ts';
+} from '../../../src/executor/drivers/command/launcher-program.ts';
+import { readProcesses } from '../../../src/executor/process/process-table.ts';
+import { findPerl } from '../../../src/executor/drivers/command/shell.ts';
 import { textOf } from '../../../src/io/process-limits.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

@@ -1,10 +1,10 @@
 /** The order of hooks, their handling of errors, and the fast path without them. */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { JobFiles } from '../../../src/io/executor/drivers/job-files.ts';
-import type { Hook } from '../../../src/io/executor/hooks/hook.ts';
-import { hookFactories } from '../../../src/io/executor/hooks/registry.ts';
-import type { JobHead } from '../../../src/io/executor/shared/messages.ts';
+import { JobFiles } from '../../../src/executor/drivers/job-files.ts';
+import type { Hook } from '../../../src/executor/hooks/hook.ts';
+import { hookFactories } from '../../../src/executor/hooks/registry.ts';
+import type { JobHead } from '../../../src/executor/shared/messages.ts';
 import { temporaryFolder } from './harness.ts';
 
 const head: JobHead = {

@@ -3,7 +3,7 @@
  * It runs the fixture's `stubborn` action, and an effectful copy if a second file is given. SIGUSR2
  * sets the fence deadline to one second from now. It reports to its parent over IPC.
  */
-import { createExecutor } from '../../../src/io/executor/node/executor.ts';
+import { createExecutor } from '../../../src/executor/node/executor.ts';
 import { fixtures, functions } from './conformance/fixtures.ts';
 import { realClock } from './harness.ts';
 

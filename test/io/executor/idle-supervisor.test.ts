@@ -16,16 +16,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/source.ts';
 import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts';
 import { importFile } from '../../../src/io/blobs/import-file.ts';
-import type { ExecutorInit } from '../../../src/io/executor/node/executor-init.ts';
-import { KeptWatch } from '../../../src/io/executor/node/kept-watch.ts';
-import { SupervisorLink } from '../../../src/io/executor/node/supervisor-link.ts';
-import { killQuietly } from '../../../src/io/executor/process/process-killer.ts';
-import {
-  FILES_PER_LINE,
-  KEPT_DIRECTORIES_CHECK_MS,
-} from '../../../src/io/executor/shared/limits.ts';
-import { KeptDirectories } from '../../../src/io/executor/workdir/kept-directories.ts';
-import { supportsReuse } from '../../../src/io/executor/workdir/source-pool.ts';
+import type { ExecutorInit } from '../../../src/executor/node/executor-init.ts';
+import { KeptWatch } from '../../../src/executor/node/kept-watch.ts';
+import { SupervisorLink } from '../../../src/executor/node/supervisor-link.ts';
+import { killQuietly } from '../../../src/executor/process/process-killer.ts';
+import { FILES_PER_LINE, KEPT_DIRECTORIES_CHECK_MS } from '../../../src/executor/shared/limits.ts';
+import { KeptDirectories } from '../../../src/executor/workdir/kept-directories.ts';
+import { supportsReuse } from '../../../src/executor/workdir/source-pool.ts';
 import type { ExecutionCache } from '../../../src/ports/executor.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 import { testBlobs } from '../../support/node-blobs.ts';

@@ -7,8 +7,8 @@ import {
   KEPT_DIRECTORIES_MAX,
   KEPT_DIRECTORIES_PER_RUN_MAX,
   KEPT_DIRECTORY_AGE_MS_MAX,
-} from '../../../src/io/executor/shared/limits.ts';
-import { KeptDirectories, keptName } from '../../../src/io/executor/workdir/kept-directories.ts';
+} from '../../../src/executor/shared/limits.ts';
+import { KeptDirectories, keptName } from '../../../src/executor/workdir/kept-directories.ts';
 import { bench, command, temporaryFolder, until } from './harness.ts';
 
 function bed(t: TestContext, isLow: () => boolean = () => false) {

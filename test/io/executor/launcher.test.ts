@@ -10,10 +10,10 @@ import test, { type TestContext } from 'node:test';
 import {
   LAUNCHER_NAME,
   launcherProgram,
-} from '../../../src/io/executor/drivers/command/launcher-program.ts';
-import { Launchers } from '../../../src/io/executor/drivers/command/launchers.ts';
-import { readProcesses } from '../../../src/io/executor/process/process-table.ts';
-import { findPerl } from '../../../src/io/executor/drivers/command/shell.ts';
+} from '../../../src/executor/drivers/command/launcher-program.ts';
+import { Launchers } from '../../../src/executor/drivers/command/launchers.ts';
+import { readProcesses } from '../../../src/executor/process/process-table.ts';
+import { findPerl } from '../../../src/executor/drivers/command/shell.ts';
 import {
   bench,
   command,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { LineReader, LineWriter } from '../../../src/io/executor/shared/lines.ts';
-import type { Line } from '../../../src/io/executor/shared/lines.ts';
+import { LineReader, LineWriter } from '../../../src/executor/shared/lines.ts';
+import type { Line } from '../../../src/executor/shared/lines.ts';
 
 const line = fc.record({
   kind: fc.constantFrom('run', 'end'),

@@ -1,7 +1,7 @@
 /** A node's lack of resources does not count as a failure of the module. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { codeOfError, messageOfError } from '../../../src/io/executor/shared/node-condition.ts';
+import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
 import { bench, command } from './harness.ts';
 
 test('a full or broken disk and used up processes, files or memory are the trouble of the node; all else is that of the module', () => {

@@ -6,7 +6,7 @@ import { strict as assert } from 'node:assert';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { oomKillCounter } from '../../../src/io/executor/process/oom-kills.ts';
+import { oomKillCounter } from '../../../src/executor/process/oom-kills.ts';
 import { temporaryFolder } from './harness.ts';
 
 test('the first place that counts them is asked, each time anew', (t) => {

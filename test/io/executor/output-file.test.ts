@@ -4,8 +4,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { parseOutput, readOutput } from '../../../src/io/executor/workdir/output-file.ts';
-import { VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../../../src/io/executor/shared/limits.ts';
+import { parseOutput, readOutput } from '../../../src/executor/workdir/output-file.ts';
+import { VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../../../src/executor/shared/limits.ts';
 import { temporaryFolder } from './harness.ts';
 
 function parse(text: string): ReturnType<typeof parseOutput> {

@@ -16,9 +16,9 @@ import {
   readLog,
   type LiveLog,
   type LogSizes,
-} from '../../../src/io/executor/process/output-log.ts';
+} from '../../../src/executor/process/output-log.ts';
 import { command, bench, bundled, temporaryFolder, until, onlyPipesIn } from './harness.ts';
-import type { BlobFileStore } from '../../../src/io/executor/node/files.ts';
+import type { BlobFileStore } from '../../../src/executor/node/files.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import type { LogPiece } from '../../../src/ports/executor.ts';
 

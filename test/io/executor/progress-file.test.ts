@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { parseProgress } from '../../../src/io/executor/workdir/progress-file.ts';
+import { parseProgress } from '../../../src/executor/workdir/progress-file.ts';
 import type { Progress } from '../../../src/ports/executor.ts';
 import { bench, bundled, command, registered, until } from './harness.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
-import { codeOfError, messageOfError } from '../../../src/io/executor/shared/node-condition.ts';
+import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
 
 test('a removed Node.js requeues the module, unlike any other missing program', (t) => {
   const { execPath } = process;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
 import fc from 'fast-check';
-import { SecretMask } from '../../../src/io/executor/shared/secret-mask.ts';
+import { SecretMask } from '../../../src/executor/shared/secret-mask.ts';
 import { byTier } from '../../support/tiers.ts';
 import { bench, bundled, command, registered, steps, until } from './harness.ts';
 

@@ -11,7 +11,7 @@ import {
   findShell,
   shellArguments,
   type Shell,
-} from '../../../src/io/executor/drivers/command/shell.ts';
+} from '../../../src/executor/drivers/command/shell.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-shell-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));

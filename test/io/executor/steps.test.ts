@@ -23,7 +23,7 @@ import {
   type Bench,
   type ExecutionOptions,
 } from './harness.ts';
-import { VALUE_BYTES_MAX } from '../../../src/io/executor/shared/limits.ts';
+import { VALUE_BYTES_MAX } from '../../../src/executor/shared/limits.ts';
 
 interface Scene extends Bench {
   /** Prepares an execution of a module that is given as YAML. Its commands can append to $NOTES. */

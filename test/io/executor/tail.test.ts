@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { ERROR_MESSAGE_BYTES_MAX, TAIL_BYTES_MAX } from '../../../src/io/executor/shared/limits.ts';
-import { clipText, Tail } from '../../../src/io/executor/shared/tail.ts';
+import { ERROR_MESSAGE_BYTES_MAX, TAIL_BYTES_MAX } from '../../../src/executor/shared/limits.ts';
+import { clipText, Tail } from '../../../src/executor/shared/tail.ts';
 
 function tailOf(...chunks: (string | Uint8Array)[]): string {
   const tail = new Tail();

@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { temporaryFolder } from './harness.ts';
 
-const source = fileURLToPath(new URL('../../../src/io/executor/shared/thrown.ts', import.meta.url));
+const source = fileURLToPath(new URL('../../../src/executor/shared/thrown.ts', import.meta.url));
 
 test('frames of Skein itself are left out, in the repository and in the package, where they are bundled', async (t) => {
   const bundled = join(realpathSync(temporaryFolder(t)), 'chunk-1.js');
@@ -23,7 +23,7 @@ test('frames of Skein itself are left out, in the repository and in the package,
     const { href } = pathToFileURL(file);
     const { thrownMessage } = (await import(
       href
-    )) as typeof import('../../../src/io/executor/shared/thrown.ts');
+    )) as typeof import('../../../src/executor/shared/thrown.ts');
     const error = new Error('no');
     error.stack = `Error: no\n    at work (file:///home/a/work.ts:5:9)\n    at execute (${new URL('host.js', href).href}:144:28)\n    at ${href}:1:2\n    at node:internal/x:1:1`;
     assert.equal(thrownMessage(error), 'Error: no\n    at work (file:///home/a/work.ts:5:9)');

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../../../src/io/executor/shared/limits.ts';
-import { outcomeOfLine } from '../../../src/io/executor/node/outcome.ts';
-import { valuesOfReturn } from '../../../src/io/executor/shared/values.ts';
+import { VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../../../src/executor/shared/limits.ts';
+import { outcomeOfLine } from '../../../src/executor/node/outcome.ts';
+import { valuesOfReturn } from '../../../src/executor/shared/values.ts';
 
 function kept(returned: unknown): unknown {
   const result = valuesOfReturn(returned);

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { ChildProcess } from 'node:child_process';
 import test from 'node:test';
-import { findShell, shellPaths } from '../../../src/io/executor/drivers/command/shell.ts';
-import { WindowsKiller } from '../../../src/io/executor/process/windows-killer.ts';
+import { findShell, shellPaths } from '../../../src/executor/drivers/command/shell.ts';
+import { WindowsKiller } from '../../../src/executor/process/windows-killer.ts';
 import {
   parseMsysProcesses,
   parseWindowsProcesses,
   type MsysProcess,
   type WindowsProcess,
-} from '../../../src/io/executor/process/windows-processes.ts';
-import { baseEnvironment, mergeEnvironments } from '../../../src/io/executor/shared/environment.ts';
-import { invocationOf, programFileNames } from '../../../src/io/executor/shared/search-path.ts';
+} from '../../../src/executor/process/windows-processes.ts';
+import { baseEnvironment, mergeEnvironments } from '../../../src/executor/shared/environment.ts';
+import { invocationOf, programFileNames } from '../../../src/executor/shared/search-path.ts';
 
 test('names of environment variables ignore case on Windows only', () => {
   const env = { Path: 'C:\\bin', skein_key: 'secret', windir: 'C:\\Windows' };

@@ -16,11 +16,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { DirectoryPool } from '../../../src/io/executor/workdir/directory-pool.ts';
+import { DirectoryPool } from '../../../src/executor/workdir/directory-pool.ts';
 import {
   makeExecutionDirectory,
   removeExecutionDirectory,
-} from '../../../src/io/executor/workdir/working-directory.ts';
+} from '../../../src/executor/workdir/working-directory.ts';
 import { temporaryFolder, until } from './harness.ts';
 
 async function gone(folder: string): Promise<void> {

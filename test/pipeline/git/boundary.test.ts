@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { confineGit } from '../../../src/io/executor/node/git-boundary.ts';
-import { baseEnvironment } from '../../../src/io/executor/shared/environment.ts';
+import { confineGit } from '../../../src/executor/node/git-boundary.ts';
+import { baseEnvironment } from '../../../src/executor/shared/environment.ts';
 import { checkout, git, home, skip } from './checkout.ts';
 
 function findsRepository(cwd: string, env: Readonly<Record<string, string>>): boolean {

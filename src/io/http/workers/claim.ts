@@ -7,10 +7,10 @@ import { describeUnsetOutputs } from '../../../pipeline/check/unset-values.ts';
 import { evaluateEnv, type ExpressionContext } from '../../../pipeline/expressions/expressions.ts';
 import { evaluateJson, templatesIn } from '../../../pipeline/expressions/json-templates.ts';
 import type { Execution } from '../../../ports/executor.ts';
-import { needsOf, portableItem } from '../../executor/node/execution-message.ts';
-import { inputsWithItem } from '../../executor/node/files.ts';
-import { resolveOutputs, type ResolvedOutput } from '../../executor/shared/computed-outputs.ts';
-import { ITEM_PATH_VARIABLE } from '../../executor/shared/messages.ts';
+import { needsOf, portableItem } from '../../../executor/node/execution-message.ts';
+import { inputsWithItem } from '../../../executor/node/files.ts';
+import { resolveOutputs, type ResolvedOutput } from '../../../executor/shared/computed-outputs.ts';
+import { ITEM_PATH_VARIABLE } from '../../../executor/shared/messages.ts';
 
 export interface ClaimDescription {
   readonly with: Json;

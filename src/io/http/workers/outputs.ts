@@ -6,8 +6,8 @@ import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { globMatcher } from '../../../pipeline/files/glob.ts';
 import { isSafePath } from '../../../protocol/tree-codec.ts';
 import type { NodeBlobs } from '../../blobs/node-blobs.ts';
-import type { ResolvedOutput } from '../../executor/shared/computed-outputs.ts';
-import { globsOf, namedPath } from '../../executor/workdir/find-outputs.ts';
+import type { ResolvedOutput } from '../../../executor/shared/computed-outputs.ts';
+import { globsOf, namedPath } from '../../../executor/workdir/find-outputs.ts';
 import { inParallel } from '../../in-parallel.ts';
 import type { HttpWorkersApi } from '../../../runtime/http-workers/api.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
-import { drivers } from '../../../../src/io/executor/drivers/registry.ts';
+import { drivers } from '../../../../src/executor/drivers/registry.ts';
 import { type NodeAction, actionKinds } from '../../../../src/records/actions.ts';
 import { bench, launchersOf, lives, temporaryFolder, until } from '../harness.ts';
 import { fixtures, functions, type Behaviour, type Fixture } from './fixtures.ts';

@@ -2,7 +2,7 @@
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { canSandbox } from '../../../../src/io/capabilities/bubblewrap.ts';
-import type { ProcessExecutor } from '../../../../src/io/executor/node/executor.ts';
+import type { ProcessExecutor } from '../../../../src/executor/node/executor.ts';
 import { textOf } from '../../../../src/io/process-limits.ts';
 import type { Execution } from '../../../../src/ports/executor.ts';
 import type { ModuleFunction } from '../../../../src/ports/module-function.ts';

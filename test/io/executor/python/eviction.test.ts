@@ -4,11 +4,11 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import test, { type TestContext } from 'node:test';
 import { isMemoryScarce } from '../../../../src/io/capabilities/resources.ts';
-import type { CallJob } from '../../../../src/io/executor/drivers/function/call-job.ts';
-import { HostPool } from '../../../../src/io/executor/drivers/function/host-pool.ts';
-import type { Language } from '../../../../src/io/executor/drivers/function/language.ts';
-import { PooledHost } from '../../../../src/io/executor/drivers/function/pooled-host.ts';
-import type { JobTools } from '../../../../src/io/executor/drivers/job.ts';
+import type { CallJob } from '../../../../src/executor/drivers/function/call-job.ts';
+import { HostPool } from '../../../../src/executor/drivers/function/host-pool.ts';
+import type { Language } from '../../../../src/executor/drivers/function/language.ts';
+import { PooledHost } from '../../../../src/executor/drivers/function/pooled-host.ts';
+import type { JobTools } from '../../../../src/executor/drivers/job.ts';
 import { cgroupMemory } from '../../../../src/options/cgroup.ts';
 
 const skip = process.platform === 'darwin' && 'macOS does not report its available memory';

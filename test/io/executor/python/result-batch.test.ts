@@ -1,7 +1,7 @@
 /** When the supervisor reports the results of function calls. */
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { HOLD_MS, ResultBatch } from '../../../../src/io/executor/drivers/function/result-batch.ts';
+import { HOLD_MS, ResultBatch } from '../../../../src/executor/drivers/function/result-batch.ts';
 
 function calls(t: TestContext, ...ids: readonly number[]) {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { anyRequires } from '../../../../src/core/cell/spec/matching.ts';
-import { PYTHON_WARM_COUNT } from '../../../../src/io/executor/shared/limits.ts';
+import { PYTHON_WARM_COUNT } from '../../../../src/executor/shared/limits.ts';
 import type { GpuDevice } from '../../../../src/records/gpus.ts';
 import { bench, lives, until, type ExecutionOptions } from '../harness.ts';
 import { blobStore, inputOf } from '../reuse/fixtures.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
 import { executorFileStore } from '../../../../src/io/blobs/executor-file-store.ts';
-import type { BlobFileStore } from '../../../../src/io/executor/node/files.ts';
+import type { BlobFileStore } from '../../../../src/executor/node/files.ts';
 import type { ExecutionInput } from '../../../../src/ports/executor.ts';
 import { testBlobs } from '../../../support/node-blobs.ts';
 import { temporaryFolder } from '../harness.ts';

@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
-import { packCache, unpackCache } from '../../../../src/io/executor/workdir/cache-archive.ts';
-import { readOrigin } from '../../../../src/io/executor/workdir/cache-origin.ts';
+import { packCache, unpackCache } from '../../../../src/executor/workdir/cache-archive.ts';
+import { readOrigin } from '../../../../src/executor/workdir/cache-origin.ts';
 import type { Execution, ExecutionCache } from '../../../../src/ports/executor.ts';
 import { bench, bundled, command, temporaryFolder, until } from '../harness.ts';
 import type { Bench, ExecutionOptions } from '../harness.ts';

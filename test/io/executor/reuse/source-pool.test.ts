@@ -6,13 +6,13 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { placedFile } from '../../../../src/io/executor/node/files.ts';
+import { placedFile } from '../../../../src/executor/node/files.ts';
 import {
   SourcePool,
   sourcePoolLimits,
   supportsReuse,
   type SourcePoolLimits,
-} from '../../../../src/io/executor/workdir/source-pool.ts';
+} from '../../../../src/executor/workdir/source-pool.ts';
 import { bench, command, temporaryFolder, until } from '../harness.ts';
 import { blobStore, inputOf } from './fixtures.ts';
 

@@ -6,10 +6,10 @@ import test, { type TestContext } from 'node:test';
 import fc from 'fast-check';
 import { SEAL } from '../../../../src/io/blobs/layout.ts';
 import { removeTree } from '../../../../src/io/disk/remove-tree.ts';
-import type { PlacedFile } from '../../../../src/io/executor/shared/messages.ts';
-import { copyFiles } from '../../../../src/io/executor/workdir/copy-files.ts';
-import { layoutOf } from '../../../../src/io/executor/workdir/source-layout.ts';
-import { SourceTree } from '../../../../src/io/executor/workdir/source-tree.ts';
+import type { PlacedFile } from '../../../../src/executor/shared/messages.ts';
+import { copyFiles } from '../../../../src/executor/workdir/copy-files.ts';
+import { layoutOf } from '../../../../src/executor/workdir/source-layout.ts';
+import { SourceTree } from '../../../../src/executor/workdir/source-tree.ts';
 import { byTier } from '../../../support/tiers.ts';
 import { temporaryFolder } from '../harness.ts';
 

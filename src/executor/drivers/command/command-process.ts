@@ -1,0 +1,300 @@
+/**
+ * The process of one `run:` module: a shell in its own session and process group, and the pipe for
+ * its output.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { constants } from 'node:os';
+import type { ErrorCode } from '../../../errors.ts';
+import type { Progress } from '../../../ports/executor.ts';
+import { treeOf, type JobTools } from '../job.ts';
+import type { LaunchRequest } from './launcher-program.ts';
+import type { CommandEnd } from './launcher.ts';
+import type { Launchers } from './launchers.ts';
+import { spillLongValues } from './long-values.ts';
+import type { MemoryUse, MemoryWatch } from '../../process/memory-watch.ts';
+import { mergeEnvironments } from '../../shared/environment.ts';
+import { withGpus } from '../../shared/gpus.ts';
+import { MARKER_VARIABLE } from '../../shared/messages.ts';
+import type { OutputLog } from '../../process/output-log.ts';
+import { OutputPipe } from '../../process/output-pipe.ts';
+import { killQuietly } from '../../process/process-killer.ts';
+import { groupLives, recordTree } from '../../process/process-table.ts';
+import type { TreeQuery } from '../../process/process-table.ts';
+import { ProgressFile } from '../../workdir/progress-file.ts';
+import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
+import { shellArguments, shellPaths, type Shell } from './shell.ts';
+import { withTemporaryHome } from './temporary-home.ts';
+import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
+
+/** The exit code of a shell whose last command was killed by SIGKILL. */
+const KILLED_CODE = 128 + constants.signals.SIGKILL;
+
+const NO_SHELL = `neither bash nor sh was found on PATH${process.platform === 'win32' ? '; install Git for Windows, which includes bash, and restart the node' : ''}`;
+
+export interface CommandTools extends JobTools {
+  /** The shell for commands, or undefined if the node has neither bash nor sh. */
+  readonly shell: Shell | undefined;
+  readonly launchers: Launchers;
+  /** Whether the job that has these tools runs its shells in a sandbox. */
+  readonly isSandboxed?: boolean;
+  /** Whether those shells get a throwaway home directory. A sandbox always has one. */
+  readonly hasTemporaryHome?: boolean;
+}
+
+export interface CommandInit {
+  readonly command: string;
+  /**
+   * Whether the shell gets the command with `-c`, so that its last program takes over the process.
+   * The command then appears in the process list.
+   */
+  readonly isInline?: boolean;
+  readonly folder: ExecutionDirectory;
+  /**
+   * The module's environment variables. The process also gets the node's variables and
+   * `folder.env`.
+   */
+  readonly env: Readonly<Record<string, string>>;
+  /**
+   * The value of SKEIN_EXECUTION. Every process of the module inherits it, so it identifies the
+   * processes to kill.
+   */
+  readonly mark: string;
+  /** Whether other shells have the same mark, so that killing this one must not follow the mark. */
+  readonly sharesMark?: boolean;
+  readonly log: Pick<OutputLog, 'append' | 'whenDrained' | 'mask'>;
+  readonly tools: Pick<
+    CommandTools,
+    'init' | 'shell' | 'pipes' | 'killer' | 'memory' | 'gpus' | 'isSandboxed' | 'hasTemporaryHome'
+  > & {
+    readonly launchers: Pick<Launchers, 'launch'>;
+  };
+  /** Called shortly after `startCommand` if the process could not be created. */
+  readonly onStartFailed: (error: Error) => void;
+  readonly onExit: () => void;
+  /** Called when every process has closed the output pipe. */
+  readonly onOutputEnd: () => void;
+}
+
+/**
+ * Starts the shell. Returns undefined if that fails, and calls `onStartFailed` with the reason.
+ * Throws file-system errors and the errors of `spawn`.
+ */
+export function startCommand(init: CommandInit): ShellProcess | undefined {
+  const { log, tools } = init;
+  const start = startOnNode(init);
+  const pipe: OutputPipe = new OutputPipe(
+    tools.pipes,
+    (bytes) => {
+      // If the disk falls behind, stop reading, so that the pipe fills up and the command blocks.
+      if (log.append(bytes)) return;
+      pipe.pause();
+      log.whenDrained(() => pipe.resume());
+    },
+    init.onOutputEnd,
+    log.mask,
+  );
+  const onEnd = (end: CommandEnd): void => {
+    process?.ended(end);
+    init.onExit();
+  };
+  const pid = launched(start, pipe, tools.launchers, onEnd) ?? spawned(start, pipe, init, onEnd);
+  const process = pid === undefined ? undefined : new ShellProcess(pid, pipe, init);
+  return process;
+}
+
+type Start = Omit<LaunchRequest, 'output'>;
+
+function startOnNode(init: CommandInit): Start {
+  const { folder, tools } = init;
+  const startWith = (env: CommandInit['env']): Start =>
+    startOf({ ...init, tools: { ...tools, init: { ...tools.init, env } } });
+  if (tools.hasTemporaryHome === true) return startWith(withTemporaryHome(tools.init.env, folder));
+  if (tools.isSandboxed !== true) return startOf(init);
+  const start = startWith(sandboxEnvironment(tools.init.env, folder));
+  return { ...start, argv: sandboxArguments(start.argv, folder, tools.init) };
+}
+
+/**
+ * Builds the arguments, environment and working directory of the shell. Throws file-system errors.
+ */
+export function startOf({ command, isInline, folder, env, mark, log, tools }: CommandInit): Start {
+  const { shell } = tools;
+  if (shell === undefined) throw new Error(NO_SHELL);
+  const { openFiles, env: nodeEnv } = tools.init;
+  const merged = mergeEnvironments([
+    nodeEnv,
+    env,
+    shellPaths(folder.env),
+    { [MARKER_VARIABLE]: mark },
+  ]);
+  const whole = withGpus(merged, tools.gpus);
+  // A value that contains a secret stays in the environment, because it must not reach the disk.
+  const movable = Object.keys(env).filter(
+    (name) => whole[name] === env[name] && log.mask?.nameIn(env[name]!) === undefined,
+  );
+  const short = spillLongValues(command, whole, movable, folder.path, shell.name);
+  const limit = openFiles === 0 ? '' : `ulimit -S -n ${openFiles};`;
+  const argv = [
+    shell.path,
+    ...(isInline === true
+      ? [...shell.arguments, '-c', limit + short.read + short.command]
+      : shellArguments(shell, short.command, folder.path, limit + short.read)),
+  ];
+  return { argv, env: short.env, cwd: folder.work };
+}
+
+/**
+ * Starts the shell through a launcher, a helper process that forks faster than the supervisor.
+ * Returns the shell's process ID, or undefined if no launcher is available.
+ */
+function launched(
+  start: Start,
+  pipe: OutputPipe,
+  launchers: Pick<Launchers, 'launch'>,
+  onEnd: (end: CommandEnd) => void,
+): number | undefined {
+  if (pipe.path === undefined) return undefined;
+  const pid = launchers.launch({ ...start, output: pipe.path }, (end) => {
+    pipe.release();
+    onEnd(end);
+  });
+  if (pid !== undefined) pipe.lend();
+  return pid;
+}
+
+/** Spawns the shell directly. Returns its process ID, or undefined if spawning failed. */
+function spawned(
+  { argv: [program = '', ...args], env, cwd }: Start,
+  pipe: OutputPipe,
+  { onStartFailed, tools }: CommandInit,
+  onEnd: (end: CommandEnd) => void,
+): number | undefined {
+  let child: ChildProcess;
+  try {
+    child = tools.killer.spawnRoot(
+      program,
+      args,
+      { cwd, env, stdio: ['ignore', pipe.target, pipe.target] },
+      tools.shell?.ps,
+    );
+  } catch (error) {
+    pipe.attach(undefined);
+    pipe.close();
+    throw error;
+  }
+  pipe.attach(child);
+  if (child.pid === undefined)
+    child.once('error', (error) => {
+      pipe.close();
+      onStartFailed(error);
+    });
+  else child.once('exit', (code, signal) => onEnd({ code, signal, isAlone: false }));
+  return child.pid;
+}
+
+/** The step that decides the result of a failed module. */
+export interface StepFailure {
+  /** The step's name, or '' if the error belongs to no step. */
+  readonly name: string;
+  /** The end of the step's output. */
+  readonly tail: string;
+  /** The error, unless it follows from the step's exit status. */
+  readonly error: { readonly code: ErrorCode; readonly message: string } | undefined;
+  /** Whether the module had been cancelled or had timed out before the step ended. */
+  readonly wasCancelled: boolean;
+}
+
+/** What a job runs: one shell, or a sequence of steps that behaves like one. */
+export interface CommandProcess extends Omit<ShellProcess, 'pid' | 'memory' | 'ended'> {
+  readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
+  /** The process group of a single shell. */
+  readonly pid?: number;
+  /** The process groups of the steps that may still have processes. */
+  readonly groups?: readonly number[];
+  readonly failedStep?: StepFailure | undefined;
+}
+
+export class ShellProcess {
+  /** The ID of the shell's process and of its process group. */
+  readonly pid: number;
+  readonly #pipe: OutputPipe;
+  readonly #progress: ProgressFile;
+  readonly #tree: TreeQuery;
+  readonly #killer: CommandInit['tools']['killer'];
+  readonly #watch: MemoryWatch;
+  readonly #memory: MemoryUse;
+  #end: CommandEnd | undefined;
+
+  constructor(pid: number, pipe: OutputPipe, init: CommandInit) {
+    this.pid = pid;
+    this.#pipe = pipe;
+    this.#progress = new ProgressFile(init.folder.env['SKEIN_PROGRESS'] ?? '');
+    const tree = treeOf(pid, init.mark);
+    this.#tree = init.sharesMark === true ? { ...tree, owns: () => false } : tree;
+    this.#killer = init.tools.killer;
+    this.#watch = init.tools.memory;
+    this.#memory = this.#watch.begin(pid);
+  }
+
+  /** Whether the shell is still running. */
+  get running(): boolean {
+    return this.#end === undefined;
+  }
+
+  /** The shell's exit status. The code and signal are null while it is running. */
+  get exit(): CommandEnd {
+    return this.#end ?? { code: null, signal: null, isAlone: false };
+  }
+
+  /**
+   * The command's peak memory use, and whether the OOM killer hit it. Both are final once the shell
+   * has exited.
+   */
+  get memory(): Readonly<MemoryUse> {
+    return this.#memory;
+  }
+
+  /** Whether all of the command's output has been read. */
+  get outputEnded(): boolean {
+    return this.#pipe.ended;
+  }
+
+  /** Whether any process in the shell's group is still alive. */
+  get groupLives(): boolean {
+    return groupLives(this.pid);
+  }
+
+  /** Records the shell's exit and stops sampling its memory. */
+  ended(end: CommandEnd): void {
+    this.#end = end;
+    this.#watch.end(this.#memory, end.signal === 'SIGKILL' || end.code === KILLED_CODE);
+  }
+
+  /** Sends SIGTERM to the process group. */
+  terminate(): void {
+    recordTree(this.#tree);
+    killQuietly(-this.pid, 'SIGTERM');
+  }
+
+  /**
+   * Sends SIGKILL to the background processes that remain in the group after the shell has exited.
+   */
+  killGroup(): void {
+    if (!this.exit.isAlone && process.platform !== 'win32') killQuietly(-this.pid);
+  }
+
+  /** Sends SIGKILL to the whole process tree, until no killable process is left. */
+  async killTree(): Promise<void> {
+    await this.#killer.kill(this.#tree);
+  }
+
+  /** Returns the command's progress, or undefined if it has not changed since the last call. */
+  readProgress(): Promise<Progress | undefined> {
+    return this.#progress.read();
+  }
+
+  /** Stops reading the command's output. */
+  close(): void {
+    this.#pipe.close();
+  }
+}

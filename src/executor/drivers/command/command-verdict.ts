@@ -1,0 +1,149 @@
+/**
+ * Determines the result of a command that exited by itself: its values and files, or its error and
+ * whether the module or the node caused it.
+ */
+import { existsSync } from 'node:fs';
+import { constants } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
+import type { ErrorCode } from '../../../errors.ts';
+import {
+  afterExitFailure,
+  outOfMemoryMessage,
+  stoppedFromOutsideMessage,
+  type JobTools,
+} from '../job.ts';
+import type { JobFiles } from '../job-files.ts';
+import type { CommandExit } from './launcher.ts';
+import type { MemoryUse } from '../../process/memory-watch.ts';
+import type { JobHead, StagedFile } from '../../shared/messages.ts';
+import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
+import { hasBomBeforeShebang, isExecFailure, whyNotExecuted } from './exec-failure.ts';
+import { readOutput } from '../../workdir/output-file.ts';
+import { endedByStopSignal, SIGNAL_SPREAD_MS } from '../../process/stop-signals.ts';
+
+export interface Verdict {
+  /** The error code, or '' on success. */
+  readonly code: ErrorCode | '';
+  readonly message: string;
+  /** The output values as JSON text. */
+  readonly values?: string;
+  readonly taken?: readonly StagedFile[];
+}
+
+/** The facts about an exited command from which its result is determined. */
+export interface EndedCommand {
+  readonly exit: CommandExit;
+  /** The error of a step that failed for a reason other than its exit status. */
+  readonly error?: { readonly code: ErrorCode; readonly message: string } | undefined;
+  readonly memory: Pick<MemoryUse, 'peak' | 'oomKilled'>;
+  readonly head: JobHead;
+  /** The image of the command's container. */
+  readonly image?: string | undefined;
+  /** The cause that the module states for its own failure, as one with a `todo` does. */
+  readonly cause?: string | undefined;
+  readonly files: JobFiles;
+  /** Returns the tail of the command's output. */
+  readonly printed: () => string;
+  /**
+   * When the command started, as returned by `SupervisorDirectory.ensure`. It is used to detect
+   * later disk problems.
+   */
+  readonly madeAt: number;
+  /** The start time, from `performance.now`. */
+  readonly startedAt: number;
+  readonly tools: Pick<JobTools, 'root' | 'signals'>;
+}
+
+/** The facts that decide whether a failure is the node's fault. */
+type Circumstances = Pick<EndedCommand, 'head' | 'files' | 'madeAt' | 'startedAt' | 'tools'>;
+
+export async function verdictOn(command: EndedCommand): Promise<Verdict> {
+  return await withFiles(command, await outcomeOf(command));
+}
+
+/** Returns the result of a command that did not start, because one of its services failed. */
+export function verdictOnService(command: Circumstances, message: string): Promise<Verdict> {
+  return withFiles(command, failure(command, 'MODULE_SERVICE', message));
+}
+
+async function withFiles(command: Circumstances, verdict: Verdict): Promise<Verdict> {
+  // A NODE_* error is not the module's fault. The module is requeued, so its output files are not
+  // collected.
+  const hasFailed = verdict.code !== '' && !verdict.code.startsWith('NODE_');
+  return hasFailed ? { ...verdict, taken: await command.files.afterFailure() } : verdict;
+}
+
+async function outcomeOf(command: EndedCommand): Promise<Verdict> {
+  const { code, signal } = command.exit;
+  if (command.error?.code.startsWith('NODE_') === true)
+    return { code: command.error.code, message: command.error.message };
+  if (command.error !== undefined)
+    return failure(command, command.error.code, command.error.message);
+  if (code === 0) return success(command);
+  if (endedByStopSignal(signal, code) && !stoppedFromOutside(command))
+    await setTimeout(SIGNAL_SPREAD_MS);
+  const { peak, oomKilled } = command.memory;
+  if (oomKilled) {
+    const end = signal === null ? `exit code ${code}` : `ended by ${signal}`;
+    return failure(command, 'MODULE_MEMORY', `${end}: ${outOfMemoryMessage(peak)}`);
+  }
+  return signal === null
+    ? failure(command, 'MODULE_EXIT', command.cause ?? exitMessage(code ?? -1, command))
+    : failure(command, 'MODULE_SIGNAL', `ended by ${signal}`);
+}
+
+async function success(command: EndedCommand): Promise<Verdict> {
+  const { files } = command;
+  const rejected = files.verify();
+  if (rejected !== undefined) return rejected;
+  // A module that deletes SKEIN_OUTPUT simply has no output values. A missing file is an error only
+  // if the node had a disk problem while the module ran.
+  if (!existsSync(files.output) && lackOf(command) !== '')
+    return failure(command, 'MODULE_OUTPUT', 'the SKEIN_OUTPUT file is missing');
+  const read = readOutput(files.output);
+  if (!read.ok) return { code: 'MODULE_OUTPUT', message: read.message };
+  const values = JSON.stringify(read.values);
+  if (!files.hasAfterExit) return { code: '', message: '', values };
+  try {
+    return { code: '', message: '', values, taken: await files.afterSuccess() };
+  } catch (error) {
+    return afterExitFailure(error);
+  }
+}
+
+/**
+ * Builds the result of a failed command. If the node ran out of resources or was being stopped, the
+ * error gets a NODE_* code, so that the module is requeued. An effectful module is not requeued for
+ * a lack of resources; its `retry` setting decides whether it runs again.
+ */
+function failure(command: Circumstances, code: ErrorCode, message: string): Verdict {
+  const lack = lackOf(command);
+  if (lack !== '' && command.head.effectful) return { code, message: `${message}; ${lack}` };
+  if (lack !== '') return { code: 'NODE_EXHAUSTED', message: `${lack}: ${message}` };
+  if (stoppedFromOutside(command))
+    return { code: 'NODE_STOPPING', message: `${stoppedFromOutsideMessage}: ${message}` };
+  return { code, message };
+}
+
+function lackOf({ tools, madeAt }: Circumstances): string {
+  return nodeConditionSince(tools.root, madeAt);
+}
+
+function stoppedFromOutside({ tools, startedAt }: Circumstances): boolean {
+  return tools.signals.receivedSince(startedAt);
+}
+
+/** Explains the exit codes that have a special meaning in shells. */
+function exitMessage(code: number, { files, printed, image }: EndedCommand): string {
+  if (hasBomBeforeShebang(printed()))
+    return `exit code ${code}: a script has a byte order mark (U+FEFF) before its \`#!\`: save it as UTF-8 without BOM`;
+  const why = isExecFailure(code, printed()) ? whyNotExecuted(printed(), files, image) : undefined;
+  if (why !== undefined) return `exit code ${code}: ${why}`;
+  if (code === 126) return 'exit code 126: the command was found but cannot be executed';
+  if (code === 127)
+    return `exit code 127: command not found${image === undefined ? '' : ` in the image ${image}`}`;
+  const name = Object.entries(constants.signals).find(([, number]) => number === code - 128)?.[0];
+  return name === undefined
+    ? `exit code ${code}`
+    : `exit code ${code}: a command was ended by ${name}`;
+}

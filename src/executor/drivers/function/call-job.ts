@@ -1,0 +1,414 @@
+/**
+ * The state machine of one call of a bundled function in the supervisor.
+ *
+ *     waiting ─▶ running ─▶ taking ─▶ ended       returned or threw; `taking` only with hooks
+ *        │          │          ▲        ▲
+ *        │          ▼          │        │
+ *        │       stopping ─────┴────────┤         timed out; cancelled or fenced
+ *        └──────────────────────────────┘
+ *
+ * While the job is waiting, its `beforeStart` hooks run and it queues for a pooled process. Once
+ * the function has returned, the job can no longer be stopped, because its process may already be
+ * running another function.
+ */
+import { performance } from 'node:perf_hooks';
+import { join } from 'node:path';
+import { assert, unreachable } from '../../../core/lib/assert.ts';
+import type { ErrorCode } from '../../../errors.ts';
+import {
+  endWithLog,
+  afterExitFailure,
+  outOfMemoryMessage,
+  stopMessage,
+  stoppedFromOutsideMessage,
+} from '../job.ts';
+import type { Job, JobTools } from '../job.ts';
+import { JobFiles } from '../job-files.ts';
+import { sourceFilesOf } from '../../hooks/source.ts';
+import { TIMER_MS_MAX } from '../../shared/limits.ts';
+import { memoryOf, type MemoryUse } from '../../process/memory-watch.ts';
+import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
+import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
+import { logSizes, OutputLog } from '../../process/output-log.ts';
+import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
+import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
+import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
+import type { CallHead, WrittenHead } from './messages.ts';
+import { adoptWrittenFiles } from './written-files.ts';
+
+/** Where a function's output arrives: its process's stdout and stderr, or its message channel. */
+export type OutputSource = 'pipe' | 'channel';
+
+/** The operations that a job needs from the pooled process that runs it. */
+export interface JobHost {
+  abort(id: number, code: ErrorCode, message: string): void;
+  /** Sends SIGKILL to the process and all its descendants. */
+  kill(): void;
+}
+
+/** The queue in which a job waits for a pooled process. */
+export interface JobQueue {
+  call(job: CallJob): void;
+  forget(job: CallJob): void;
+}
+
+/** The ways in which a function can fail without throwing. */
+const OWN_FAILURES = new Set<ErrorCode>([
+  'MODULE_TIMEOUT',
+  'MODULE_EXIT',
+  'MODULE_SIGNAL',
+  'MODULE_MEMORY',
+]);
+
+/** The states of a call. `code` is the reason it is being stopped. */
+type State =
+  | { readonly name: 'waiting' | 'ended' }
+  | { readonly name: 'running'; readonly host: JobHost; readonly startedAt: number }
+  | {
+      readonly name: 'stopping';
+      readonly host: JobHost;
+      readonly startedAt: number;
+      readonly code: ErrorCode;
+    }
+  | { readonly name: 'taking'; readonly startedAt: number };
+
+export class CallJob implements Job {
+  readonly id: number;
+  readonly exclusive: boolean;
+  readonly head: CallHead;
+  /**
+   * The JSON header of the `call` message for the pooled process. It is the header received from
+   * the node, plus `place` if the function has files.
+   */
+  headText: string;
+  context = '{}';
+  /**
+   * The job's directory and hooks. It is undefined if no hook applies, and then no directory is
+   * created.
+   */
+  readonly #files: JobFiles | undefined;
+  /** The output of the function, including that of native code and child processes. */
+  readonly log: OutputLog;
+  /** Only jobs with the same key share a process, since a function can leave a secret in memory. */
+  readonly poolKey: string;
+  /** Whether the process may run other jobs after this one. */
+  readonly isPooled: boolean;
+  /** A secret may be split between two chunks of one source, so each source has its own stream. */
+  readonly #masked: Readonly<Record<OutputSource, MaskedStream>> | undefined;
+  readonly waitingSince = performance.now();
+  readonly #queue: JobQueue;
+  readonly #tools: JobTools;
+  /**
+   * When the job started, as returned by `SupervisorDirectory.ensure`. It is used to detect later
+   * disk problems.
+   */
+  #made = 0;
+  #memory: Readonly<MemoryUse> | undefined;
+  #state: State = { name: 'waiting' };
+  /** The timer of the current state. Every transition clears it. */
+  #timer: NodeJS.Timeout | undefined;
+
+  /** @param variant See `Language.variantOf`. */
+  constructor(
+    id: number,
+    head: CallHead,
+    headText: string,
+    tools: JobTools,
+    queue: JobQueue,
+    variant = '',
+  ) {
+    const { folder, onLive } = tools;
+    this.id = id;
+    this.headText = headText;
+    this.head = head;
+    this.exclusive = head.exclusive;
+    this.log = new OutputLog(
+      join(folder, `l${id}`),
+      (live) => onLive(id, live),
+      logSizes,
+      maskOf(head.secrets),
+    );
+    const { mask } = this.log;
+    this.#masked = mask && { pipe: mask.stream(), channel: mask.stream() };
+    const secrets = this.#masked === undefined ? '' : JSON.stringify(head.secrets);
+    const mustFreeGpus = (head.gpus?.length ?? 0) > 0 && head.keepsGpus !== true;
+    // With caches, a later execution may get the same path, and must meet neither this one's timers
+    // nor the modules that it imported from there.
+    this.isPooled = !mustFreeGpus && head.caches === undefined;
+    const gpus = head.gpus === undefined ? '' : JSON.stringify(head.gpus);
+    this.poolKey = `${head.bundle} ${secrets} ${gpus} ${variant}`;
+    this.#queue = queue;
+    this.#tools = tools;
+    const files = new JobFiles(id, head, tools);
+    this.#files = files.hasHooks ? files : undefined;
+  }
+
+  get ended(): boolean {
+    return this.#state.name === 'ended';
+  }
+
+  /** The time at which a pooled process took the job, or undefined if none has. */
+  get #startedAt(): number | undefined {
+    return 'startedAt' in this.#state ? this.#state.startedAt : undefined;
+  }
+
+  /** Runs the `beforeStart` hooks, then queues the job for a pooled process. */
+  start(context: string): void {
+    this.context = context;
+    try {
+      this.#made = this.#tools.root.ensure();
+      this.#files?.makeForFunction();
+    } catch (error) {
+      return this.lost(codeOfError(error), messageOfError(error), null);
+    }
+    const files = this.#files;
+    if (files === undefined) return this.#queue.call(this);
+    files.beforeStart(this.log).then(
+      ({ [CHECKPOINT_VARIABLE]: checkpointDir = '', ...inputs }) => {
+        if (this.ended) return;
+        const { checkpoint: _placed, caches: _unpacked, ...head } = this.head;
+        const hasSource = sourceFilesOf(head.inputs).length > 0;
+        this.headText = JSON.stringify({
+          ...head,
+          inputs: [],
+          outputs: [],
+          place: { workDir: files.work, inputs, checkpointDir, hasSource, isPooled: this.isPooled },
+        } satisfies CallHead);
+        this.#queue.call(this);
+      },
+      (error: unknown) => this.lost(codeOfError(error), messageOfError(error), null),
+    );
+  }
+
+  /** Records that a pooled process has taken the job, and starts the timeout. */
+  startOn(host: JobHost, memory: Readonly<MemoryUse> | undefined): void {
+    this.#memory = memory;
+    this.#become({ name: 'running', host, startedAt: performance.now() }, 'waiting');
+    if (this.head.timeoutMs > 0)
+      this.#after(this.head.timeoutMs, () => this.cancel('grace', 'MODULE_TIMEOUT'));
+  }
+
+  cancel(mode: CancelMode, code: ErrorCode): void {
+    const state = this.#state;
+    switch (state.name) {
+      case 'waiting':
+        return this.#stopped(code);
+      case 'running':
+        return this.#stop(state, mode, code);
+      case 'stopping':
+        if (mode === 'now') state.host.kill();
+        return;
+      case 'taking':
+        this.#files?.hurry();
+        return;
+      case 'ended':
+        return;
+      default:
+        return unreachable(state);
+    }
+  }
+
+  /**
+   * Stops a running function. Mode `now` kills its process. Mode `grace` aborts its AbortSignal,
+   * and kills the process after the grace period.
+   */
+  #stop(
+    { host, startedAt }: Extract<State, { name: 'running' }>,
+    mode: CancelMode,
+    code: ErrorCode,
+  ) {
+    this.#become({ name: 'stopping', host, startedAt, code }, 'running');
+    if (mode === 'now') return host.kill();
+    host.abort(this.id, code, stopMessage(code, this.head));
+    const { graceMs = this.#tools.init.graceMs } = this.head;
+    this.#after(graceMs, () => host.kill());
+  }
+
+  /**
+   * Puts what the function wrote beside its code where its outputs are collected.
+   * @param written A `WrittenHead` as untrusted JSON text.
+   */
+  async adoptWritten(home: string, written: string): Promise<void> {
+    if (this.#files === undefined || this.head.outputs.length === 0) return;
+    await adoptWrittenFiles(JSON.parse(written) as WrittenHead, home, this.#files.work, this.head);
+  }
+
+  /** Handles the function returning or throwing. `head` and `values` are untrusted JSON text. */
+  returned(head: string, values: string): void {
+    if (this.#state.name === 'stopping') return this.#stopped(this.#state.code, isSuccess(head));
+    // The process may report the end more than once. Only the first report counts.
+    if (this.#state.name !== 'running') return;
+    // Looking for an excuse takes several system calls, and a success needs none.
+    const excuse = isSuccess(head) ? undefined : this.#excuse;
+    if (excuse !== undefined) return this.lost(excuse.code, excuse.message, null);
+    const told = this.#withStarved(head);
+    if (this.#files !== undefined) return this.#leave(this.#files, told, values);
+    const tail = this.#finalTail();
+    this.#end(tail === '' ? told : withChange(told, { tail }), values);
+  }
+
+  /** Adds the function's output to the log. Returns false if the caller should stop reading. */
+  print(bytes: Uint8Array, source: OutputSource): boolean {
+    return this.log.append(this.#masked?.[source].write(bytes) ?? bytes);
+  }
+
+  /** Returns the end of the log, once the function has stopped printing. */
+  #finalTail(): string {
+    for (const stream of Object.values(this.#masked ?? {})) this.log.append(stream.end());
+    return this.log.tail.text();
+  }
+
+  /**
+   * If the function threw and the OOM killer had killed one of its child processes, adds that
+   * likely cause to the error.
+   */
+  #withStarved(head: string): string {
+    const starved = this.#starved;
+    const { code, message } = endOf(head);
+    if (starved === undefined || code !== 'MODULE_THREW') return head;
+    return withChange(head, {
+      code: this.head.tellsMemory === true ? starved.code : code,
+      message: `${String(message)} (${starved.message})`,
+    });
+  }
+
+  /** Runs the hooks after the function has returned or thrown, and then ends the job. */
+  #leave(files: JobFiles, head: string, values: string): void {
+    const told = withChange(head, { tail: this.#finalTail() });
+    if (!isSuccess(told)) {
+      this.#take();
+      return void files.afterFailure().then((taken) => this.#end(told, values, taken));
+    }
+    const rejected = files.verify();
+    if (rejected !== undefined)
+      return this.#end(JSON.stringify(this.#headOf(rejected.code, rejected.message, null)), '{}');
+    if (!files.hasAfterExit) return this.#end(told, values);
+    this.#take();
+    files.afterSuccess().then(
+      (taken: readonly StagedFile[]) => this.#end(told, values, taken),
+      (error: unknown) => {
+        const { code, message } = afterExitFailure(error);
+        this.#end(JSON.stringify(this.#headOf(code, message, null)), '{}');
+      },
+    );
+  }
+
+  /** Enters the `taking` state, in which the `afterExit` hooks collect the job's files. */
+  #take(): void {
+    const startedAt = this.#startedAt!;
+    this.#become({ name: 'taking', startedAt }, 'running', 'stopping', 'taking');
+  }
+
+  /**
+   * Fails the job because it could not start or its process is gone. It has no effect once the
+   * function has returned.
+   */
+  lost(code: ErrorCode, message: string, exitCode: number | null): void {
+    const state = this.#state;
+    if (state.name === 'stopping') this.#stopped(state.code);
+    else if (state.name === 'waiting' || state.name === 'running')
+      this.#fail(code, message, exitCode);
+  }
+
+  /** Ends the job. If the function itself failed, the `afterExit` hooks run first. */
+  #fail(code: ErrorCode, message: string, exitCode: number | null): void {
+    const head = JSON.stringify(this.#headOf(code, message, exitCode));
+    const files = this.#files;
+    if (files === undefined || this.#startedAt === undefined || !OWN_FAILURES.has(code))
+      return this.#end(head, '{}');
+    this.#take();
+    void files.afterFailure().then((taken) => this.#end(head, '{}', taken));
+  }
+
+  /**
+   * Handles the death of the pooled process, blaming the node or the OOM killer if either explains
+   * it.
+   */
+  died(code: ErrorCode, message: string, exitCode: number | null): void {
+    const excuse = this.#excuse;
+    const why = excuse ?? this.#starved;
+    if (why === undefined) this.lost(code, message, exitCode);
+    else this.lost(why.code, `${why.message}: ${message}`, excuse === undefined ? exitCode : null);
+  }
+
+  /**
+   * The error to report if a problem on the node, such as a full disk or a shutdown, explains the
+   * failure. An effectful module is not requeued for a lack of resources; its `retry` setting
+   * decides whether it runs again.
+   */
+  get #excuse(): { readonly code: ErrorCode; readonly message: string } | undefined {
+    const lack = nodeConditionSince(this.#tools.root, this.#made);
+    if (lack !== '' && !this.head.effectful) return { code: 'NODE_EXHAUSTED', message: lack };
+    const startedAt = this.#startedAt;
+    return startedAt !== undefined && this.#tools.signals.receivedSince(startedAt)
+      ? { code: 'NODE_STOPPING', message: stoppedFromOutsideMessage }
+      : undefined;
+  }
+
+  get #starved(): { readonly code: ErrorCode; readonly message: string } | undefined {
+    return this.#memory?.oomKilled === true
+      ? { code: 'MODULE_MEMORY', message: outOfMemoryMessage(this.#memory.peak) }
+      : undefined;
+  }
+
+  /** @param isOrderly Whether the function has returned within its grace period. */
+  #stopped(code: ErrorCode, isOrderly = false): void {
+    const fail = (): void => this.#fail(code, stopMessage(code, this.head), null);
+    if (this.#state.name !== 'stopping' || this.#files?.hasAfterStop(code) !== true) return fail();
+    this.#take();
+    void this.#files.afterStop(code, isOrderly, this.log).then(fail);
+  }
+
+  #headOf(code: ErrorCode | '', message: string, exitCode: number | null): EndHead {
+    const startedAt = this.#startedAt;
+    const durationMs = startedAt === undefined ? 0 : performance.now() - startedAt;
+    const tail = tailAtEnd(this.#finalTail(), code, message, startedAt !== undefined);
+    return { code, message, exitCode, durationMs, tail };
+  }
+
+  #end(head: string, values: string, taken?: readonly StagedFile[]): void {
+    this.#become({ name: 'ended' }, 'waiting', 'running', 'stopping', 'taking');
+    const more = {
+      ...memoryOf(this.#memory),
+      ...this.#files?.keepIfFailed(String(endOf(head).code)),
+    };
+    const told = Object.keys(more).length === 0 ? head : withChange(head, more);
+    this.#queue.forget(this);
+    endWithLog(this.id, this.log, told, values, this.#tools.onEnd, taken);
+    this.#files?.end();
+  }
+
+  /** Performs a state transition, asserting that the current state is one of `from`. */
+  #become(next: State, ...from: readonly State['name'][]): void {
+    const { name } = this.#state;
+    assert(from.includes(name), `invalid function call transition from ${name} to ${next.name}`);
+    clearTimeout(this.#timer);
+    this.#state = next;
+  }
+
+  /** Calls back after a delay, unless the state has changed by then. */
+  #after(delayMs: number, callback: () => void): void {
+    this.#timer = setTimeout(callback, Math.min(delayMs, TIMER_MS_MAX));
+  }
+}
+
+function withChange(head: string, change: Partial<EndHead>): string {
+  try {
+    return JSON.stringify({ ...(JSON.parse(head) as object), ...change });
+  } catch {
+    return head;
+  }
+}
+
+function isSuccess(head: string): boolean {
+  return endOf(head).code === '';
+}
+
+/** Parses the head of an `end` message, which user code may have forged or corrupted. */
+function endOf(head: string): { readonly code?: unknown; readonly message?: unknown } {
+  try {
+    return (JSON.parse(head) ?? {}) as object;
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,288 @@
+/**
+ * The pool of processes that run bundled functions. A process loads one bundle for its whole life
+ * and runs its functions one at a time, for any run that has the same `CallJob.poolKey`.
+ * Modules that must not share memory should use `run:`.
+ *
+ * Up to one process per core starts immediately. More are added one by one, up to the maximum,
+ * while jobs wait longer than GROW_MS. Idle processes exit after `Language.idleMs`. If a job needs
+ * another bundle and the pool is full, a process that is idle or has served its bundle for TURN_MS
+ * is replaced. Each language has its own pool.
+ *
+ * The pool cannot tell whether a program has finished. Idle processes therefore also give way, least
+ * recently used first, to new processes and when memory is scarce.
+ */
+import { availableParallelism } from 'node:os';
+import { performance } from 'node:perf_hooks';
+import { isMemoryScarce } from '../../../io/capabilities/resources.ts';
+import { gpuKeysOf } from '../../shared/gpus.ts';
+import { BundleDirectory } from './bundle-directory.ts';
+import type { CallJob, JobQueue } from './call-job.ts';
+import type { JobTools } from '../job.ts';
+import { HOST_EXECUTIONS_MAX } from '../../shared/limits.ts';
+import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
+import type { Language } from './language.ts';
+import { PooledHost } from './pooled-host.ts';
+
+/**
+ * How long a process keeps serving its own bundle while another bundle waits. Switching costs a
+ * process start.
+ */
+const TURN_MS = 500;
+/**
+ * Once a job has waited this long, the running functions are evidently slow, so the pool grows
+ * beyond one process per core.
+ */
+const GROW_MS = 50;
+/** A process that has been idle for this long is not merely between two calls of a batch. */
+const UNUSED_MS = 2_000;
+
+/** The number of processes that all pools have started. It makes their names unique. */
+let hostsStarted = 0;
+
+export class HostPool implements JobQueue {
+  readonly bundles: BundleDirectory;
+  readonly #tools: JobTools;
+  readonly #language: Language;
+  readonly #hosts = new Set<PooledHost>();
+  /**
+   * The jobs waiting for a process, in arrival order. The node limits their number to
+   * EXECUTIONS_MAX.
+   */
+  readonly #waiting = new Set<CallJob>();
+  /** The jobs whose files are still being placed. */
+  readonly #expected = new Set<CallJob>();
+  /** The jobs whose bundle is missing from the disk and has been requested from the node again. */
+  #absent: CallJob[] = [];
+  #stopped = false;
+  #idleTimer: NodeJS.Timeout | undefined;
+  #growTimer: NodeJS.Timeout | undefined;
+  readonly #base: number;
+
+  constructor(tools: JobTools, language: Language) {
+    this.#language = language;
+    this.#tools = tools;
+    this.bundles = new BundleDirectory(tools.folder, language.extension);
+    this.#base = Math.min(tools.init.pooledMax, availableParallelism());
+  }
+
+  get isEmpty(): boolean {
+    return this.#hosts.size === 0;
+  }
+
+  /** Keeps the processes that could run this job from `freeMemory`, until `call` or `forget`. */
+  expect(job: CallJob): void {
+    this.#expected.add(job);
+  }
+
+  /**
+   * Runs a job as soon as a process is free.
+   * @param isSentAgain Whether the node has already resent the job's bundle. A bundle that is still
+   * missing then could not be written to disk, so the job fails.
+   */
+  call(job: CallJob, isSentAgain = false): void {
+    this.#expected.delete(job);
+    const host = this.#idleHost(job.poolKey);
+    if (host !== undefined) return host.run(job);
+    const gpus = gpuKeysOf(job.head.gpus);
+    if (this.#idleOn(gpus).length === 0) this.#enqueue(job, isSentAgain);
+    else void this.freeGpus(gpus).then(() => !job.ended && this.#enqueue(job, isSentAgain));
+  }
+
+  /** See `JobFactory.freeGpus`. */
+  freeGpus(keys: readonly string[]): Promise<unknown> {
+    return Promise.all(this.#idleOn(keys).map((host) => host.end()));
+  }
+
+  /** Returns the processes without a job on any of these devices, including those being killed. */
+  #idleOn(keys: readonly string[]): PooledHost[] {
+    if (keys.length === 0) return [];
+    return [...this.#hosts].filter(
+      ({ busy, gpus }) => !busy && gpus.some((key) => keys.includes(key)),
+    );
+  }
+
+  /** If memory is scarce, ends the unused processes of the least recently used program. */
+  freeMemory(): void {
+    const oldest = this.#firstToEvict(new Set(Array.from(this.#expected, (job) => job.poolKey)));
+    if (oldest === undefined || !isUnused(oldest) || !isMemoryScarce()) return;
+    for (const host of this.#hosts)
+      if (host.poolKey === oldest.poolKey && isUnused(host)) host.kill();
+  }
+
+  #enqueue(job: CallJob, isSentAgain: boolean): void {
+    const arriving = this.bundles.arriving(job.head.bundle);
+    if (arriving !== undefined) void arriving.then(() => !job.ended && this.call(job, isSentAgain));
+    else if (!this.bundles.has(job.head.bundle) && !isSentAgain) {
+      this.#absent.push(job);
+      this.#tools.onAbsent(job.id);
+    } else if (!this.bundles.has(job.head.bundle))
+      job.lost('NODE_EXHAUSTED', `the bundle of ${job.head.sourceName} could not be written`, null);
+    else {
+      this.#waiting.add(job);
+      this.#serve();
+    }
+  }
+
+  /**
+   * Retries the jobs that were waiting for the node to resend this bundle. They fail if the bundle
+   * could not be written to disk.
+   */
+  sentAgain(bundle: string): void {
+    if (this.#absent.length === 0) return;
+    const waiting = this.#absent.filter((job) => job.head.bundle === bundle);
+    this.#absent = this.#absent.filter((job) => job.head.bundle !== bundle);
+    for (const job of waiting) if (!job.ended) this.call(job, true);
+  }
+
+  /** Stops starting processes. The supervisor kills the running ones when it exits. */
+  stop(): void {
+    this.#waiting.clear();
+    this.#stopped = true;
+    clearTimeout(this.#idleTimer);
+    clearTimeout(this.#growTimer);
+  }
+
+  /** Removes a job from the queue, for example because it was cancelled. */
+  forget(job: CallJob): void {
+    this.#expected.delete(job);
+    this.#waiting.delete(job);
+  }
+
+  #idleHost(poolKey: string): PooledHost | undefined {
+    for (const host of this.#hosts)
+      if (host.usable && !host.busy && !host.directoryLost && host.poolKey === poolKey) return host;
+    return undefined;
+  }
+
+  /** Assigns waiting jobs to idle processes, or to new ones up to `countMax`. */
+  #serve(countMax = this.#base): void {
+    if (this.#stopped) return;
+    for (const job of this.#waiting) {
+      const host = this.#idleHost(job.poolKey) ?? this.#newHost(job, countMax);
+      if (host === undefined) {
+        this.#growLater();
+        return;
+      }
+      this.#waiting.delete(job);
+      if (!job.ended) host.run(job);
+    }
+  }
+
+  #growLater(): void {
+    this.#growTimer ??= setTimeout(() => {
+      this.#growTimer = undefined;
+      const [first] = this.#waiting;
+      if (first === undefined) return;
+      const late = performance.now() - first.waitingSince >= GROW_MS;
+      const busy = [...this.#hosts].filter((host) => host.usable && host.busy).length;
+      this.#serve(late ? Math.min(busy + 1, this.#countMax()) : this.#base);
+    }, GROW_MS);
+  }
+
+  #countMax(): number {
+    return this.#tools.init.pooledMax + [...this.#hosts].filter((host) => host.waitsForRun).length;
+  }
+
+  /** Idle processes with GPUs do not count, because there is at most one per device. */
+  #usable(): number {
+    let count = 0;
+    for (const host of this.#hosts)
+      if (host.usable && (host.busy || host.gpus.length === 0)) count++;
+    return count;
+  }
+
+  /** Returns the least recently used idle process. One with a GPU costs most to replace, so it is last. */
+  #firstToEvict(sparedKeys?: ReadonlySet<string>): PooledHost | undefined {
+    const cost = ({ gpus }: PooledHost): number => Math.sign(gpus.length);
+    return [...this.#hosts]
+      .filter((host) => host.usable && !host.busy && sparedKeys?.has(host.poolKey) !== true)
+      .sort((a, b) => cost(a) - cost(b) || a.idleSince - b.idleSince)[0];
+  }
+
+  #busyWith(poolKey: string): number {
+    let count = 0;
+    for (const host of this.#hosts)
+      if (host.usable && host.busy && host.poolKey === poolKey) count++;
+    return count;
+  }
+
+  #newHost(job: CallJob, countMax: number): PooledHost | undefined {
+    const oldest = this.#firstToEvict();
+    const idle = oldest?.gpus.length === 0 ? oldest : undefined;
+    const count = this.#usable();
+    const isFull = count >= countMax;
+    // The idle processes of other programs do not entitle this one to more than `countMax`.
+    if (isFull && (idle === undefined || this.#busyWith(job.poolKey) >= countMax)) return undefined;
+    if (idle !== undefined && count >= this.#language.warmCount && (isFull || isUnused(idle)))
+      idle.kill();
+    this.freeMemory();
+    const host = new PooledHost(`h${++hostsStarted}`, job.poolKey, this.#tools, this.#language, {
+      free: (freed) => this.#freed(freed),
+      gone: (gone) => this.#gone(gone),
+    });
+    this.#hosts.add(host);
+    try {
+      host.start(job.head, this.bundles.fileOf(job.head.bundle));
+    } catch (error) {
+      this.#hosts.delete(host);
+      host.kill();
+      job.lost(
+        codeOfError(error),
+        `could not start a process for the function: ${messageOfError(error)}`,
+        null,
+      );
+    }
+    return host;
+  }
+
+  #freed(host: PooledHost): void {
+    if (host.executions >= HOST_EXECUTIONS_MAX || host.directoryLost) {
+      host.kill();
+      this.#serve();
+      return;
+    }
+    host.idleSince = performance.now();
+    host.turnSince ||= host.idleSince;
+    const next = this.#nextFor(host);
+    if (next !== undefined) {
+      this.#waiting.delete(next);
+      host.run(next);
+      return;
+    }
+    if (this.#waiting.size > 0) this.#serve();
+    this.#idleTimer ??= setTimeout(() => this.#endIdle(), this.#language.idleMs);
+  }
+
+  /**
+   * Returns the oldest waiting job for this process's bundle. Once the process has served its
+   * bundle for TURN_MS, it returns undefined if a job for another bundle has waited longer.
+   */
+  #nextFor(host: PooledHost): CallJob | undefined {
+    const turnOver = host.idleSince - host.turnSince > TURN_MS;
+    for (const job of this.#waiting) {
+      if (job.poolKey === host.poolKey) return job;
+      if (turnOver) return undefined;
+    }
+    return undefined;
+  }
+
+  #gone(host: PooledHost): void {
+    this.#hosts.delete(host);
+    if (this.#waiting.size > 0) this.#serve();
+    if (this.isEmpty) this.#tools.onPoolEmpty?.();
+  }
+
+  #endIdle(): void {
+    this.#idleTimer = undefined;
+    const now = performance.now();
+    const { idleMs } = this.#language;
+    for (const host of this.#hosts)
+      if (host.usable && !host.busy && now - host.idleSince >= idleMs) host.kill();
+    if ([...this.#hosts].some((host) => host.usable))
+      this.#idleTimer = setTimeout(() => this.#endIdle(), idleMs / 2);
+  }
+}
+
+function isUnused(host: PooledHost): boolean {
+  return !host.busy && performance.now() - host.idleSince >= UNUSED_MS;
+}

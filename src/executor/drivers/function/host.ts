@@ -1,0 +1,367 @@
+/**
+ * The entry point of a pooled process (`node host.js BUNDLE`). It runs one bundle's functions, one
+ * at a time, as the supervisor requests on descriptor 3. It exits when the supervisor does.
+ */
+import { constants, copyFileSync, lstatSync, mkdirSync, readdirSync, writeSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { basename, join } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { format } from 'node:util';
+import { SkeinError } from '../../../errors.ts';
+import type { ErrorCode } from '../../../errors.ts';
+import type { ModuleContext } from '../../../ports/module-function.ts';
+import {
+  LINE_LENGTH_MAX,
+  LINGER_MS,
+  PROGRESS_READ_MS,
+  UNAWAITED_FILES_MS,
+} from '../../shared/limits.ts';
+import { LineReader, lineText } from '../../shared/lines.ts';
+import type { Line } from '../../shared/lines.ts';
+import { ITEM_PATH_VARIABLE } from '../../shared/messages.ts';
+import type { EndHead } from '../../shared/messages.ts';
+import { progressOf } from '../../workdir/progress-file.ts';
+import { thrownMessage } from '../../shared/thrown.ts';
+import { valuesOfReturn } from '../../shared/values.ts';
+import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
+import { OwnFiles } from './own-files.ts';
+import { contextReads, watchContext, watchParams } from './watched-context.ts';
+
+/** The output of a running function is flushed at this interval, so that it survives a crash. */
+const FLUSH_MS = 50;
+/**
+ * Output is also flushed at this size, so that a loop that prints without yielding cannot exhaust
+ * memory.
+ */
+const FLUSH_BYTES = 48 * 1024;
+/** The delay before retrying a write while the socket to the supervisor is full. */
+const WRITE_AGAIN_MS = 1;
+
+type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
+
+const NO_PLACE: Pick<CallPlace, 'workDir' | 'inputs' | 'checkpointDir'> = {
+  workDir: '',
+  inputs: {},
+  checkpointDir: '',
+};
+
+const home = process.cwd();
+/** The current directory of calls that have no files. */
+const ownFolder = join(home, 'work');
+
+/** The context that a function receives. Its AbortController is created on first use. */
+class Context {
+  #controller: AbortController | undefined;
+  #aborted: SkeinError | undefined;
+  #log: (text: string) => void;
+
+  constructor(plain: Plain, log: (text: string) => void) {
+    Object.assign(this, plain);
+    this.#log = log;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#aborted !== undefined) this.#controller.abort(this.#aborted);
+    return this.#controller.signal;
+  }
+
+  /** Reports progress at most once per PROGRESS_READ_MS. Only the latest value is sent. */
+  readonly progress = (fraction: number, message = ''): void => {
+    // Truncate the message here, because the supervisor kills a process that sends an oversized
+    // line.
+    progressText = lineText(
+      'progress',
+      current?.id ?? 0,
+      JSON.stringify(progressOf(fraction, message)),
+      '{}',
+    );
+    progressTimer ??= setTimeout(
+      sendProgress,
+      Math.max(0, PROGRESS_READ_MS - (performance.now() - progressAt)),
+    ).unref();
+  };
+
+  readonly log = (...parts: unknown[]): void => this.#log(`${format(...parts)}\n`);
+
+  abort(reason: SkeinError): void {
+    this.#aborted = reason;
+    this.#controller?.abort(reason);
+  }
+}
+
+const channelFd = 3;
+const channel = new Socket({ fd: channelFd });
+let output: Buffer[] = [];
+let outputBytes = 0;
+const sleeper = new Int32Array(new SharedArrayBuffer(4));
+let current:
+  | { readonly id: number; readonly context: Context; readonly startedAt: number }
+  | undefined;
+let flushTimer: NodeJS.Timeout | undefined;
+let progressText = '';
+let progressAt = -Infinity;
+let progressTimer: NodeJS.Timeout | undefined;
+let exports: Record<string, unknown> | undefined;
+/**
+ * If file I/O continues this long after a function has returned, `filesAreWritten` checks whether
+ * that I/O is still changing the working directory.
+ */
+let patienceMs = UNAWAITED_FILES_MS;
+
+/** The bundle's directory. Stack traces name the source files as if they were in it. */
+const codeFolder = join(home, 'code');
+let ownFiles: OwnFiles | undefined;
+let byImports: readonly string[] = [];
+
+const loading = load(process.argv[2] ?? '').then(
+  () => '',
+  (error: unknown) => thrownMessage(error, codeFolder),
+);
+
+/** Imports a private copy of the bundle, so that no other process sees files beside it. */
+async function load(bundle: string): Promise<void> {
+  const copy = join(codeFolder, basename(bundle));
+  for (const folder of [codeFolder, ownFolder]) mkdirSync(folder);
+  copyFileSync(bundle, copy, constants.COPYFILE_FICLONE);
+  process.chdir(ownFolder);
+  const files = new OwnFiles(home);
+  const loaded = (await import(pathToFileURL(copy).href)) as Record<string, unknown>;
+  byImports = files.changes();
+  ownFiles = files;
+  exports = loaded;
+}
+
+/** Returns the messages that report a call's changes in this process's directory, or ''. */
+function writtenLines(id: number): string {
+  if (ownFiles === undefined) return lineText('spent', id, '{}', '{}');
+  const byCall = ownFiles.changes();
+  if (byCall.length + byImports.length === 0) return '';
+  const head: WrittenHead = { entryDirectory: 'code', byImports, byCall };
+  const written = lineText('written', id, JSON.stringify(head), '{}');
+  return byCall.length === 0 ? written : written + lineText('spent', id, '{}', '{}');
+}
+
+/**
+ * Writes to the supervisor synchronously, so that output does not depend on the event loop and a
+ * slow disk throttles the function.
+ */
+function send(text: string): void {
+  const bytes = Buffer.from(text);
+  for (let at = 0; at < bytes.length;) {
+    try {
+      at += writeSync(channelFd, bytes, at);
+    } catch (error) {
+      // The supervisor is gone, so there is nothing left to report to.
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') process.exit(0);
+      Atomics.wait(sleeper, 0, 0, WRITE_AGAIN_MS);
+    }
+  }
+}
+
+function capture(chunk: string | Uint8Array, encoding?: BufferEncoding): void {
+  if (current === undefined) return;
+  const bytes = typeof chunk === 'string' ? Buffer.from(chunk, encoding) : Buffer.from(chunk);
+  output.push(bytes);
+  outputBytes += bytes.length;
+  if (outputBytes >= FLUSH_BYTES) flushOutput();
+  else flushTimer ??= setTimeout(flushOutput, FLUSH_MS).unref();
+}
+
+/**
+ * Sends the latest progress. The supervisor drops it if that execution has ended in the meantime.
+ */
+function sendProgress(): void {
+  progressTimer = undefined;
+  progressAt = performance.now();
+  send(progressText);
+}
+
+function flushOutput(): void {
+  send(takeOutput());
+}
+
+/** Empties the output buffer and returns its content as `output` messages. */
+function takeOutput(): string {
+  if (flushTimer !== undefined) clearTimeout(flushTimer);
+  flushTimer = undefined;
+  const bytes = output.length === 1 ? output[0]! : Buffer.concat(output);
+  output = [];
+  outputBytes = 0;
+  const id = current?.id ?? 0;
+  let lines = '';
+  for (let at = 0; at < bytes.length; at += FLUSH_BYTES)
+    lines += lineText(
+      'output',
+      id,
+      '{}',
+      JSON.stringify(bytes.toString('base64', at, at + FLUSH_BYTES)),
+    );
+  return lines;
+}
+
+function end(
+  code: ErrorCode | '',
+  message: string,
+  values = '{}',
+  kind: 'end' | 'fatal' = 'end',
+): void {
+  if (current === undefined) return;
+  const head: EndHead = {
+    code,
+    message,
+    exitCode: null,
+    durationMs: performance.now() - current.startedAt,
+    ...contextReads(),
+  };
+  send(
+    takeOutput() +
+      writtenLines(current.id) +
+      lineText(kind, current.id, JSON.stringify(head), values),
+  );
+  current = undefined;
+}
+
+async function execute(id: number, head: CallHead, plain: Plain): Promise<void> {
+  const { workDir, inputs, checkpointDir } = head.place ?? NO_PLACE;
+  const { [ITEM_PATH_VARIABLE]: itemPath, ...named } = inputs;
+  const context = new Context(
+    {
+      ...plain,
+      workDir,
+      inputs: named,
+      checkpointDir,
+      ...(itemPath === undefined ? {} : { item: itemPath }),
+    },
+    capture,
+  );
+  if (head.cached !== undefined || plain.itemIndex !== undefined) watchContext(context);
+  if (head.cached !== undefined) watchParams(plain.params, head.cached);
+  current = { id, context, startedAt: performance.now() };
+  if (exports === undefined) {
+    const problem = await loading;
+    if (problem !== '') {
+      end('MODULE_SPAWN', `${head.sourceName} could not be loaded: ${problem}`);
+      return;
+    }
+  }
+  const target = exports?.[head.export];
+  if (typeof target !== 'function') {
+    const names = Object.keys(exports ?? {}).filter(
+      (name) => typeof exports?.[name] === 'function',
+    );
+    end(
+      'MODULE_SPAWN',
+      `${head.sourceName} exports no function "${head.export}"; it exports ${names.length === 0 ? 'none' : names.join(', ')}`,
+    );
+    return;
+  }
+  const restore = applyEnv({ ...plain.env, ...inputs });
+  try {
+    if (workDir !== '') process.chdir(workDir);
+    const returned: unknown = await target(context);
+    if (workDir !== '') await filesAreWritten(workDir);
+    const result = valuesOfReturn(returned);
+    if (current?.id !== id) return;
+    if (result.ok) end('', '', JSON.stringify(result.values));
+    else end('MODULE_OUTPUT', `invalid return value: ${result.message}`);
+  } catch (error) {
+    if (current?.id === id) end('MODULE_THREW', thrownMessage(error, codeFolder));
+  } finally {
+    restore();
+    if (workDir !== '') process.chdir(ownFolder);
+  }
+}
+
+/** Waits for file I/O that the function did not await, since it may still be writing an output. */
+async function filesAreWritten(workDir: string): Promise<void> {
+  const isBusy = (): boolean =>
+    process.getActiveResourcesInfo().some((resource) => resource.startsWith('FSReq'));
+  await turn();
+  if (!isBusy()) return;
+  let [lookedAt, changedAt] = [performance.now(), Date.now()];
+  // A writer can be idle briefly, for example while it compresses its next chunk, so wait for a
+  // quiet period. The period is counted in event loop turns, because on a busy node time passes
+  // without this process running.
+  for (let quiet = 0; quiet < LINGER_MS; quiet++) {
+    await pause(1);
+    if (!isBusy()) continue;
+    quiet = 0;
+    if (performance.now() - lookedAt < patienceMs) continue;
+    // If nothing in the working directory has changed, the I/O is unrelated, perhaps a poller left
+    // by another function, and may never end.
+    const newest = lastChangeIn(workDir);
+    if (newest <= changedAt) return void (patienceMs = LINGER_MS);
+    [lookedAt, changedAt] = [performance.now(), newest];
+  }
+}
+
+/**
+ * Returns the latest modification time in a directory, or 0 if the directory cannot be read. The
+ * read error is reported later, when the outputs are collected.
+ */
+function lastChangeIn(folder: string): number {
+  try {
+    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    return files.reduce(
+      (newest, file) =>
+        Math.max(newest, lstatSync(join(folder, file), { throwIfNoEntry: false })?.mtimeMs ?? 0),
+      0,
+    );
+  } catch {
+    return 0;
+  }
+}
+
+/**
+ * Sets the module's environment variables, so that child processes inherit them, and returns a
+ * function that restores the old values. This is safe because only one execution runs at a time.
+ */
+function applyEnv(env: Readonly<Record<string, string>>): () => void {
+  const names = Object.keys(env);
+  if (names.length === 0) return () => {};
+  const before = names.map((name) => process.env[name]);
+  Object.assign(process.env, env);
+  return () =>
+    names.forEach((name, index) => {
+      const value = before[index];
+      if (value === undefined) delete process.env[name];
+      else process.env[name] = value;
+    });
+}
+
+function onLine(line: Line): void {
+  if (line.kind === 'call') {
+    void execute(line.id, JSON.parse(line.head) as CallHead, JSON.parse(line.body) as Plain);
+  } else if (line.kind === 'abort' && current?.id === line.id) {
+    const { code, message } = JSON.parse(line.head) as { code: ErrorCode; message: string };
+    current.context.abort(new SkeinError(code, message));
+  }
+}
+
+/** Reports an uncaught error. The supervisor then kills this process instead of reusing it. */
+function onFatal(error: unknown): void {
+  end('MODULE_THREW', `uncaught error: ${thrownMessage(error, codeFolder)}`, '{}', 'fatal');
+}
+
+for (const stream of [process.stdout, process.stderr]) {
+  stream.write = (chunk: string | Uint8Array, encoding?: unknown, done?: unknown): boolean => {
+    capture(chunk, typeof encoding === 'string' ? (encoding as BufferEncoding) : undefined);
+    const callback = typeof encoding === 'function' ? encoding : done;
+    if (typeof callback === 'function') process.nextTick(callback);
+    return true;
+  };
+}
+process.on('uncaughtException', onFatal);
+process.on('unhandledRejection', onFatal);
+process.on('exit', flushOutput);
+// A service manager may send a stop signal to all of the node's processes. Ignore it here, so that
+// running functions get the node's grace period.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
+const reader = new LineReader(LINE_LENGTH_MAX, onLine, () => process.exit(1));
+channel.setEncoding('utf8');
+channel.on('data', (text: string) => reader.push(text));
+channel.on('close', () => process.exit(0));
+channel.on('error', () => process.exit(0));

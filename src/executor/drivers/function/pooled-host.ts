@@ -1,0 +1,395 @@
+/**
+ * The supervisor's handle on one pooled process. It starts the process, gives it one job at a time,
+ * and kills it with all its descendants.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { Socket } from 'node:net';
+import type { ErrorCode } from '../../../errors.ts';
+import { removeTree } from '../../../io/disk/remove-tree.ts';
+import type { CallJob, JobHost, OutputSource } from './call-job.ts';
+import type { Language } from './language.ts';
+import type { CallHead } from './messages.ts';
+import { gpuKeysOf, withGpus } from '../../shared/gpus.ts';
+import { killQuietly } from '../../process/process-killer.ts';
+import { treeOf, type JobTools } from '../job.ts';
+import { HOST_LINE_LENGTH_MAX, KILL_WAIT_MS } from '../../shared/limits.ts';
+import { LineReader, LineWriter } from '../../shared/lines.ts';
+import type { Line } from '../../shared/lines.ts';
+import type { MemoryUse } from '../../process/memory-watch.ts';
+import { MARKER_VARIABLE } from '../../shared/messages.ts';
+import type { Progress } from '../../../ports/executor.ts';
+import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
+import { killGpuUsers } from '../../process/kill-gpu-users.ts';
+import { OutputPipe } from '../../process/output-pipe.ts';
+import { progressOf } from '../../workdir/progress-file.ts';
+import type { TreeQuery } from '../../process/process-table.ts';
+import { ChildWaits, WAIT_FILE_VARIABLE } from './child-waits.ts';
+
+/** The minimum interval between two progress reports to the node. */
+const PROGRESS_GAP_MS = 100;
+/** The Python client starts a function's progress message with this while it waits for a run. */
+const WAIT_TAG = '[waits-for:';
+
+export interface HostEvents {
+  /** Called when the process has finished a job and can take the next. */
+  free(host: PooledHost): void;
+  /** Called when the process has exited. */
+  gone(host: PooledHost): void;
+}
+
+export class PooledHost implements JobHost {
+  /** The `poolKey` of the jobs that this process may run. */
+  readonly poolKey: string;
+  /**
+   * The process's name, such as `h3`. It is also the name of its directory and the suffix of its
+   * SKEIN_EXECUTION value.
+   */
+  readonly name: string;
+  readonly #tools: JobTools;
+  readonly #language: Language;
+  readonly #events: HostEvents;
+  readonly #folder: string;
+  readonly #childWaits: ChildWaits;
+  #writer: LineWriter | undefined;
+  #channel: Socket | undefined;
+  #pipe: OutputPipe | undefined;
+  /**
+   * The creation time of the supervisor's directory, as recorded when this process started.
+   * `directoryLost` uses it to detect that the directory was recreated.
+   */
+  readonly #made: number;
+  #pid: number | undefined;
+  #tree: TreeQuery;
+  /** The memory measurements of the current job. */
+  #memory: MemoryUse | undefined;
+  #job: CallJob | undefined;
+  /** Whether the process has reported that it must not run another function. */
+  #spent = false;
+  /** Whether reading is paused until the job's log has been written. */
+  #paused = false;
+  /** The latest `progress` message, if it has not been forwarded yet. */
+  #progress: Line | undefined;
+  #progressTimer: NodeJS.Timeout | undefined;
+  /** The head of the current job's `written` message, if there was one. */
+  #written: string | undefined;
+  #dying = false;
+  #killed: Promise<boolean> | undefined;
+  #exited = false;
+  #waitingJobId: number | undefined;
+  #whyKilled = '';
+  /** The devices that the process was given, as `gpuKeysOf` names them. */
+  gpus: readonly string[] = [];
+  executions = 0;
+  idleSince = 0;
+  /**
+   * When the process finished its first job, or 0 before that. The pool measures from this time how
+   * long the process has served its bundle.
+   */
+  turnSince = 0;
+
+  constructor(
+    name: string,
+    poolKey: string,
+    tools: JobTools,
+    language: Language,
+    events: HostEvents,
+  ) {
+    this.#language = language;
+    this.name = name;
+    this.poolKey = poolKey;
+    this.#tools = tools;
+    this.#events = events;
+    this.#folder = join(tools.folder, name);
+    // A file inside the directory would count as one that the function has left behind.
+    this.#childWaits = new ChildWaits(`${this.#folder}.wait`);
+    this.#made = tools.root.made;
+    this.#tree = treeOf(undefined, this.#mark);
+  }
+
+  get #mark(): string {
+    return `${this.#tools.init.scope}/${this.#tools.init.boot}-${this.name}`;
+  }
+
+  get usable(): boolean {
+    return !this.#dying && !this.#exited;
+  }
+
+  /**
+   * Whether another program has deleted the process's directory. Such a process cannot write files,
+   * so it gets no more jobs.
+   */
+  get directoryLost(): boolean {
+    return this.#made !== this.#tools.root.made;
+  }
+
+  /** Whether the function is waiting for a nested run, which may need a process of this pool. */
+  get waitsForRun(): boolean {
+    return this.#job !== undefined && this.#job.id === this.#waitingJobId;
+  }
+
+  get busy(): boolean {
+    return this.#job !== undefined;
+  }
+
+  /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
+  start(head: CallHead, bundleFile: string): void {
+    const program = this.#language.programOf(head, bundleFile, this.#tools.init);
+    this.gpus = gpuKeysOf(head.gpus);
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+    this.#pipe = new OutputPipe(
+      this.#tools.pipes,
+      (bytes) => this.#output(bytes, 'pipe'),
+      () => {},
+    );
+    let child: ChildProcess | undefined;
+    try {
+      child = this.#tools.killer.spawnRoot(program.file, program.args, {
+        cwd: this.#folder,
+        env: {
+          ...withGpus(program.env, head.gpus),
+          [MARKER_VARIABLE]: this.#mark,
+          [WAIT_FILE_VARIABLE]: this.#childWaits.path,
+        },
+        stdio: ['ignore', this.#pipe.target, this.#pipe.target, program.channel],
+      });
+    } finally {
+      this.#pipe.attach(child);
+    }
+    child.once('error', (error) =>
+      this.#onGone(
+        codeOfError(error),
+        `could not start a process for the function: ${messageOfError(error)}`,
+        null,
+      ),
+    );
+    child.once('exit', (code, signal) => this.#onExit(code, signal));
+    this.#pid = child.pid;
+    if (child.pid !== undefined) this.#tree = treeOf(child.pid, this.#mark);
+    // If file descriptors have run out, `spawn` creates neither a process nor a socket. The child
+    // emits `error` shortly afterwards.
+    const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
+    if (!(channel instanceof Socket)) return;
+    this.#channel = channel;
+    this.#writer = new LineWriter(channel);
+    const reader = new LineReader(
+      HOST_LINE_LENGTH_MAX,
+      (line) => this.#onLine(line),
+      () => this.#misbehaved("the function's process sent a message that is too large"),
+    );
+    channel.setEncoding('utf8');
+    channel.on('data', (text: string) => reader.push(text));
+    channel.on('error', () => channel.destroy());
+  }
+
+  run(job: CallJob): void {
+    this.#job = job;
+    this.executions++;
+    this.#memory =
+      this.#pid === undefined
+        ? undefined
+        : this.#tools.memory.begin(this.#pid, this.executions === 1);
+    this.#childWaits.watch((message) =>
+      this.#onLine({ kind: 'progress', id: job.id, head: JSON.stringify({ message }), body: '' }),
+    );
+    job.startOn(this, this.#memory);
+    this.#writer?.send('call', job.id, job.headText, job.context);
+  }
+
+  abort(id: number, code: ErrorCode, message: string): void {
+    this.#writer?.send('abort', id, JSON.stringify({ code, message }));
+    const { abortSignal } = this.#language;
+    if (abortSignal === undefined || this.#pid === undefined || !this.usable) return;
+    this.#writer?.flush();
+    killQuietly(this.#pid, abortSignal);
+  }
+
+  kill(): void {
+    if (this.#dying || this.#exited) return;
+    this.#dying = true;
+    this.#killed = this.#killTree();
+    void this.#killed.then(() => {
+      // A killed process normally emits `exit`. Give up on one that is stuck in the kernel, or its
+      // job would never end.
+      setTimeout(
+        () =>
+          this.#onGone(
+            'MODULE_SPAWN',
+            "the function's process did not exit even after SIGKILL",
+            null,
+          ),
+        KILL_WAIT_MS,
+      ).unref();
+    });
+  }
+
+  /** Kills the process, and resolves once it and all its descendants are gone. */
+  async end(): Promise<void> {
+    this.kill();
+    await this.#killed;
+  }
+
+  #killTree(): Promise<boolean> {
+    return this.gpus.length > 0
+      ? killGpuUsers(this.#tree, this.#tools)
+      : this.#tools.killer.kill(this.#tree);
+  }
+
+  #onLine(line: Line): void {
+    const job = this.#job;
+    if (job === undefined || line.id !== job.id || this.#dying) return;
+    if (line.kind === 'end') {
+      this.#afterOutput(job, () => this.#onEnd(job, line));
+    } else if (line.kind === 'written') {
+      this.#written = line.head;
+    } else if (line.kind === 'output') {
+      this.#output(outputOf(line.body), 'channel');
+    } else if (line.kind === 'progress') {
+      this.#progress = line;
+      if (this.#progressTimer === undefined) this.#forwardProgress();
+    } else if (line.kind === 'spent') {
+      this.#spent = true;
+    } else if (line.kind === 'fatal') {
+      this.#spent = true;
+      this.#onReturned(job, { ...line, body: '{}' });
+    }
+  }
+
+  #forwardProgress(): void {
+    const line = this.#progress;
+    this.#progress = undefined;
+    this.#progressTimer = undefined;
+    if (line === undefined || line.id !== this.#job?.id) return;
+    const progress = progressOfLine(line.head);
+    this.#waitingJobId = progress.message.startsWith(WAIT_TAG) ? line.id : undefined;
+    this.#tools.onProgress(line.id, progress);
+    this.#progressTimer = setTimeout(() => this.#forwardProgress(), PROGRESS_GAP_MS).unref();
+  }
+
+  /**
+   * Calls back once the function's last output has been read from the pipe. That takes one whole
+   * turn of the event loop during which reading is not paused.
+   */
+  #afterOutput(job: CallJob, callback: () => void): void {
+    const again = (): void => job.log.whenDrained(() => this.#afterOutput(job, callback));
+    setImmediate(() => {
+      if (this.#paused) again();
+      else setImmediate(() => (this.#paused ? again() : callback()));
+    });
+  }
+
+  /**
+   * Appends to the job's log. If disk writes cannot keep up, reading pauses, so the pipe fills up
+   * and the function blocks.
+   */
+  #output(bytes: Uint8Array, source: OutputSource): void {
+    const job = this.#job;
+    if (job === undefined || job.print(bytes, source)) return;
+    this.#paused = true;
+    this.#pipe?.pause();
+    this.#channel?.pause();
+    job.log.whenDrained(() => {
+      this.#paused = false;
+      this.#pipe?.resume();
+      this.#channel?.resume();
+    });
+  }
+
+  #onEnd(job: CallJob, line: Line): void {
+    const written = this.#written;
+    this.#written = undefined;
+    if (written === undefined || this.#job !== job) return this.#onReturned(job, line);
+    job.adoptWritten(this.#folder, written).then(
+      // The directory of a dying process is being deleted, so its files may be incomplete.
+      () => this.usable && this.#onReturned(job, line),
+      (error: unknown) =>
+        this.#misbehaved(
+          `could not collect the files that the function wrote beside its code: ${messageOfError(error)}`,
+        ),
+    );
+  }
+
+  #onReturned(job: CallJob, line: Line): void {
+    if (this.#job !== job) return;
+    this.#job = undefined;
+    this.#childWaits.stop();
+    this.#endMemory(false);
+    if (this.#spent || !job.isPooled) {
+      // The job ends only when its processes are gone, because they may hold a GPU.
+      this.kill();
+      const end = (): void => job.returned(line.head, line.body);
+      return void (this.#killed?.then(end) ?? end());
+    }
+    job.returned(line.head, line.body);
+    if (this.usable) this.#events.free(this);
+  }
+
+  #endMemory(isKilled: boolean): void {
+    if (this.#memory !== undefined) this.#tools.memory.end(this.#memory, isKilled);
+    this.#memory = undefined;
+  }
+
+  #misbehaved(why: string): void {
+    this.#whyKilled = why;
+    this.kill();
+  }
+
+  #onExit(code: number | null, signal: NodeJS.Signals | null): void {
+    this.#endMemory(signal === 'SIGKILL' && this.#killed === undefined);
+    this.#killed ??= this.#killTree();
+    this.#dying = true;
+    // Wait until the function's child processes are gone before ending the job, because the module
+    // may be restarted as soon as the job ends.
+    void this.#killed.then(() => this.#afterExit(code, signal));
+  }
+
+  #afterExit(code: number | null, signal: NodeJS.Signals | null): void {
+    if (this.#whyKilled !== '') this.#onGone('MODULE_OUTPUT', this.#whyKilled, null);
+    else if (signal !== null)
+      this.#onGone('MODULE_SIGNAL', `the function's process was killed by ${signal}`, null);
+    else
+      this.#onGone(
+        'MODULE_EXIT',
+        `the function's process exited with exit code ${code ?? -1}`,
+        code,
+      );
+  }
+
+  #onGone(code: ErrorCode, message: string, exitCode: number | null): void {
+    if (this.#exited) return;
+    this.#exited = true;
+    this.#childWaits.stop();
+    const job = this.#job;
+    // The process's last output may still be in the pipe. Waiting for `setImmediate` lets the event
+    // loop read it first.
+    setImmediate(() => {
+      job?.died(code, message, exitCode);
+      this.#pipe?.close();
+      // The directory may hold a copy of the source files, so it is deleted in the background.
+      removeTree(this.#folder).catch(() => {});
+    });
+    this.#job = undefined;
+    this.#events.gone(this);
+  }
+}
+
+/** Parses a `progress` message. User code may have written it, so it can contain anything. */
+function progressOfLine(json: string): Progress {
+  try {
+    const { fraction, message } = JSON.parse(json) as { fraction?: unknown; message?: unknown };
+    return progressOf(fraction, message);
+  } catch {
+    return progressOf(null, '');
+  }
+}
+
+/** Decodes an `output` message. User code may have written it, so it can contain anything. */
+function outputOf(json: string): Uint8Array {
+  try {
+    const text: unknown = JSON.parse(json);
+    return Buffer.from(typeof text === 'string' ? text : '', 'base64');
+  } catch {
+    return Buffer.alloc(0);
+  }
+}

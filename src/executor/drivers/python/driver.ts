@@ -1,0 +1,75 @@
+/**
+ * The driver of Python functions. It shares the pool of ../function, and its processes run the
+ * program in skein_runner/.
+ */
+import { join } from 'node:path';
+import { pythonRunnerPath } from '../../../programs.ts';
+import { findTool } from '../../../io/capabilities/tools.ts';
+import { mergeEnvironments } from '../../shared/environment.ts';
+import { PYTHON_IDLE_MS, PYTHON_WARM_COUNT } from '../../shared/limits.ts';
+import type { Task } from '../driver.ts';
+import type { Language } from '../function/language.ts';
+import type { CallHead } from '../function/messages.ts';
+import { pooledDriver } from '../function/pooled-driver.ts';
+
+type Environment = Readonly<Record<string, string>>;
+
+/**
+ * The settings that a process starts with. Python libraries read their environment when they are
+ * imported, so a warm process fits only calls with the same settings.
+ */
+interface ProcessSettings {
+  readonly env: Environment;
+  /** The default size of the thread pools of numerical libraries. */
+  readonly threads: number;
+}
+
+type PythonHead = CallHead & ProcessSettings;
+
+const THREAD_VARIABLES = [
+  'OMP_NUM_THREADS',
+  'MKL_NUM_THREADS',
+  'OPENBLAS_NUM_THREADS',
+  'NUMEXPR_NUM_THREADS',
+  'VECLIB_MAXIMUM_THREADS',
+];
+
+const python: Language = {
+  extension: '.json',
+  idleMs: PYTHON_IDLE_MS,
+  warmCount: PYTHON_WARM_COUNT,
+  // This signal is ignored by default, so it does no harm while the interpreter is starting.
+  ...(process.platform !== 'win32' && { abortSignal: 'SIGURG' }),
+
+  variantOf(head) {
+    const { env, threads, sourceName } = head as PythonHead;
+    return JSON.stringify([sourceName, threads, env]);
+  },
+
+  programOf(head, bundleFile, init) {
+    const { env, threads } = head as PythonHead;
+    // Use the node's PATH, because the planner has matched the version of that interpreter.
+    const file = findTool('python3', init.env['PATH'] ?? '');
+    if (file === undefined) throw new Error("python3 is not on the node's PATH");
+    return {
+      file,
+      args: ['-u', pythonRunnerPath, bundleFile, join(init.workDir, 'python-scripts')],
+      env: withThreads(mergeEnvironments([init.env, env]), threads),
+      channel: 'pipe',
+    };
+  },
+};
+
+export const pythonDriver = pooledDriver<'python'>(python, settingsOf);
+
+function settingsOf({ env: all, execution }: Task): ProcessSettings {
+  // The trace context differs for every call, so the process sets it for the call's duration.
+  const { TRACEPARENT: _perCall, ...env } = all;
+  return { env, threads: Math.max(1, Math.floor(execution.spec.requires.cpu)) };
+}
+
+function withThreads(env: Environment, threads: number): Environment {
+  // The libraries fall back on OMP_NUM_THREADS, so setting the others would override it.
+  if (env['OMP_NUM_THREADS'] !== undefined) return env;
+  return { ...Object.fromEntries(THREAD_VARIABLES.map((name) => [name, `${threads}`])), ...env };
+}

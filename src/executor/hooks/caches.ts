@@ -1,0 +1,183 @@
+/**
+ * Unpacks dependency caches before an execution starts, and packs them after it exits. A cache that
+ * mentions the directory in which it was built is restored only at that path.
+ */
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
+import { removeTree } from '../../io/disk/remove-tree.ts';
+import type { JobHead } from '../shared/messages.ts';
+import { BuildInputs } from '../workdir/build-inputs.ts';
+import {
+  listCache,
+  mentionsOldDirectory,
+  packCache,
+  unpackCache,
+} from '../workdir/cache-archive.ts';
+import { readOrigin, type CacheOrigin } from '../workdir/cache-origin.ts';
+import { copyFiles } from '../workdir/copy-files.ts';
+import type { TarNames } from '../workdir/tar-names.ts';
+import type { ExecutionDirectory } from '../workdir/working-directory.ts';
+import type { Hook, HookFactory, HookTools, Variables } from './hook.ts';
+import { sourceFilesOf } from './source.ts';
+
+export const cachesHook: HookFactory = (head, id, tools) =>
+  head.caches === undefined || head.caches.length === 0
+    ? undefined
+    : new CachesHook(head, id, tools);
+
+/**
+ * Why a cache that was found is not restored: it is `broken`, its path is `busy` for the moment, or
+ * it is `misplaced` because this execution can never have its path or its file names.
+ */
+type Refusal = 'broken' | 'busy' | 'misplaced';
+
+const NOT_RESTORED = 'not restored, because its files refer to';
+
+class CachesHook implements Hook {
+  readonly #caches: NonNullable<JobHead['caches']>;
+  readonly #inputs: JobHead['inputs'];
+  readonly #id: number;
+  readonly #tools: HookTools;
+  readonly #hurry = new AbortController();
+  /** The refusals by the index of the cache. */
+  readonly #refused = new Map<number, Refusal>();
+  #origins: readonly (CacheOrigin | undefined)[] = [];
+  #built: BuildInputs | undefined;
+  #print: ((line: string) => void) | undefined;
+
+  constructor({ caches = [], inputs }: JobHead, id: number, tools: HookTools) {
+    this.#caches = caches;
+    this.#inputs = inputs;
+    this.#id = id;
+    this.#tools = tools;
+  }
+
+  preferredPaths(): readonly string[] {
+    this.#origins = this.#caches.map(({ archive }) =>
+      archive === '' ? undefined : readOrigin(archive),
+    );
+    // Other caches prefer their path too, because compressed or hashed mentions go unnoticed.
+    return this.#origins
+      .filter((origin) => origin !== undefined)
+      .toSorted((a, b) => Number(b.isBound) - Number(a.isBound))
+      .map(({ directory }) => directory);
+  }
+
+  async beforeStart(
+    folder: ExecutionDirectory,
+    over: AbortSignal,
+    print: (line: string) => void,
+  ): Promise<Variables> {
+    this.#print = print;
+    // A partial cache is worse than none, so start again with only the source files.
+    while (!(await this.#restore(folder, over))) {
+      await removeTree(folder.work);
+      await mkdir(folder.work);
+      await copyFiles(folder.work, sourceFilesOf(this.#inputs), over);
+    }
+    const isHit = this.#refused.size === 0 && this.#caches.every(({ hit }) => hit);
+    return { SKEIN_CACHE_HIT: String(isHit) };
+  }
+
+  /** Restores the caches that have not been refused. Returns false if one turns out to be broken. */
+  async #restore(folder: ExecutionDirectory, over: AbortSignal): Promise<boolean> {
+    const built = (this.#built = new BuildInputs(folder.path, this.#inputs));
+    await built.stamp();
+    const restored: number[] = [];
+    const unpacked: TarNames[] = [];
+    let suspects: readonly number[] = [];
+    try {
+      for (const [cache, { archive }] of this.#caches.entries()) {
+        suspects = [cache];
+        if (archive === '' || this.#refused.has(cache)) continue;
+        if (!(await this.#checkPath(cache, folder.path, over))) continue;
+        if (await foldsNames(folder.path)) {
+          const names = await listCache(archive, over);
+          if (!(await this.#checkNames(cache, folder.path, [...unpacked, names]))) continue;
+          unpacked.push(names);
+        }
+        await unpackCache(folder.work, archive, over);
+        restored.push(cache);
+      }
+      if (restored.length === 0) return true;
+      suspects = restored;
+      await built.reconcile(
+        restored.map((cache) => this.#origins[cache]),
+        over,
+      );
+    } catch (error) {
+      over.throwIfAborted();
+      const why = error instanceof Error ? error.message : String(error);
+      for (const cache of suspects)
+        this.#refuse(cache, 'broken', `the archive could not be unpacked: ${why}`);
+      return false;
+    }
+    await built.stamp();
+    return true;
+  }
+
+  /** Returns whether a cache works in the directory `path`, and refuses it if not. */
+  async #checkPath(cache: number, path: string, over: AbortSignal): Promise<boolean> {
+    const origin = this.#origins[cache];
+    if (origin === undefined) {
+      if (await mentionsOldDirectory(this.#caches[cache]!.archive, over))
+        this.#refuse(cache, 'misplaced', `${NOT_RESTORED} a working directory that is gone`);
+    } else if (origin.isBound && origin.directory !== path) {
+      const isLocal = this.#tools.stablePaths?.offers(origin.directory) === true;
+      const isTaken = this.#origins.some((other) => other?.isBound && other.directory === path);
+      const where = `${NOT_RESTORED} ${origin.directory}`;
+      if (!isLocal) this.#refuse(cache, 'misplaced', `${where}, which this node does not have`);
+      else if (isTaken) this.#refuse(cache, 'misplaced', `${where}, unlike another cache's`);
+      else this.#refuse(cache, 'busy', `${where}, which another module is using`);
+    }
+    return !this.#refused.has(cache);
+  }
+
+  /** Refuses a cache, and returns false, if it would overwrite a file of another spelling. */
+  async #checkNames(cache: number, path: string, lists: readonly TarNames[]): Promise<boolean> {
+    const files = lists.flatMap((names) => names.files);
+    const folders = lists.flatMap((names) => names.folders);
+    for (const file of sourceFilesOf(this.#inputs))
+      (file.source === '' && file.link === undefined ? folders : files).push(file.path);
+    const [clash] = await findOverwrites(path, files, folders);
+    if (clash === undefined) return true;
+    const why = `this node's disk cannot tell ${clashText(clash)} apart`;
+    this.#refuse(cache, 'misplaced', `not restored, because ${why}`);
+    return false;
+  }
+
+  #refuse(cache: number, refusal: Refusal, problem: string): void {
+    this.#refused.set(cache, refusal);
+    if (refusal !== 'broken')
+      this.#print?.(`the cache of ${this.#caches[cache]!.paths.join(', ')} was ${problem}`);
+    this.#tools.onCached(this.#id, { cache, archive: '', problem });
+  }
+
+  async afterExit(folder: ExecutionDirectory, succeeded: boolean): Promise<undefined> {
+    if (this.#built === undefined) return undefined;
+    let files: CacheOrigin['files'] | undefined;
+    for (const [cache, { paths, hit, keep }] of this.#caches.entries()) {
+      const refusal = this.#refused.get(cache);
+      if (hit && (refusal === undefined || refusal === 'busy')) continue;
+      if (keep === undefined || (keep !== 'always' && (keep === 'on_success') !== succeeded))
+        continue;
+      files ??= await this.#built.describe();
+      const archive = join(this.#tools.folder, `c${this.#id}-${cache}`);
+      const problem = await packCache(folder, paths, files, archive, this.#hurry.signal, (remark) =>
+        this.#tools.onRemark?.(this.#id, { remark }),
+      );
+      this.#tools.onCached(this.#id, {
+        cache,
+        archive: problem === '' ? archive : '',
+        problem,
+        ...(hit && refusal === 'misplaced' ? { isSubstitute: true } : {}),
+      });
+    }
+    return undefined;
+  }
+
+  hurry(): void {
+    this.#hurry.abort();
+  }
+}

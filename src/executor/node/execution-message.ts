@@ -1,0 +1,179 @@
+/**
+ * Extracts the data that drivers and the supervisor need from an execution. File lists are built in
+ * file-sender.ts.
+ */
+import { hasContext, newerNamesOf } from '../../records/expression-names.ts';
+import { kindOf } from '../../records/actions.ts';
+import { filesOf } from '../../core/cell/spec/files.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import type { ModuleSpec } from '../../core/cell/spec/types.ts';
+import { LOST_FILES_TEXT, succeededNeed } from '../../core/cell/state/dependency-results.ts';
+import type { ModuleContext } from '../../ports/module-function.ts';
+import type { Execution, ExecutionItem } from '../../ports/executor.ts';
+import type { EvaluatedItem, EvaluateEnv, ModuleExpressionContext } from '../shared/environment.ts';
+import { ITEM_PATH_VARIABLE, type JobHead } from '../shared/messages.ts';
+import { executionPaths, inputPath } from '../workdir/working-directory.ts';
+import { resolveOutputs, type ResolvedOutput } from '../shared/computed-outputs.ts';
+import { itemBase } from '../../core/cell/spec/item-files.ts';
+import { itemFileOf } from '../../core/lib/paths/item-file.ts';
+import { driverTypeOf } from '../../records/actions.ts';
+
+/** Where an execution runs. */
+export interface ExecutionSite {
+  readonly nodeName: string;
+  /** Returns the directory that will hold the execution's files. */
+  readonly folderOf: () => string;
+}
+
+/** Returns the `env` of the pipeline and the module, with expressions evaluated. */
+export function environmentOf(
+  execution: Execution,
+  evaluate: EvaluateEnv | undefined,
+  site: ExecutionSite,
+): Readonly<Record<string, string>> {
+  const { env, spec } = execution;
+  const own = Object.keys(spec.env).length === 0 ? env : { ...env, ...spec.env };
+  if (evaluate === undefined || !Object.values(own).some((value) => value.includes('${{')))
+    return own;
+  return evaluate(own, expressionContextOf(execution, site));
+}
+
+/** Evaluates one text whose expressions may read the `env` of the pipeline and the module. */
+export function evaluateText(
+  template: string,
+  execution: Execution,
+  evaluate: EvaluateEnv | undefined,
+  site: ExecutionSite,
+): string {
+  if (evaluate === undefined || !template.includes('${{')) return template;
+  const variables = { ...execution.env, ...execution.spec.env, SKEIN_TEXT: template };
+  return evaluate(variables, expressionContextOf(execution, site))['SKEIN_TEXT']!;
+}
+
+/** Returns the values that the expressions of an execution can read. */
+export function expressionContextOf(
+  execution: Execution,
+  { nodeName, folderOf }: ExecutionSite,
+): ModuleExpressionContext {
+  const { spec, params, runId, runName, item, secrets = [] } = execution;
+  // The first entry of a name is the current value.
+  const current = secrets.toReversed().map(({ name, value }) => [name, value] as const);
+  return {
+    params,
+    ...(current.length > 0 && { secrets: Object.fromEntries(current) }),
+    needs: needsOf(execution),
+    run: { id: runId, name: runName },
+    ...(execution.trigger && { trigger: execution.trigger }),
+    ...(item === undefined ? {} : { item: evaluatedItem(item, spec, folderOf) }),
+    ...identityOf(execution, nodeName),
+    // A registered function runs inside the node, and has no directories.
+    ...(readsPaths(execution) && {
+      paths: kindOf(spec.action).killable ? executionPaths(folderOf()) : { work: '', temp: '' },
+    }),
+  };
+}
+
+export function readsPaths({ spec, env }: Execution): boolean {
+  return hasContext(newerNamesOf(spec, env), 'paths');
+}
+
+/** Returns the contexts `module` and `node`. */
+export function identityOf(
+  { spec }: Execution,
+  nodeName: string,
+): Pick<ModuleExpressionContext, 'module' | 'node'> {
+  return {
+    module: { name: spec.name },
+    node: { name: nodeName, os: process.platform, arch: process.arch },
+  };
+}
+
+/** Returns the templates of the variables of a module and of its steps, under distinct keys. */
+export function variablesOf({ action, env }: ModuleSpec): Readonly<Record<string, string>> {
+  if (action.type !== 'steps') return env;
+  const ofSteps = action.steps.flatMap((step) =>
+    Object.values({ ...step.env, ...step.expressions }),
+  );
+  return { ...env, ...Object.fromEntries(ofSteps.entries()) };
+}
+
+/**
+ * Returns the value of `item` in expressions.
+ * @param folder Returns the execution's directory.
+ */
+function evaluatedItem(item: ExecutionItem, spec: ModuleSpec, folder: () => string): EvaluatedItem {
+  const portable = portableItem(item, spec);
+  return item.file === null
+    ? portable
+    : { ...portable, path: inputPath(folder(), ITEM_PATH_VARIABLE, item.file.path) };
+}
+
+/** Returns the properties of `item` that are the same on every node. */
+export function portableItem({ file, ...item }: ExecutionItem, spec: ModuleSpec): EvaluatedItem {
+  return file === null ? item : { ...item, file: itemFileOf(file.path, itemBase(spec)) };
+}
+
+/**
+ * Returns the module's outputs with the expressions in their paths evaluated.
+ * @throws SkeinError MODULE_OUTPUT, MODULE_SPAWN
+ */
+export function outputsOf(
+  execution: Execution,
+  evaluate: EvaluateEnv | undefined,
+  nodeName: string,
+): readonly ResolvedOutput[] {
+  const { spec, params, runId, runName, item } = execution;
+  const { outputs } = filesOf(spec);
+  if (evaluate === undefined) return outputs;
+  return resolveOutputs(outputs, (templates) =>
+    evaluate(templates, {
+      params,
+      needs: needsOf(execution),
+      run: { id: runId, name: runName },
+      ...(execution.trigger && { trigger: execution.trigger }),
+      ...(item === undefined ? {} : { item: portableItem(item, spec) }),
+      ...identityOf(execution, nodeName),
+    }),
+  );
+}
+
+/** Returns the results of the dependencies in the form that expressions and functions receive. */
+export function needsOf({
+  needs,
+  needEnds,
+}: Pick<Execution, 'needs' | 'needEnds'>): ModuleContext['needs'] {
+  const shaped: Record<string, ModuleContext['needs'][string]> = {};
+  for (const name of Object.keys(needs))
+    shaped[name] = { outputs: needs[name] ?? {}, ...(needEnds?.[name] ?? succeededNeed) };
+  return shaped;
+}
+
+/**
+ * Returns the leader's notes about dependencies whose artifacts are lost. Lost artifacts are not
+ * rebuilt for a cleanup module; the module runs without them.
+ */
+export function lostFilesOf({ needEnds = {} }: Execution): string[] {
+  const { prefix, suffix } = LOST_FILES_TEXT;
+  return Object.values(needEnds).flatMap(({ failures }) =>
+    failures.filter((text) => text.startsWith(prefix) && text.endsWith(suffix)),
+  );
+}
+
+type CommonHead = Pick<
+  JobHead,
+  'driver' | 'timeoutMs' | 'graceMs' | 'exclusive' | 'effectful' | 'outputs' | 'outputsOnFailure'
+>;
+
+/** Returns the fields of `JobHead` that come from the module's spec. */
+export function headOf(spec: ModuleSpec): CommonHead {
+  const { timeoutMs, graceMs, effectful, outputsOnFailure } = spec;
+  return {
+    driver: driverTypeOf(spec.action),
+    timeoutMs,
+    ...(graceMs === undefined ? {} : { graceMs }),
+    exclusive: isExclusive(spec),
+    effectful,
+    outputs: filesOf(spec).outputs,
+    ...(outputsOnFailure === true ? { outputsOnFailure } : {}),
+  };
+}

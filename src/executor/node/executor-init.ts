@@ -1,0 +1,48 @@
+import type { Clock } from '../../ports/clock.ts';
+import type { ModuleFunction } from '../../ports/module-function.ts';
+import type { Observer } from '../../ports/observer.ts';
+import type { EvaluateEnv, RemarkOnEnv } from '../shared/environment.ts';
+import type { BlobFileStore } from './files.ts';
+
+export interface ExecutorInit {
+  /**
+   * A directory that only this executor uses. Processes left by an earlier executor with the same
+   * directory are killed, and their files are deleted.
+   */
+  readonly workDir: string;
+  readonly nodeName: string;
+  readonly nodeId: string;
+  readonly observer: Observer;
+  readonly clock: Clock;
+  readonly registered?: Readonly<Record<string, ModuleFunction>>;
+  /** Evaluates expressions in `env`. If it is omitted, `env` is passed on unchanged. */
+  readonly evaluate?: EvaluateEnv;
+  /** Returns a note for the user about the values that a module reads, or ''. */
+  readonly remarkOn?: RemarkOnEnv;
+  /**
+   * The maximum number of processes that run bundled functions. Each takes about 45 MB, and
+   * functions wait when all are busy. If functions mostly wait for I/O, use at least the number of
+   * slots.
+   * @default 4 per core
+   */
+  readonly maxPooled?: number;
+  /**
+   * The maximum number of launchers that the system's resource limits allow.
+   * @default 64, which is also the upper bound
+   */
+  readonly maxLaunchers?: number;
+  /** The share of runs that are traced. If it is set, executions get a trace context. */
+  readonly traceRatio?: number | undefined;
+  /** The local blob store. Modules with files cannot run without it. */
+  readonly files?: BlobFileStore;
+  /**
+   * The time from SIGTERM, or from aborting a function's signal, to SIGKILL.
+   * @default 5000
+   */
+  readonly graceMs?: number;
+  /**
+   * The least time for which the supervisor stays after the last execution.
+   * @default 30000
+   */
+  readonly supervisorIdleMs?: number;
+}

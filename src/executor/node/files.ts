@@ -1,0 +1,343 @@
+/**
+ * The node's side of a module's files: it resolves input blobs to paths, and stores outputs, logs,
+ * caches and checkpoints as blobs.
+ */
+import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import type {
+  BlobFile,
+  BlobFolder,
+  FilesRef,
+  LogRef,
+  Outcome,
+} from '../../core/cell/spec/types.ts';
+import type { Cid } from '../../core/lib/ids.ts';
+import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import type { ExecutionInput, Execution } from '../../ports/executor.ts';
+import type { Observer } from '../../ports/observer.ts';
+import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
+import { encodeTreeInSlices, isSafePath } from '../../protocol/tree-codec.ts';
+import { inSlices } from '../../io/in-slices.ts';
+import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
+import { tailAtEnd } from '../shared/node-condition.ts';
+import type { Line } from '../shared/lines.ts';
+import { ITEM_PATH_VARIABLE } from '../shared/messages.ts';
+import type { CachedHead, CheckpointTaken, PlacedFile, StagedFile } from '../shared/messages.ts';
+import type { KeptLog } from '../process/output-log.ts';
+import { clipText } from '../shared/tail.ts';
+import { namedPath } from '../workdir/find-outputs.ts';
+import type { ResolvedOutput } from '../shared/computed-outputs.ts';
+
+const TAKEN = 'taken-';
+
+/** The executor's view of the local blob store. */
+export interface BlobFileStore {
+  /** Returns the absolute path of a local blob. */
+  pathOf(cid: Cid): string;
+  /**
+   * Moves files into the store, and returns their blobs in the same order.
+   * @throws SkeinError BLOB_…
+   */
+  takeFiles(files: readonly string[]): Promise<readonly Named[]>;
+  takeBytes(bytes: Uint8Array): Promise<Named>;
+}
+
+interface Named {
+  readonly cid: Cid;
+  readonly size: number;
+}
+
+/**
+ * Describes an input file or directory for the supervisor, resolving a file's blob to its local
+ * path.
+ * @param shelf Returns the blob store, or throws if the node has none. It is not called for a
+ * directory.
+ */
+export function placedFile(entry: BlobFile | BlobFolder, shelf: () => BlobFileStore): PlacedFile {
+  const { path: where, marks, link } = entry;
+  return {
+    path: where,
+    source: 'cid' in entry ? shelf().pathOf(entry.cid) : '',
+    executable: 'cid' in entry && entry.executable,
+    ...(marks === undefined ? {} : { marks }),
+    ...(link === undefined ? {} : { link }),
+  };
+}
+
+/** Returns the execution's inputs, plus its `foreach` item if that is a file. */
+export function inputsWithItem({ inputs, item }: Execution): readonly ExecutionInput[] {
+  return item === undefined || item.file === null
+    ? inputs
+    : [...inputs, { variable: ITEM_PATH_VARIABLE, single: true, files: [item.file] }];
+}
+
+/**
+ * Whether an output's pattern is the literal path of one file. Any other output is stored as a
+ * directory tree, even if it has only one file.
+ */
+function namesOne(
+  { pattern, pieces, isTree }: ResolvedOutput,
+  [first]: readonly StagedFile[],
+): boolean {
+  if (first === undefined || isFolder(first) || isTree === true) return false;
+  return first.path === namedPath(pattern, pieces);
+}
+
+function isFolder({ taken }: StagedFile): boolean {
+  return taken === '';
+}
+
+/**
+ * Stores the files of a `checkpoint` message as one tree.
+ * @param shelf If it is undefined, the files are discarded.
+ * @throws SkeinError BLOB_…
+ */
+export async function recordCheckpoint(
+  line: Line,
+  shelf: BlobFileStore | undefined,
+): Promise<FilesRef | undefined> {
+  const { files, problem } = JSON.parse(line.head) as CheckpointTaken;
+  if (problem !== undefined) throw new Error(problem);
+  const refs = await moved(
+    files,
+    async (here) => shelf && namedFiles(here, [{ name: '', pattern: '' }], shelf),
+  );
+  return refs?.[''];
+}
+
+async function moved<T>(
+  files: readonly StagedFile[],
+  use: (files: readonly StagedFile[]) => Promise<T>,
+): Promise<T> {
+  const first = files.find((file) => !isFolder(file));
+  if (first === undefined) return await use(files);
+  const folder = keptFolder(path.dirname(first.taken));
+  try {
+    return await use(
+      files.map((file) =>
+        isFolder(file) ? file : { ...file, taken: path.join(folder, path.basename(file.taken)) },
+      ),
+    );
+  } finally {
+    // Delete the files even if storing them failed, or they would keep a full disk full.
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Moves a file or directory out of the supervisor's directory and returns its new path. If the
+ * supervisor dies, its successor deletes that directory. The move is synchronous, so that it
+ * finishes before a successor can start.
+ */
+function keptFolder(taken: string): string {
+  const supervisor = path.dirname(taken);
+  const folder = path.join(
+    path.dirname(supervisor),
+    `${TAKEN}${path.basename(supervisor)}-${path.basename(taken)}`,
+  );
+  renameSync(taken, folder);
+  return folder;
+}
+
+/**
+ * Deletes the files that an earlier start of this node staged but did not store. Call it before the
+ * first execution.
+ */
+export function clearTaken(workDir: string): void {
+  for (const name of readdirSync(workDir))
+    if (name.startsWith(TAKEN)) rmSync(path.join(workDir, name), { recursive: true, force: true });
+}
+
+/**
+ * Stores an execution's outputs and log, and returns the outcome with their references. Never
+ * rejects. Failing to store outputs fails the module; failing to store the log does not.
+ */
+export async function recordAll(
+  outcome: Outcome,
+  taken: readonly StagedFile[],
+  outputs: readonly ResolvedOutput[],
+  kept: KeptLog | undefined,
+  shelf: BlobFileStore,
+  observer: Observer,
+): Promise<Outcome> {
+  // `recordLog` and `moved` both move their files out of the supervisor's directory synchronously,
+  // so the files survive if the supervisor dies.
+  const [log, files] = await Promise.allSettled([
+    kept === undefined ? undefined : recordLog(kept, shelf),
+    outputs.length === 0
+      ? undefined
+      : moved(taken, (here) => namedFiles(here, leftOf(outputs, outcome, here), shelf)),
+  ]);
+  const whole =
+    log.status === 'fulfilled' && log.value !== undefined
+      ? { ...outcome, log: log.value }
+      : outcome;
+  if (log.status === 'rejected')
+    observer.notify({
+      level: 'warn',
+      event: 'log-not-kept',
+      message: `could not store a module's log, so only its last lines are kept: ${messageOf(log.reason)}`,
+    });
+  if (files.status === 'fulfilled')
+    return files.value === undefined ? whole : { ...whole, files: files.value };
+  // If the module had already failed, report its own error instead of the failure to store its
+  // files.
+  if (!outcome.ok) return whole;
+  const code = codeOfFailure(files.reason);
+  const message = clipText(messageOf(files.reason), ERROR_MESSAGE_BYTES_MAX);
+  return {
+    ...whole,
+    ok: false,
+    error: { code, message },
+    tail: tailAtEnd(whole.tail, code, message, true),
+  };
+}
+
+/**
+ * Stores the packed caches and reports the result of each. Never rejects, because a missing cache
+ * only slows later runs.
+ */
+export async function recordCaches(
+  { caches = [] }: Execution,
+  cached: readonly CachedHead[],
+  shelf: () => BlobFileStore,
+): Promise<void> {
+  // Move all archives out of the supervisor's directory before the first await, so that they
+  // survive if the supervisor dies.
+  const moved = cached.map(({ archive, ...told }) => ({
+    ...told,
+    archive: archive === '' ? '' : keptFolder(archive),
+  }));
+  for (const { cache, archive, problem, isSubstitute } of moved) {
+    const told = caches[cache];
+    if (archive === '') {
+      told?.failed(problem);
+      continue;
+    }
+    const takes = shelf().takeFiles([archive]);
+    await takes.then(
+      ([named]) => told?.kept(named!, isSubstitute),
+      (error: unknown) => told?.failed(messageOf(error)),
+    );
+    await rm(archive, { force: true }).catch(() => undefined);
+  }
+}
+
+/** Returns the outputs to record. A failed module may have produced only some of them. */
+function leftOf(
+  outputs: readonly ResolvedOutput[],
+  { ok }: Outcome,
+  taken: readonly StagedFile[],
+): readonly ResolvedOutput[] {
+  return ok ? outputs : outputs.filter(({ name }) => taken.some(({ output }) => output === name));
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Moves a finished log file into the blob store.
+ * @throws SkeinError BLOB_…
+ */
+export async function recordLog(
+  { path: live, cut, cutAt, indexPath }: KeptLog,
+  shelf: BlobFileStore,
+): Promise<LogRef> {
+  const files = (indexPath === undefined ? [live] : [live, indexPath]).map(keptFolder);
+  try {
+    const [named, index] = await shelf.takeFiles(files);
+    const log = { cid: named!.cid, size: named!.size, cut, cutAt };
+    return index === undefined ? log : { ...log, index: { cid: index.cid, size: index.size } };
+  } finally {
+    for (const file of files) await rm(file, { force: true });
+  }
+}
+
+async function namedFiles(
+  files: readonly StagedFile[],
+  outputs: readonly ResolvedOutput[],
+  shelf: BlobFileStore,
+): Promise<Record<string, FilesRef>> {
+  for (const { path: where } of files)
+    if (!isSafePath(where)) throw new Error(`${JSON.stringify(where)} is not a valid output path`);
+  // One file may belong to several outputs.
+  const taken = [...new Set(files.flatMap((file) => (isFolder(file) ? [] : [file.taken])))];
+  const named = await shelf.takeFiles(taken).catch((error: unknown) => refuseWritten(error, files));
+  const blobOf = new Map(taken.map((file, at) => [file, named[at]!]));
+  const refs: Record<string, FilesRef> = {};
+  for (const declared of outputs) {
+    const { name } = declared;
+    const own = files.filter(({ output }) => output === name);
+    refs[name] = await refOf(own, namesOne(declared, own), blobOf, shelf);
+  }
+  return refs;
+}
+
+/**
+ * Rethrows an error from the blob store, replacing its staging path with the path that the module
+ * used.
+ */
+function refuseWritten(error: unknown, files: readonly StagedFile[]): never {
+  const written = isSkeinError(error, 'MODULE_OUTPUT')
+    ? files.find(({ taken }) => taken === error.data['file'])
+    : undefined;
+  if (written === undefined) throw error;
+  throw new Error(
+    `output "${written.output}": ${JSON.stringify(written.path.slice(0, 200))} was still being written after the module exited: make the module wait for the process that writes it`,
+  );
+}
+
+async function refOf(
+  files: readonly StagedFile[],
+  single: boolean,
+  blobOf: ReadonlyMap<string, Named>,
+  shelf: BlobFileStore,
+): Promise<FilesRef> {
+  const list = files
+    .filter((file) => !isFolder(file))
+    .map(({ path: where, taken, executable, marks, link }): BlobFile => ({
+      path: where,
+      ...blobOf.get(taken)!,
+      executable,
+      marks,
+      ...(link === undefined ? {} : { link }),
+    }));
+  const [only] = list;
+  if (single && only !== undefined)
+    return {
+      kind: only.executable ? 'program' : 'file',
+      cid: only.cid,
+      name: path.posix.basename(only.path),
+      size: only.size,
+      count: 1,
+      marks: only.marks!,
+    };
+  const folders = files.filter(isFolder).map(({ path: where, marks, link }): BlobFolder => ({
+    path: where,
+    marks,
+    ...(link === undefined ? {} : { link }),
+  }));
+  const tree = await shelf.takeBytes(await inSlices((slice) => encodeTreeInSlices(list, slice)));
+  const known = await inSlices((slice) => encodeDetailsInSlices({ files: list, folders }, slice));
+  const details = known && { cid: (await shelf.takeBytes(known.bytes)).cid, digest: known.digest };
+  return {
+    kind: 'tree',
+    cid: tree.cid,
+    name: '',
+    size: list.reduce((sum, { size }) => sum + size, 0),
+    count: list.length,
+    ...(details === undefined ? {} : { details }),
+  };
+}
+
+/**
+ * Returns the error code for outputs that could not be stored. A full or failing disk is the node's
+ * fault.
+ */
+function codeOfFailure(error: unknown): ErrorCode {
+  return isSkeinError(error, 'BLOB_DISK_FULL') || isSkeinError(error, 'BLOB_STORE_FAILED')
+    ? 'NODE_EXHAUSTED'
+    : 'MODULE_OUTPUT';
+}

@@ -1,0 +1,41 @@
+/** Keeps secrets out of an outcome, which is stored in the replicated log and shown to viewers. */
+import type { Json, Outcome } from '../../core/cell/spec/types.ts';
+import type { SecretMask } from '../shared/secret-mask.ts';
+
+/**
+ * Masks an outcome's messages, and removes the output values that contain a secret. That fails a
+ * successful module, since its dependants would otherwise get an empty or a masked value.
+ */
+export function hideSecrets(outcome: Outcome, mask: SecretMask): Outcome {
+  const values: [string, Json][] = [];
+  let problem = '';
+  for (const [name, value] of Object.entries(outcome.values)) {
+    const secret = [name, ...textsIn(value)].map((text) => mask.nameIn(text)).find(Boolean);
+    if (secret === undefined) values.push([name, value]);
+    else
+      problem ||= `output ${name} contains the secret ${secret}; outputs are stored and shown, so name the secret in the module that needs it instead`;
+  }
+  const { files: _files, digests: _digests, names: _names, ...withoutFiles } = outcome;
+  const error = outcome.error ?? (problem === '' ? null : { code: 'MODULE_OUTPUT', message: '' });
+  if (error === null)
+    return outcome.remark === undefined
+      ? outcome
+      : { ...outcome, remark: mask.message(outcome.remark) };
+  const message = [error.message, problem].filter((text) => text !== '').join('; ');
+  return {
+    ...(outcome.ok ? withoutFiles : outcome),
+    ok: false,
+    values: Object.fromEntries(values),
+    error: {
+      ...error,
+      message: mask.message(message),
+      ...(error.step !== undefined && { step: mask.message(error.step) }),
+    },
+  };
+}
+
+function textsIn(value: Json): string[] {
+  if (typeof value !== 'object' || value === null) return [String(value)];
+  const keys = Array.isArray(value) ? [] : Object.keys(value);
+  return [...keys, ...Object.values(value).flatMap(textsIn)];
+}

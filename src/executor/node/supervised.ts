@@ -1,0 +1,457 @@
+/**
+ * The node's side of the executions that run in the supervisor. It sends start and cancel messages,
+ * and builds each outcome from the supervisor's replies.
+ */
+import { rm } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { filesOf } from '../../core/cell/spec/files.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
+import type { Outcome } from '../../core/cell/spec/types.ts';
+import type { Fence } from '../../core/lib/ids.ts';
+import { SkeinError, type ErrorCode } from '../../errors.ts';
+import type { Progress } from '../../ports/executor.ts';
+import { programPath } from '../../programs.ts';
+import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
+import type { ExecutorInit } from './executor-init.ts';
+import { recordAll, recordCaches, type BlobFileStore } from './files.ts';
+import { directorySize } from '../workdir/directory-size.ts';
+import { keptName } from '../workdir/kept-directories.ts';
+import { stopMessage } from '../drivers/job.ts';
+import { storeCheckpoint } from './store-checkpoint.ts';
+import { GRACE_MS, LAUNCHERS_MAX, POOLED_PER_CORE, SUPERVISOR_IDLE_MS } from '../shared/limits.ts';
+import type { Line } from '../shared/lines.ts';
+import { isResumable } from '../shared/node-condition.ts';
+import { RecentSources } from '../shared/recent-sources.ts';
+import { systemMonotonicMs } from '../shared/messages.ts';
+import type {
+  CachedHead,
+  CancelHead,
+  DeadlineHead,
+  DriverHead,
+  FilesHead,
+  JobHead,
+  RemarkHead,
+  ServiceHead,
+  TakenHead,
+} from '../shared/messages.ts';
+import { readIndexedLog, readLog, type KeptLog, type LiveLog } from '../process/output-log.ts';
+import type { Handle, JobRequest } from '../drivers/driver.ts';
+import { KeptWatch } from './kept-watch.ts';
+import { outcomeOfLine, withKeyFacts } from './outcome.ts';
+import { ServiceLogs } from './service-logs.ts';
+import { SupervisorLink } from './supervisor-link.ts';
+import { WarmGpus } from './warm-gpus.ts';
+import { headOf, readsPaths } from './execution-message.ts';
+import { cacheHeadsOf, fileListsOf } from './file-sender.ts';
+import { executionDirectoryPath } from '../workdir/working-directory.ts';
+
+/** An execution that uses less disk space than this is never blamed for a full disk. */
+const LARGEST_BYTES_MIN = 1024 * 1024;
+
+export interface SupervisedEvents {
+  /** Called when an execution has ended, successfully or not. */
+  readonly ended: (active: ActiveExecution, outcome: Outcome) => void;
+  /** Starts an execution that `park` has postponed. */
+  readonly begin: (active: ActiveExecution) => void;
+  readonly supervisorStarted: () => void;
+}
+
+export class SupervisedExecutions {
+  readonly #init: ExecutorInit;
+  readonly #events: SupervisedEvents;
+  readonly #link: SupervisorLink;
+  readonly #kept: KeptWatch;
+  /** The executions sent to the supervisor, by message ID. */
+  readonly #told = new Map<number, ActiveExecution>();
+  /** The executions that `park` has postponed. */
+  readonly #parked = new Set<ActiveExecution>();
+  readonly #warmGpus = new WarmGpus();
+  #sources = new RecentSources<true>();
+  #deadline = Number.POSITIVE_INFINITY;
+  /** The deadline that the supervisor has. It is not updated while there is no execution. */
+  #deadlineSent = Number.POSITIVE_INFINITY;
+
+  constructor(init: ExecutorInit, events: SupervisedEvents) {
+    this.#init = init;
+    this.#events = events;
+    this.#link = new SupervisorLink({
+      program: programPath('supervisor'),
+      workDir: init.workDir,
+      pooledMax: init.maxPooled ?? POOLED_PER_CORE * availableParallelism(),
+      launchersMax: Math.min(init.maxLaunchers ?? Infinity, LAUNCHERS_MAX),
+      graceMs: init.graceMs ?? GRACE_MS,
+      idleMs: init.supervisorIdleMs ?? SUPERVISOR_IDLE_MS,
+      now: () => init.clock.now(),
+      onLine: (line) => this.#onLine(line),
+      onLost: (why, couldWork) => this.#onSupervisorLost(why, couldWork),
+      notify: (note) => init.observer.notify(note),
+    });
+    this.#kept = new KeptWatch(init.workDir, () => {
+      if (!this.prepare()) return false;
+      this.#link.send('prune', 0);
+      return true;
+    });
+  }
+
+  /** The supervisor's process ID, or undefined while there is none. */
+  get pid(): number | undefined {
+    return this.#link.pid;
+  }
+
+  /** Kills the processes left by an earlier start of this node, and has its directories deleted. */
+  async sweep(): Promise<void> {
+    const hasDirectories = await this.#link.killOrphans();
+    if (hasDirectories && this.#ensure()) this.#link.retireWhenIdle();
+    this.#kept.schedule(0);
+  }
+
+  /** Starts the supervisor or keeps it from retiring. Returns false if it cannot be started now. */
+  prepare(): boolean {
+    this.#link.postponeRetirement();
+    return !this.#link.clearing && this.#ensure();
+  }
+
+  /** Starts the supervisor if there is none. Returns false if it cannot be started now. */
+  #ensure(): boolean {
+    if (this.#link.pid !== undefined) return true;
+    if (!this.#link.ensure()) return false;
+    this.#sources = new RecentSources();
+    this.#events.supervisorStarted();
+    this.#deadlineSent = Number.POSITIVE_INFINITY;
+    return true;
+  }
+
+  /**
+   * Returns the directory that will hold an execution's files.
+   * @throws SkeinError NODE_EXHAUSTED
+   */
+  folderOf(id: number): string {
+    this.requireSupervisor();
+    return executionDirectoryPath(this.#link.folder, id);
+  }
+
+  /**
+   * Postpones an execution if a dead supervisor's processes are still being killed, or until the
+   * warm processes on its GPUs have ended. Returns true if the execution was postponed.
+   */
+  park(active: ActiveExecution, isSupervised: boolean): boolean {
+    const gpus = this.#warmGpus.toFree(active.execution);
+    if (this.#link.clearing) {
+      if (!isSupervised && gpus.length === 0) return false;
+    } else {
+      if (gpus.length === 0 || this.#link.pid === undefined) return false;
+      this.#link.hold(true);
+      this.#link.send('free-gpus', active.id, JSON.stringify(gpus));
+    }
+    this.#parked.add(active);
+    active.handle = this.#handleOf(active);
+    return true;
+  }
+
+  /** Sends an execution to the supervisor, which must be running. Throws if the message cannot be built. */
+  start(active: ActiveExecution, request: JobRequest): Handle {
+    const { execution } = active;
+    try {
+      const { head: files, before } = fileListsOf(execution, () => this.blobStore, this.#sources);
+      const head: JobHead = {
+        ...request.head,
+        ...headOf(execution.spec),
+        wholeTimeoutMs: execution.wholeTimeoutMs,
+        ...(active.outputs === undefined ? {} : { outputs: active.outputs }),
+        ...(execution.keepFailed === true && {
+          keepAs: keptName(execution.runId, execution.spec.name, execution.module),
+        }),
+        ...(execution.secrets !== undefined && { secrets: execution.secrets }),
+        ...(readsPaths(execution) && { readsPaths: true }),
+        ...(execution.gpus !== undefined && { gpus: execution.gpus }),
+        ...files,
+        ...cacheHeadsOf(execution, () => this.blobStore),
+      };
+      this.#send(active, before, head, request.body);
+    } catch (error) {
+      this.#forget(active);
+      throw error;
+    }
+    active.request = request;
+    this.#warmGpus.started(execution);
+    return this.#handleOf(active);
+  }
+
+  sendToDriver(head: DriverHead, body?: string): void {
+    this.#link.send('driver', 0, JSON.stringify(head), body);
+  }
+
+  #handleOf(active: ActiveExecution): Handle {
+    return {
+      cancel: (mode, code) => this.#cancel(active, { mode, code }),
+      progress: () => active.progress,
+      readLog: (offset, length, done, indexFrom, service) => {
+        const live = service === undefined ? active.live : active.services?.live(service);
+        const nothing = (): void => done({ offset, bytes: new Uint8Array(0) });
+        if (live === undefined) this.#init.clock.defer(nothing);
+        // After a read error, the caller retries later or reads the finished log from its blob.
+        else if (indexFrom === undefined) void readLog(live, offset, length).then(done, nothing);
+        else void readIndexedLog(live, offset, length, indexFrom).then(done, nothing);
+      },
+    };
+  }
+
+  #cancel(active: ActiveExecution, word: CancelHead): void {
+    const { code } = word;
+    // The execution has exited and only its log is being stored, so ignore the cancellation. The
+    // leader repeats cancellations until it gets a result, and a repeated one must not discard the
+    // log.
+    if (active.recording === 'output') return;
+    // The process has exited and its artifacts are being stored. The supervisor has nothing left to
+    // cancel, so the node fails the execution itself.
+    if (active.recording === 'files')
+      this.#init.clock.defer(
+        () => this.#told.has(active.id) && this.#fail(active, code, stopMessage(code)),
+      );
+    else if (this.#parked.delete(active)) this.#fail(active, code, stopMessage(code));
+    // The supervisor has not received this execution yet, so remember the cancellation.
+    else if (active.sendingFiles !== undefined)
+      active.sendingFiles.stop = mergeCancels(active.sendingFiles.stop, word);
+    else this.#link.send('cancel', active.id, JSON.stringify(word));
+  }
+
+  largest(done: (fence: Fence | undefined) => void): void {
+    const sizes = Array.from(this.#told.values(), async ({ id, execution }) => ({
+      fence: execution.fence,
+      bytes: await directorySize(executionDirectoryPath(this.#link.folder, id)),
+    }));
+    void Promise.all(sizes).then((found) => {
+      const [first] = found.toSorted((a, b) => b.bytes - a.bytes);
+      done(first === undefined || first.bytes < LARGEST_BYTES_MIN ? undefined : first.fence);
+    });
+  }
+
+  /**
+   * Whether the fence deadline has passed, after which exclusive modules must not run on this node.
+   */
+  get fenced(): boolean {
+    return this.#init.clock.now() >= this.#deadline;
+  }
+
+  setFenceDeadline(monotonicMs: number): void {
+    // Once a fence deadline has passed, running exclusive modules are killed. Exclusive modules
+    // that are still waiting to start must fail too, even though the deadline is now being
+    // extended.
+    const passed = this.fenced;
+    this.#deadline = monotonicMs;
+    for (const active of this.#parked) {
+      if (passed && isExclusive(active.execution.spec) && this.#parked.delete(active))
+        this.#fail(active, 'MODULE_FENCED', stopMessage('MODULE_FENCED'));
+    }
+    // The supervisor does not yet have executions whose file lists are still being sent, so it
+    // cannot kill them at the deadline. Cancel the exclusive ones here.
+    for (const { sendingFiles: telling, execution } of this.#told.values())
+      if (passed && telling !== undefined && isExclusive(execution.spec))
+        telling.stop = mergeCancels(telling.stop, { mode: 'now', code: 'MODULE_FENCED' });
+    if (this.#link.pid !== undefined && this.#told.size > 0) this.#sendDeadline();
+  }
+
+  /** Kills all supervised executions and stops the supervisor. */
+  stopAll(done: () => void): void {
+    this.#kept.stop();
+    this.#link.stop(() => {
+      for (const active of [...this.#told.values(), ...this.#parked])
+        this.#fail(active, 'NODE_STOPPING', stopMessage('NODE_STOPPING'));
+      this.#parked.clear();
+      done();
+    });
+  }
+
+  // ── Messages to the supervisor ──
+
+  /** Sends the `files` messages in `before`, one per turn of the event loop, and then `start`. */
+  #send(active: ActiveExecution, before: Iterator<FilesHead>, head: JobHead, body: string): void {
+    const { id } = active;
+    this.#told.set(id, active);
+    this.#link.hold(true);
+    if (this.#deadlineSent !== this.#deadline) this.#sendDeadline();
+    const next = (): void => {
+      // Stop sending if the execution has failed in the meantime because the supervisor died.
+      if (this.#told.get(id) !== active) return;
+      const { done, value } = before.next();
+      if (done !== true) {
+        active.sendingFiles ??= { stop: '' };
+        this.#link.send('files', id, JSON.stringify(value));
+        return void this.#init.clock.setTimer(0, next);
+      }
+      const stop = active.sendingFiles?.stop ?? '';
+      active.sendingFiles = undefined;
+      this.#link.send('start', id, JSON.stringify(head), body);
+      if (stop !== '') this.#link.send('cancel', id, JSON.stringify(stop));
+    };
+    next();
+  }
+
+  #sendDeadline(): void {
+    this.#deadlineSent = this.#deadline;
+    const head: DeadlineHead = {
+      remainingMs: Math.min(this.#deadline - this.#init.clock.now(), Number.MAX_SAFE_INTEGER),
+      sentAtMs: systemMonotonicMs(),
+    };
+    this.#link.send('deadline', 0, JSON.stringify(head));
+  }
+
+  requireSupervisor(): void {
+    if (!this.#ensure()) throw new SkeinError('NODE_EXHAUSTED', this.#link.problem);
+  }
+
+  get blobStore(): BlobFileStore {
+    if (this.#init.files === undefined)
+      throw new Error('this node has no blob store, so it cannot run modules with files');
+    return this.#init.files;
+  }
+
+  // ── Messages from the supervisor ──
+
+  #onLine(line: Line): void {
+    if (line.kind === 'ready') {
+      this.#init.observer.notify({
+        level: 'debug',
+        event: 'supervisor-ready',
+        message: 'the process supervisor is ready',
+        data: { pid: this.#link.pid },
+      });
+      return;
+    }
+    if (line.kind === 'gpus-freed') return this.#onGpusFreed(line.id);
+    const active = this.#told.get(line.id);
+    if (line.kind === 'checkpoint') return this.#keep(line, active);
+    if (active === undefined) return;
+    if (line.kind === 'progress') active.progress = JSON.parse(line.head) as Progress;
+    else if (line.kind === 'log') active.live = JSON.parse(line.head) as LiveLog;
+    else if (line.kind === 'taken')
+      active.taken.push(...(JSON.parse(line.head) as TakenHead).files);
+    else if (line.kind === 'cached') active.cached.push(JSON.parse(line.head) as CachedHead);
+    else if (line.kind === 'kept') active.kept = this.#takenLog(JSON.parse(line.head) as KeptLog);
+    else if (line.kind === 'index') active.logIndex = JSON.parse(line.head) as string;
+    else if (line.kind === 'service') this.#onService(active, JSON.parse(line.head) as ServiceHead);
+    else if (line.kind === 'remark')
+      addRemark(active, (JSON.parse(line.head) as RemarkHead).remark);
+    else if (line.kind === 'absent') active.request?.onAbsent?.();
+    else if (line.kind === 'end') this.#onEnd(active, line);
+  }
+
+  #onGpusFreed(id: number): void {
+    const active = [...this.#parked].find((parked) => parked.id === id);
+    if (active === undefined || this.#link.pid === undefined) return;
+    this.#parked.delete(active);
+    this.#warmGpus.freed(active.execution);
+    this.#resume(active);
+  }
+
+  #resume(active: ActiveExecution): void {
+    this.#events.begin(active);
+    this.#releaseIfUnused();
+  }
+
+  #onService(active: ActiveExecution, head: ServiceHead): void {
+    const { ended, remark } = head;
+    if (remark !== undefined) addRemark(active, remark);
+    if (this.#init.files !== undefined) (active.services ??= new ServiceLogs()).receive(head);
+    else if (ended !== undefined && 'path' in ended) this.#takenLog(ended);
+  }
+
+  /**
+   * Returns the log file to store. A node without a blob store deletes it and keeps only the tail.
+   */
+  #takenLog(kept: KeptLog): KeptLog | undefined {
+    if (this.#init.files !== undefined) return kept;
+    for (const path of [kept.path, kept.indexPath])
+      if (path !== undefined) rm(path, { force: true }, () => undefined);
+    return undefined;
+  }
+
+  #onEnd(active: ActiveExecution, line: Line): void {
+    const { clock, observer } = this.#init;
+    const { logIndex } = active;
+    const reported = withKeyFacts(
+      outcomeOfLine(line, timesOf(active, clock)),
+      line,
+      active.execution,
+    );
+    const outcome = logIndex === undefined ? reported : { ...reported, logIndex };
+    const { outputs } = filesOf(active.execution.spec);
+    const { kept, cached, services } = active;
+    const hasFiles = outcome.ok ? outputs.length > 0 : active.taken.length > 0;
+    const checkpoints = isResumable(outcome.error?.code) ? active.checkpointing : undefined;
+    if (!hasFiles && (kept ?? services ?? checkpoints) === undefined && cached.length === 0)
+      return this.#finish(active, outcome);
+    // The execution counts as running until its files are stored, so it can be cancelled and its
+    // fence cannot be reused.
+    active.recording = hasFiles ? 'files' : 'output';
+    const caches = recordCaches(active.execution, cached, () => this.blobStore);
+    const files = recordAll(
+      outcome,
+      active.taken,
+      hasFiles ? (active.outputs ?? outputs) : [],
+      kept,
+      this.blobStore,
+      observer,
+    );
+    const all = services?.record(files, this.blobStore, observer) ?? files;
+    void Promise.all([all, caches, checkpoints]).then(([whole]) => {
+      if (!this.#told.has(active.id)) return;
+      const { durationMs } = timesOf(active, clock);
+      this.#finish(active, hasFiles ? { ...whole, durationMs } : whole);
+    });
+  }
+
+  /** Stores an execution's checkpoints one at a time, so that the newest is reported last. */
+  #keep(line: Line, active: ActiveExecution | undefined): void {
+    const stored = active?.checkpointing?.then(() => this.#store(line)) ?? this.#store(line);
+    if (active !== undefined) active.checkpointing = stored;
+  }
+
+  #store(line: Line): Promise<void> {
+    return storeCheckpoint(line, this.#told.get(line.id), {
+      shelf: this.#init.files,
+      kept: (execution, files) =>
+        void (this.#told.get(line.id) === execution && execution.checkpointed?.(files)),
+      notify: (note) => this.#init.observer.notify(note),
+    });
+  }
+
+  #onSupervisorLost(why: string, couldWork: boolean): void {
+    // If the supervisor died while starting, it ran no module. That is reported as a lack of
+    // resources on the node.
+    const code = couldWork ? 'SUPERVISOR_LOST' : 'NODE_EXHAUSTED';
+    // An execution that has already exited is unaffected, because its files have left the
+    // supervisor's directory.
+    for (const active of this.#told.values())
+      if (active.recording === '') this.#fail(active, code, why);
+    const parked = [...this.#parked];
+    this.#parked.clear();
+    for (const active of parked) this.#resume(active);
+  }
+
+  // ── Ending executions ──
+
+  #fail(active: ActiveExecution, code: ErrorCode, message: string): void {
+    this.#finish(active, failedOutcome(active, code, message, this.#init.clock));
+  }
+
+  #finish(active: ActiveExecution, outcome: Outcome): void {
+    this.#forget(active);
+    if (active.execution.keepFailed === true) this.#kept.schedule();
+    active.request?.onEnd?.(outcome);
+    this.#events.ended(active, outcome);
+  }
+
+  #forget({ id }: ActiveExecution): void {
+    this.#told.delete(id);
+    this.#releaseIfUnused();
+  }
+
+  #releaseIfUnused(): void {
+    if (this.#told.size === 0 && this.#parked.size === 0) this.#link.hold(false);
+  }
+}
+
+function addRemark(active: ActiveExecution, remark: string): void {
+  active.remark += active.remark === '' ? remark : `; ${remark}`;
+}

@@ -1,0 +1,35 @@
+/** Provides the environment variables that a module's `secrets` key names. */
+import type { Execution } from '../../ports/executor.ts';
+import { SkeinError } from '../../errors.ts';
+import { baseEnvironment } from '../shared/environment.ts';
+
+/** Adds the node's own variables in place of the secrets that do not exist, so that they are masked. */
+export function withNodeSecrets(execution: Execution): Execution {
+  const { spec, secrets = [] } = execution;
+  if (spec.variableSecrets === undefined) return execution;
+  const own = new Map(Object.entries(baseEnvironment(process.env)));
+  const added = spec.variableSecrets
+    .filter((name) => !secrets.some((secret) => secret.name === name))
+    .map((name) => ({ name, value: own.get(name) ?? '' }))
+    .filter(({ value }) => value !== '');
+  return { ...execution, secrets: [...secrets, ...added] };
+}
+
+/**
+ * @param execution The result of `withNodeSecrets`.
+ * @throws SkeinError SECRET_UNAVAILABLE
+ */
+export function secretEnvironment(
+  { spec, secrets = [] }: Execution,
+  nodeName: string,
+): Record<string, string> {
+  const entries = (spec.variableSecrets ?? []).map((name) => {
+    const secret = secrets.find((each) => each.name === name);
+    if (secret !== undefined) return [name, secret.value] as const;
+    throw new SkeinError(
+      'SECRET_UNAVAILABLE',
+      `the secret ${name} does not exist, and node ${nodeName} has no environment variable of that name; create it with \`skein secret set ${name}\``,
+    );
+  });
+  return Object.fromEntries(entries);
+}

@@ -1,0 +1,226 @@
+/**
+ * Packs and unpacks a dependency cache as a tar archive, compressed with zstd if Node.js supports
+ * it. It uses the system's `tar`, which handles 50,000 small files in a tenth of the time of any
+ * npm package, and preserves things that outputs cannot contain, such as symlinks that point
+ * outside the working directory.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createReadStream, createWriteStream } from 'node:fs';
+import { lstat, open, rm, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { Transform, Writable, type Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import zlib from 'node:zlib';
+import { globOf, GlobSearch } from '../../pipeline/files/glob.ts';
+import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
+import { namedPath } from './find-outputs.ts';
+import { TarNames } from './tar-names.ts';
+import type { ExecutionDirectory } from './working-directory.ts';
+
+/** The magic number at the start of a zstd file. */
+const ZSTD_MARK = 0xfd2fb528;
+const PIPE_BYTES = 1024 * 1024;
+/** The limit on the total length of the file names on tar's command line. */
+const NAMES_LENGTH_MAX = 100_000;
+const MESSAGE_LENGTH_MAX = 500;
+/** The end of a working directory's path in versions that did not record a cache's origin. */
+const OLD_DIRECTORY = /s-[0-9a-f]+[/\\]+x\d+[/\\]+(?:work|in)/;
+/** A mention of a directory is found even if it spans two chunks, up to this length. */
+const MENTION_BYTES_MAX = 128;
+const HUNG_UP = new Set(['ERR_STREAM_PREMATURE_CLOSE', 'EPIPE', 'ECONNRESET', 'ENOTCONN']);
+
+/**
+ * Creates the archive and returns '', or returns the reason it could not and leaves no file. Never
+ * rejects.
+ * @param files The files from which the cache was built.
+ * @param report Receives a remark for each pattern that passed over hidden files.
+ */
+export async function packCache(
+  { path: directory, work }: Pick<ExecutionDirectory, 'path' | 'work'>,
+  patterns: readonly string[],
+  files: readonly OriginFile[],
+  archive: string,
+  over: AbortSignal,
+  report?: (remark: string) => void,
+): Promise<string> {
+  try {
+    const names = await namesOf(work, patterns, report);
+    if (names.length === 0) return `no file matches ${patterns.join(', ')}`;
+    if (names.join(' ').length > NAMES_LENGTH_MAX)
+      return "too many files match the cache's paths: list their directory instead";
+    // The directory's own name is unique, and is also part of its path with symlinks resolved.
+    const name = path.basename(directory);
+    const pack = async (...options: readonly string[]): Promise<boolean> => {
+      const search = new Search((bytes) => bytes.includes(name));
+      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, (_input, output) =>
+        pipeline([output, search, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
+      );
+      return search.isFound;
+    };
+    // Only the pax format keeps fractions of seconds, which make compares. BusyBox cannot write it.
+    const isBound = await pack('--format=pax').catch(() => pack());
+    await appendOrigin(archive, { directory, isBound, files });
+    return '';
+  } catch (error) {
+    await rm(archive, { force: true }).catch(() => undefined);
+    return over.aborted ? 'the module was stopped before the cache was packed' : messageOf(error);
+  }
+}
+
+/** Unpacks the archive into `work`. If it throws, some files may already have been unpacked. */
+export async function unpackCache(work: string, archive: string, over: AbortSignal): Promise<void> {
+  const undoing = await decompressing(archive);
+  const content = readContent(archive);
+  // Do not restore owners (-o), because the archive may come from another node.
+  await tar(['-x', '-o', '-f', '-', '-C', work], over, (input) =>
+    pipeline([content, ...undoing, input]).catch((error: NodeJS.ErrnoException) => {
+      // tar may close its input as soon as it has read the end marker. Its exit code shows
+      // whether it succeeded.
+      if (!HUNG_UP.has(error.code ?? '')) throw error;
+    }),
+  );
+}
+
+/** Returns the paths in an archive. Throws if it is damaged. */
+export async function listCache(archive: string, over: AbortSignal): Promise<TarNames> {
+  const undoing = await decompressing(archive);
+  const names = new TarNames();
+  await pipeline([readContent(archive), ...undoing, names], { signal: over });
+  return names;
+}
+
+/** Whether an archive without a record of its origin mentions the directory that it was built in. */
+export async function mentionsOldDirectory(archive: string, over: AbortSignal): Promise<boolean> {
+  const undoing = await decompressing(archive);
+  const search = new Search((bytes) => OLD_DIRECTORY.test(bytes.toString('latin1')));
+  const sink = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const bytes = readContent(archive);
+  await pipeline([bytes, ...undoing, search, sink], { signal: over });
+  return search.isFound;
+}
+
+/** Passes bytes through, and notes whether they contain a match. */
+class Search extends Transform {
+  isFound = false;
+  readonly #matches: (bytes: Buffer) => boolean;
+  /** The last bytes that have passed. */
+  #last: Buffer = Buffer.alloc(0);
+
+  constructor(matches: (bytes: Buffer) => boolean) {
+    super();
+    this.#matches = matches;
+  }
+
+  override _transform(
+    chunk: Buffer,
+    _encoding: string,
+    done: (error: null, chunk: Buffer) => void,
+  ) {
+    const seam = Buffer.concat([this.#last, chunk.subarray(0, MENTION_BYTES_MAX)]);
+    this.isFound ||= this.#matches(seam) || this.#matches(chunk);
+    this.#last = (chunk.length > MENTION_BYTES_MAX ? chunk : seam).subarray(-MENTION_BYTES_MAX);
+    done(null, chunk);
+  }
+}
+
+async function tar(
+  args: readonly string[],
+  over: AbortSignal,
+  flow: (input: Writable, output: Readable) => Promise<void>,
+): Promise<void> {
+  const child = spawn('tar', args, {
+    stdio: ['pipe', 'pipe', 'pipe'],
+    signal: over,
+    windowsHide: true,
+  });
+  let said = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    said = (said + text).slice(0, MESSAGE_LENGTH_MAX);
+  });
+  const ended = once(child, 'close') as Promise<[number | null]>;
+  const [moved, end] = await Promise.allSettled([flow(child.stdin, child.stdout), ended]);
+  if (end.status === 'rejected') throw end.reason;
+  const [code] = end.value;
+  if (code !== 0) throw new Error(`tar: ${said.trim() || `exit code ${code}`}`);
+  if (moved.status === 'rejected') throw moved.reason;
+}
+
+/**
+ * Expands the patterns to paths in the working directory. The `./` prefix stops tar from reading a
+ * name as an option.
+ */
+async function namesOf(
+  work: string,
+  patterns: readonly string[],
+  report?: (remark: string) => void,
+): Promise<string[]> {
+  const names = new Set<string>();
+  const search = new GlobSearch(work);
+  const searched: string[] = [];
+  for (const pattern of patterns) {
+    const named = namedPath(pattern);
+    if (named !== undefined && (await isThere(path.join(work, named)))) names.add(named);
+    else {
+      searched.push(pattern);
+      for await (const [name] of search.find(globOf(pattern))) names.add(name);
+    }
+  }
+  // tar packs a directory with everything in it.
+  const isMissing = (name: string): boolean =>
+    !names.has(name) && (name === '' || isMissing(name.replace(/\/?[^/]*$/, '')));
+  for (const pattern of searched) {
+    const notice = await search.hiddenNotice(globOf(pattern), isMissing);
+    if (notice !== '') report?.(`the cache of ${pattern} ${notice}`);
+  }
+  return Array.from(names, (name) => `./${name}`);
+}
+
+async function isThere(file: string): Promise<boolean> {
+  return lstat(file).then(
+    () => true,
+    () => false,
+  );
+}
+
+function hasZstd(): boolean {
+  // The type declarations always include zstd, but Node.js 22.0 to 22.14 lacks it.
+  return (zlib.createZstdCompress as unknown) !== undefined;
+}
+
+/** Uses the fastest zstd level. The next levels take 50 % longer and save only 10 % more. */
+function compressing(): zlib.ZstdCompress[] {
+  if (!hasZstd()) return [];
+  const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
+  return [zlib.createZstdCompress({ chunkSize: PIPE_BYTES, params })];
+}
+
+function readContent(archive: string): Readable {
+  const end = contentLengthOf(archive) - 1;
+  return createReadStream(archive, { highWaterMark: PIPE_BYTES, end });
+}
+
+async function decompressing(archive: string): Promise<zlib.ZstdDecompress[]> {
+  if ((await firstWord(archive)) !== ZSTD_MARK) return [];
+  if (!hasZstd())
+    throw new Error('it is compressed with zstd, which this version of Node.js does not support');
+  return [zlib.createZstdDecompress({ chunkSize: PIPE_BYTES })];
+}
+
+async function firstWord(file: string): Promise<number> {
+  if ((await stat(file)).size < 4) return 0;
+  const handle = await open(file);
+  try {
+    const { buffer } = await handle.read(Buffer.alloc(4), 0, 4, 0);
+    return buffer.readUInt32LE(0);
+  } finally {
+    await handle.close();
+  }
+}
+
+function messageOf(error: unknown): string {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return code === 'ENOENT' && message.includes('spawn')
+    ? '`tar` is not installed on this node'
+    : message;
+}

@@ -1,0 +1,314 @@
+/**
+ * Finds the files of a declared output. If a file or directory has exactly the declared path, it is
+ * used. Otherwise the path is treated as a glob pattern.
+ */
+import type { Dirent } from 'node:fs';
+import { chmod, lstat, readdir, realpath, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
+import type { FileMarks } from '../../core/cell/spec/types.ts';
+import { escapePattern } from '../../core/patterns/pattern.ts';
+import { globOf, GlobSearch, type FileKind } from '../../pipeline/files/glob.ts';
+import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
+import { suggest } from '../../pipeline/text/suggest.ts';
+import { isSafePath } from '../../protocol/tree-codec.ts';
+import { readFileMetadata } from '../../io/file-metadata.ts';
+
+/** A problem with a module's outputs. The message becomes the module's error message. */
+export class OutputProblem extends Error {}
+
+/** No file matches an output's pattern. */
+export class NothingFound extends OutputProblem {}
+
+interface FoundFile {
+  /** The absolute path, with all symlinks resolved. */
+  readonly real: string;
+  /** If the file is a symlink, the path of its target within the same output. */
+  readonly link?: string;
+}
+
+interface FoundFolder {
+  readonly marks: FileMarks;
+  readonly link?: string;
+}
+
+/** The files and directories of one output, keyed and sorted by path. */
+export interface FoundOutput {
+  readonly files: ReadonlyMap<string, FoundFile>;
+  readonly folders: ReadonlyMap<string, FoundFolder>;
+}
+
+/**
+ * Glob characters that also occur in ordinary file names. They match literally when enclosed in
+ * brackets.
+ */
+const SIGNS = /[[\](]/g;
+
+/**
+ * Returns the normalised path that a pattern names literally, or '' for the working directory
+ * itself. Returns undefined if the pattern contains `*`, which is hardly ever part of a file name.
+ * @param pieces See `ResolvedOutput`. A `*` in a value is an ordinary character.
+ */
+export function namedPath(
+  pattern: string,
+  pieces: readonly string[] = [pattern],
+): string | undefined {
+  if (pieces.some((piece, at) => at % 2 === 0 && piece.includes('*'))) return undefined;
+  const plain = path.posix.normalize(pattern).replace(/\/$/, '');
+  return plain === '.' ? '' : plain;
+}
+
+/**
+ * Returns the globs to try for a pattern, in order. The first treats brackets and parentheses
+ * literally, as in `pages/[id]/a.js`.
+ */
+export function globsOf(pieces: readonly string[]): string[] {
+  const joined = (change: (text: string) => string): string =>
+    pieces
+      .map((piece, at) => (at % 2 === 0 ? change(globOf(piece)) : escapePattern(piece)))
+      .join('');
+  return [...new Set([joined((text) => text.replaceAll(SIGNS, '[$&]')), joined((text) => text)])];
+}
+
+export class OutputFinder {
+  readonly #root: string;
+  readonly #search: GlobSearch;
+  /** The globs that were tried for each output, by its name. */
+  readonly #tried = new Map<string, readonly string[]>();
+  /**
+   * Caches the real path and metadata of each directory. A directory that resolves to a path
+   * outside the working directory maps to undefined.
+   */
+  readonly #folders = new Map<
+    string,
+    { readonly real: string; readonly marks: FileMarks } | undefined
+  >();
+
+  /** @param root The working directory, with all symlinks resolved. */
+  constructor(root: string) {
+    this.#root = root;
+    this.#search = new GlobSearch(root);
+  }
+
+  /**
+   * Throws NothingFound if no file matches, OutputProblem if a match cannot be an artifact, and
+   * file-system errors.
+   */
+  async find(
+    output: string,
+    pattern: string,
+    pieces: readonly string[] = [pattern],
+  ): Promise<FoundOutput> {
+    const found = new Findings(output);
+    const named = namedPath(pattern, pieces);
+    const there = named === undefined ? undefined : await this.#kindOf(named);
+    if (named === undefined || there === undefined)
+      this.#tried.set(output, await this.#match(found, pieces));
+    else if (there.isDirectory()) await this.#all(found, named);
+    else await this.#add(found, named, there);
+    const ended = found.end();
+    if (found.hasFiles) return ended;
+    const hidden = await this.hiddenNotice(output, new Set());
+    const hint = hidden === '' ? await this.#nearest(pattern) : `; it ${hidden}`;
+    throw new NothingFound(`output "${output}": no file matches ${JSON.stringify(pattern)}${hint}`);
+  }
+
+  /**
+   * Names the hidden files that `find` passed over for an output, or returns ''.
+   * @param kept The paths that some output has, which are not missing.
+   */
+  async hiddenNotice(output: string, kept: ReadonlySet<string>): Promise<string> {
+    const isMissing = (where: string, kind: FileKind): boolean =>
+      !kind.isDirectory() && !kept.has(where);
+    let notice = '';
+    for (const glob of this.#tried.get(output) ?? [])
+      notice ||= await this.#search.hiddenNotice(glob, isMissing);
+    return notice;
+  }
+
+  /** Returns a hint that names an existing file differing only in case or by a typo, or ''. */
+  async #nearest(pattern: string): Promise<string> {
+    const folder = path.posix.dirname(pattern);
+    const wanted = path.posix.basename(pattern);
+    if (!isSafePath(pattern) || /[*?[{(]/.test(folder)) return '';
+    const names = await readdir(this.#absolute(folder)).catch(() => []);
+    const others = names.filter((name) => name !== wanted);
+    const ending = /^\*(\.\w+)$/.exec(wanted)?.[1]?.toLowerCase();
+    const near =
+      ending === undefined
+        ? suggest(wanted, others)
+        : others.find((name) => name.toLowerCase().endsWith(ending));
+    return near === undefined
+      ? ''
+      : `; did you mean ${JSON.stringify(path.posix.join(folder, near))}?`;
+  }
+
+  /**
+   * Returns the type of the entry at this path, if any. A symlink to a directory counts as a
+   * directory.
+   */
+  async #kindOf(where: string): Promise<FileKind | undefined> {
+    const file = this.#absolute(where);
+    const behind = await stat(file).catch(() => undefined);
+    return behind?.isDirectory() === true ? behind : await lstat(file).catch(() => undefined);
+  }
+
+  /**
+   * Adds the matches of a glob. A matching directory is added only if the pattern ends in `**`.
+   * @returns The globs that were tried.
+   */
+  async #match(found: Findings, pieces: readonly string[]): Promise<string[]> {
+    const globs = globsOf(pieces);
+    const isDeep = /(?:^|\/)\*\*\/?$/.test(globs.at(-1)!);
+    for (const tried of globs) {
+      for await (const [where, entry] of this.#search.find(tried)) {
+        if (!entry.isDirectory()) await this.#add(found, where, entry);
+        else if (isDeep && where !== '') await this.#addFolder(found, where);
+      }
+      if (found.hasFiles) return [tried];
+    }
+    return globs;
+  }
+
+  /** Adds a directory recursively, including dotfiles such as `.htaccess`, which globs skip. */
+  async #all(found: Findings, where: string): Promise<void> {
+    if (where !== '') await this.#addFolder(found, where);
+    for (const entry of await entriesOf(this.#absolute(where))) {
+      const below = where === '' ? entry.name : `${where}/${entry.name}`;
+      if (entry.isDirectory()) await this.#all(found, below);
+      else await this.#add(found, below, entry);
+    }
+  }
+
+  /**
+   * Adds a file or symlink. A symlink must resolve inside the working directory, so that a module
+   * cannot publish other files.
+   */
+  async #add(found: Findings, where: string, kind: FileKind): Promise<void> {
+    found.check(where);
+    const folder = await this.#above(found, where);
+    const file = path.join(folder, path.posix.basename(where));
+    if (kind.isFile()) return found.addFile(where, { real: file });
+    if (!kind.isSymbolicLink())
+      throw found.refuse(where, 'is neither a regular file nor a symlink to one');
+    const real = await realpath(file).catch(() => '');
+    if (real === '') throw found.refuse(where, 'is a broken symlink');
+    if (!isWithin(this.#root, real))
+      throw found.refuse(where, 'points outside the working directory');
+    const behind = await stat(real, { bigint: true });
+    const link = await linkTarget(this.#root, file, real);
+    if (behind.isDirectory()) found.addFolder(where, { marks: readFileMetadata(behind), link });
+    else if (behind.isFile()) found.addFile(where, { real, link });
+    else throw found.refuse(where, 'is a symlink to a special file');
+  }
+
+  async #addFolder(found: Findings, where: string): Promise<void> {
+    found.check(where);
+    await this.#above(found, `${where}/`);
+  }
+
+  /** Adds the parent directories of a path, and returns the real path of the innermost one. */
+  async #above(found: Findings, where: string): Promise<string> {
+    let real = this.#root;
+    for (let at = where.indexOf('/'); at !== -1; at = where.indexOf('/', at + 1)) {
+      const above = where.slice(0, at);
+      const folder = await this.#folder(this.#absolute(above));
+      if (folder === undefined) throw found.refuse(where, 'points outside the working directory');
+      found.addFolder(above, { marks: folder.marks });
+      ({ real } = folder);
+    }
+    return real;
+  }
+
+  async #folder(
+    folder: string,
+  ): Promise<{ readonly real: string; readonly marks: FileMarks } | undefined> {
+    if (this.#folders.has(folder)) return this.#folders.get(folder);
+    const real = await realpath(folder);
+    const known = isWithin(this.#root, real)
+      ? { real, marks: readFileMetadata(await stat(real, { bigint: true })) }
+      : undefined;
+    this.#folders.set(folder, known);
+    return known;
+  }
+
+  #absolute(where: string): string {
+    return path.join(this.#root, ...where.split('/'));
+  }
+}
+
+/** Collects the files and directories of one output. */
+class Findings {
+  readonly #output: string;
+  readonly #files = new Map<string, FoundFile>();
+  readonly #folders = new Map<string, FoundFolder>();
+
+  constructor(output: string) {
+    this.#output = output;
+  }
+
+  get hasFiles(): boolean {
+    return this.#files.size > 0;
+  }
+
+  refuse(where: string, why: string): OutputProblem {
+    return new OutputProblem(
+      `output "${this.#output}": ${JSON.stringify(where.slice(0, 200))} ${why}`,
+    );
+  }
+
+  check(where: string): void {
+    if (isSafePath(where)) return;
+    throw this.refuse(
+      where,
+      where.includes('\\')
+        ? 'has a backslash in its name, which artifacts cannot have: rename it'
+        : 'is not a valid output path',
+    );
+  }
+
+  addFile(where: string, file: FoundFile): void {
+    this.#files.set(where, file);
+    this.#checkCount(this.#files.size, 'files');
+  }
+
+  addFolder(where: string, folder: FoundFolder): void {
+    if (this.#folders.has(where)) return;
+    this.#folders.set(where, folder);
+    this.#checkCount(this.#folders.size, 'directories');
+  }
+
+  #checkCount(count: number, what: string): void {
+    if (count > FILES_COUNT_MAX)
+      throw new OutputProblem(`output "${this.#output}" has more than ${FILES_COUNT_MAX} ${what}`);
+  }
+
+  /** Returns the sorted result. A symlink to a file outside this output becomes a regular file. */
+  end(): FoundOutput {
+    const isHere = (link: string): boolean => this.#files.has(link) || this.#folders.has(link);
+    for (const [where, { real, link }] of this.#files)
+      if (link !== undefined && !isHere(link)) this.#files.set(where, { real });
+    for (const [where, { link }] of this.#folders)
+      if (link !== undefined && (!isHere(link) || `${where}/`.startsWith(`${link}/`)))
+        throw this.refuse(
+          where,
+          'is a symlink to a directory that is outside the output or contains the link: replace it with a directory, or remove it',
+        );
+    return { files: sorted(this.#files), folders: sorted(this.#folders) };
+  }
+}
+
+function sorted<T>(found: ReadonlyMap<string, T>): Map<string, T> {
+  return new Map([...found].toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** Lists a directory, first restoring read permission if the module removed it. */
+async function entriesOf(folder: string): Promise<Dirent[]> {
+  try {
+    return await readdir(folder, { withFileTypes: true });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
+    await chmod(folder, 0o700);
+    return await readdir(folder, { withFileTypes: true });
+  }
+}

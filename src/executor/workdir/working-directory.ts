@@ -1,0 +1,224 @@
+/**
+ * The private directory of one execution. It holds the working directory, the inputs, and the files
+ * through which the module communicates with Skein.
+ */
+import { closeSync, mkdirSync, openSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
+import { rmdir } from 'node:fs/promises';
+import { join, sep } from 'node:path';
+import { removeTree } from '../../io/disk/remove-tree.ts';
+import { DirectoryPool } from './directory-pool.ts';
+
+export interface ExecutionDirectory {
+  readonly path: string;
+  readonly work: string;
+  /** The directory for input files. */
+  readonly inputs: string;
+  readonly output: string;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+const FILES = ['output', 'progress', 'summary.md', 'params.json', 'command.sh'] as const;
+const KEPT_FOLDERS = ['in', 'out'] as const;
+const FOLDERS = ['work', ...KEPT_FOLDERS] as const;
+
+/**
+ * Returns the directory of one supervisor process. It contains the directories of that supervisor's
+ * executions.
+ */
+export function supervisorDirectoryPath(workDir: string, boot: string): string {
+  return join(workDir, `s-${boot}`);
+}
+
+export function isSupervisorDirectoryName(name: string): boolean {
+  return /^s-[0-9a-f]+$/.test(name);
+}
+
+/**
+ * Returns the private directory of an execution.
+ * @param folder The supervisor's directory.
+ */
+export function executionDirectoryPath(folder: string, id: number): string {
+  return join(folder, `x${id}`);
+}
+
+/**
+ * Returns the value of `paths` in expressions. The separator is `/` on Windows too, as in
+ * SKEIN_WORK_DIR.
+ * @param folder The execution's directory.
+ */
+export function executionPaths(folder: string): { readonly work: string; readonly temp: string } {
+  const base = folder.replaceAll(sep, '/');
+  return { work: `${base}/work`, temp: `${base}/temp` };
+}
+
+/**
+ * Replaces the values of `paths` that the node evaluated, if the supervisor chose another directory
+ * (`stable-paths.ts`). A container has only the real one.
+ */
+export function withMovedPaths(
+  env: Readonly<Record<string, string>>,
+  usual: string,
+  real: string,
+): Readonly<Record<string, string>> {
+  if (usual === real) return env;
+  const [from, to] = [executionPaths(usual), executionPaths(real)];
+  const moved = (value: string): string =>
+    value.replaceAll(from.work, () => to.work).replaceAll(from.temp, () => to.temp);
+  return Object.fromEntries(Object.entries(env).map(([name, value]) => [name, moved(value)]));
+}
+
+/**
+ * Returns the path at which an input file is placed.
+ * @param where The file's path within the input, with `/` as separator.
+ */
+export function inputPath(folder: string, variable: string, where: string): string {
+  return join(folder, 'in', variable, ...where.split('/'));
+}
+
+/**
+ * Creates an execution's directory and files. Throws file-system errors.
+ * @param params JSON text.
+ */
+export function makeExecutionDirectory(path: string, params: string): ExecutionDirectory {
+  if (!spare.take(path)) {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    for (const name of KEPT_FOLDERS) mkdirSync(join(path, name));
+    spare.learn(path);
+  }
+  const work = join(path, 'work');
+  mkdirSync(work);
+  const output = join(path, 'output');
+  const summary = join(path, 'summary.md');
+  const paramsFile = join(path, 'params.json');
+  const progress = join(path, 'progress');
+  for (const file of [output, summary, progress]) closeSync(openSync(file, 'w'));
+  writeFileSync(paramsFile, params);
+  const inputs = join(path, 'in');
+  return {
+    path,
+    work,
+    inputs,
+    output,
+    // Skein never reads SKEIN_OUTPUT_DIR or SKEIN_SUMMARY. They exist for commands written for the
+    // first release.
+    env: {
+      SKEIN_WORK_DIR: work,
+      SKEIN_INPUT_DIR: inputs,
+      SKEIN_OUTPUT_DIR: join(path, 'out'),
+      SKEIN_PARAMS_FILE: paramsFile,
+      SKEIN_OUTPUT: output,
+      SKEIN_SUMMARY: summary,
+      SKEIN_PROGRESS: progress,
+    },
+  };
+}
+
+/**
+ * Creates an execution's directory with nothing but the working directory, for a function without
+ * inputs. Throws file-system errors.
+ */
+export function makeBareDirectory(path: string): ExecutionDirectory {
+  const work = join(path, 'work');
+  mkdirSync(path, { recursive: true, mode: 0o700 });
+  mkdirSync(work);
+  return { path, work, inputs: join(path, 'in'), output: join(path, 'output'), env: {} };
+}
+
+/** Deletes a directory from `makeBareDirectory` in the background. */
+export function removeBareDirectory(path: string): void {
+  leftovers.remove({ path, isAbandoned: false, folders: ['work'] });
+}
+
+/**
+ * Deletes an execution's directory. Skein's own files, such as the parameters, are deleted
+ * immediately, and the rest in the background. The next supervisor deletes anything that remains.
+ * @param isAbandoned Whether no process can refer to the directory any more, so that it may be
+ * renamed and reused.
+ */
+export function removeExecutionDirectory(path: string, isAbandoned = false): void {
+  for (const name of FILES) {
+    try {
+      unlinkSync(join(path, name));
+    } catch {
+      // The file was never created, was deleted by the module, or will be deleted with its
+      // directory.
+    }
+  }
+  leftovers.remove({ path, isAbandoned, folders: FOLDERS });
+}
+
+interface Leftover {
+  readonly path: string;
+  readonly isAbandoned: boolean;
+  /** The subdirectories that it was created with. */
+  readonly folders: readonly string[];
+}
+
+/**
+ * Deletes the directories of finished modules in the background, a few at a time. On a disk mounted
+ * with `discard`, a synchronous deletion would block the supervisor for 3 ms, delaying other
+ * modules.
+ */
+class Leftovers {
+  readonly #waiting: Leftover[] = [];
+  #lanes = 0;
+
+  remove(leftover: Leftover): void {
+    // If directories pile up faster than they are deleted, delete synchronously to apply
+    // backpressure.
+    if (this.#waiting.length >= WAITING_MAX && removedNow(leftover)) return;
+    this.#waiting.push(leftover);
+    if (this.#lanes < LANES) void this.#work();
+  }
+
+  async #work(): Promise<void> {
+    this.#lanes += 1;
+    for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
+      const { path, isAbandoned } = next;
+      // Deleting a non-empty directory may take long, so `removeFilled` is not awaited.
+      await (isAbandoned ? keepUntouched(path) : removeUntouched(next)).catch(() =>
+        removeFilled(path),
+      );
+    }
+    this.#lanes -= 1;
+  }
+}
+
+/**
+ * The number of concurrent deletions. It is half of libuv's thread pool, leaving the rest for logs
+ * and file copies.
+ */
+const LANES = 2;
+const WAITING_MAX = 1000;
+const leftovers = new Leftovers();
+const spare = new DirectoryPool(KEPT_FOLDERS, removeFilled);
+
+function removeFilled(path: string): void {
+  removeTree(path).catch(() => {});
+}
+
+/** Puts a directory into the pool. Rejects if its working directory is not empty. */
+async function keepUntouched(path: string): Promise<void> {
+  await rmdir(join(path, 'work'));
+  spare.give(path);
+}
+
+/** Deletes a directory that holds only its empty subdirectories. Rejects otherwise. */
+async function removeUntouched({ path, folders }: Leftover): Promise<void> {
+  for (const name of folders) await rmdir(join(path, name));
+  await rmdir(path);
+}
+
+/**
+ * Deletes a directory synchronously if it holds only its empty subdirectories. Returns whether it
+ * did.
+ */
+function removedNow({ path, folders }: Leftover): boolean {
+  try {
+    for (const name of folders) rmdirSync(join(path, name));
+    rmdirSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}
