@@ -1,7 +1,7 @@
 /** The runs of the memory benchmark, which it submits over HTTP and follows to their end. */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import type { AcceptedJson } from '../src/io/http/views/runs.ts';
+import type { AcceptedJson } from '../src/http/views/runs.ts';
 import type { TestNode } from '../test/e2e/support/test-node.ts';
 import { spec } from './specs.ts';
 

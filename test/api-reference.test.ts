@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'node:test';
 import { z } from 'zod';
-import { clusterEventSchema, logEventSchema, runEventSchema } from '../src/io/http/views/events.ts';
+import { clusterEventSchema, logEventSchema, runEventSchema } from '../src/http/views/events.ts';
 import { apiPage, type ApiDocument } from './docs/support/api-page.ts';
 import { testServer } from './io/http/support.ts';
 import { FakeNode } from './support/fake-node.ts';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { readPythonClient } from '../src/io/http/client/client-route.ts';
+import { readPythonClient } from '../src/http/client/client-route.ts';
 
 const ALL = ['clients', 'src', 'examples', 'bench', 'test'];
 const CLIENT = 'clients/python/src/skein';

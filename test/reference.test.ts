@@ -10,7 +10,7 @@ import { helpPageOf, type HelpPage } from '../src/cli/help/help-page.ts';
 import { sizeText } from '../src/core/lib/size-text.ts';
 import { hintOf } from '../src/error-hints.ts';
 import { errorCodes, SkeinError, type ErrorCode } from '../src/errors.ts';
-import { problemOf } from '../src/io/http/server/problem.ts';
+import { problemOf } from '../src/http/server/problem.ts';
 import { definitions } from '../src/options/definitions.ts';
 import { timingProfiles, type ProfileName } from '../src/options/timing.ts';
 import { commandTree } from './cli/harness.ts';

@@ -8,7 +8,7 @@ import type { DocumentedCommand } from '../../src/cli/help/documented-command.ts
 import { processIo, type CliIo, type StopSignal } from '../../src/cli/io.ts';
 import { buildProgram, main } from '../../src/cli/main.ts';
 import type { Json } from '../../src/core/cell/spec/types.ts';
-import { listenHttp, type HttpListener } from '../../src/io/http/server/listen.ts';
+import { listenHttp, type HttpListener } from '../../src/http/server/listen.ts';
 import { socketPathOf } from '../../src/io/paths.ts';
 import type { StartNode } from '../../src/io/running-node.ts';
 import type { Note } from '../../src/ports/observer.ts';

@@ -17,7 +17,7 @@ import {
   ResultNames,
 } from '../../src/io/results/result-names.ts';
 import type { FilesRef, RunSpec } from '../../src/core/cell/spec/types.ts';
-import type { ModuleJson } from '../../src/io/http/views/runs.ts';
+import type { ModuleJson } from '../../src/http/views/runs.ts';
 import type { FakeNode } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
 import { TestBed, type CliResult } from './harness.ts';

@@ -8,8 +8,8 @@ import * as fc from 'fast-check';
 import { painter } from '../../src/cli/output/format.ts';
 import { liveBlock, transitionLine } from '../../src/cli/output/render.ts';
 import { RunTracker } from '../../src/cli/client/tracker.ts';
-import { presentEvent, type RunEventJson } from '../../src/io/http/views/events.ts';
-import { type ModuleJson, presentRun, type RunJson } from '../../src/io/http/views/runs.ts';
+import { presentEvent, type RunEventJson } from '../../src/http/views/events.ts';
+import { type ModuleJson, presentRun, type RunJson } from '../../src/http/views/runs.ts';
 import { FAKE_START, FakeNode, fakeSpec } from '../support/fake-node.ts';
 
 async function finishedRun() {

@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { main } from '../../src/cli/main.ts';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { runInProcess } from '../e2e/support/cli-in-process.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import type { Case } from './case.ts';

@@ -9,7 +9,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '../../sim/kernel/prng.ts';
-import type { AcceptedJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson } from '../../src/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
 import { scenario } from './support/scenario.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AcceptedJson, RunJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson, RunJson } from '../../src/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import type { BenchReport } from '../../src/cli/commands/bench/report.ts';
-import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
+import type { NodeListJson } from '../../src/http/views/cluster.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 import { script, spawnTied } from './support/test-node.ts';

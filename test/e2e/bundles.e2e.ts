@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BlobListJson } from '../../src/io/http/views/blobs.ts';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { BlobListJson } from '../../src/http/views/blobs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BlobListJson } from '../../src/io/http/views/blobs.ts';
+import type { BlobListJson } from '../../src/http/views/blobs.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';

@@ -9,7 +9,7 @@ import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const project = `skein-test-${process.pid}`;

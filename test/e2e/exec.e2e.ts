@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { TestBed, type CliOptions } from '../cli/harness.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';

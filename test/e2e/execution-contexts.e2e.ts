@@ -1,6 +1,6 @@
 /** Modules see their own paths, home directory and secrets, and unplaceable ones can be skipped. */
 import assert from 'node:assert/strict';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { scenario } from './support/scenario.ts';
 import { Workspace } from './support/workspace.ts';
 

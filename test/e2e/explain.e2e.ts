@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ModuleExplanationJson, QueueJson } from '../../src/io/http/views/queue.ts';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { ModuleExplanationJson, QueueJson } from '../../src/http/views/queue.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import type { Cluster } from './support/cluster.ts';
 import { NOTE, readLedger } from './support/ledger.ts';

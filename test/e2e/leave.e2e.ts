@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
+import type { NodeListJson } from '../../src/http/views/cluster.ts';
 import { runCli } from './support/cli.ts';
 import { HeldRun, lossesOf } from './support/held-run.ts';
 import { readLedger } from './support/ledger.ts';

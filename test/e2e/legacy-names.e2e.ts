@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
-import type { ModuleJson } from '../../src/io/http/views/runs.ts';
+import type { ModuleJson } from '../../src/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BlobListJson } from '../../src/io/http/views/blobs.ts';
-import type { RunProgressJson } from '../../src/io/http/views/events.ts';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { BlobListJson } from '../../src/http/views/blobs.ts';
+import type { RunProgressJson } from '../../src/http/views/events.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { Cli, runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { AcceptedJson, RunJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson, RunJson } from '../../src/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage, openTabs } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import { until } from './support/until.ts';

@@ -1,7 +1,7 @@
 /** Tests the module drawer and a run's Logs and Artifacts tabs in a real browser. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import type { AcceptedJson, ModuleJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson, ModuleJson } from '../../src/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';

@@ -1,8 +1,8 @@
 /** The Nodes and Queue pages, in a real browser on real nodes. */
 import assert from 'node:assert/strict';
 import type { Locator, Page } from 'playwright-core';
-import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
-import type { QueueJson } from '../../src/io/http/views/queue.ts';
+import type { NodeListJson } from '../../src/http/views/cluster.ts';
+import type { QueueJson } from '../../src/http/views/queue.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import type { Cluster } from './support/cluster.ts';
 import { scenario } from './support/scenario.ts';

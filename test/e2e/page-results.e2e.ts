@@ -1,8 +1,8 @@
 /** Tests the Results tab of a sweep in a real browser. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import { presentArtifacts, type RunArtifactsJson } from '../../src/io/http/views/artifacts.ts';
-import type { RunResultsJson } from '../../src/io/http/views/results.ts';
+import { presentArtifacts, type RunArtifactsJson } from '../../src/http/views/artifacts.ts';
+import type { RunResultsJson } from '../../src/http/views/results.ts';
 import type { ModuleView } from '../../src/runtime/api.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';

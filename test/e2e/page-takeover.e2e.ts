@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
-import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
+import type { ActivityJson } from '../../src/http/views/cluster.ts';
 import { assertAccessible, noBrowser, openPage } from './support/browser.ts';
 import type { Cluster } from './support/cluster.ts';
 import { waitingFor } from './support/pipelines.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ActivityJson, NodeListJson } from '../../src/io/http/views/cluster.ts';
-import type { ClusterEventJson, RunEventJson } from '../../src/io/http/views/events.ts';
-import type { ModuleExecutionsJson, RunTableJson } from '../../src/io/http/views/runs.ts';
+import type { ActivityJson, NodeListJson } from '../../src/http/views/cluster.ts';
+import type { ClusterEventJson, RunEventJson } from '../../src/http/views/events.ts';
+import type { ModuleExecutionsJson, RunTableJson } from '../../src/http/views/runs.ts';
 import { EventParser, type StreamEvent } from '../../src/web/api/event-parser.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';

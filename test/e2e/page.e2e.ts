@@ -1,6 +1,6 @@
 /** Tests the page of a run in a real browser, on real nodes. */
 import assert from 'node:assert/strict';
-import type { ModuleJson } from '../../src/io/http/views/runs.ts';
+import type { ModuleJson } from '../../src/http/views/runs.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from './support/browser.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';

@@ -15,7 +15,7 @@ import {
   type BackupRecord,
 } from '../../src/io/backup/format.ts';
 import { inspectBackup } from '../../src/io/backup/inspect.ts';
-import type { AcceptedJson, RunJson } from '../../src/io/http/views/runs.ts';
+import type { AcceptedJson, RunJson } from '../../src/http/views/runs.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 import type { TestNode } from './support/test-node.ts';

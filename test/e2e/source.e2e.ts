@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { git, skip, write as writeAll } from '../pipeline/git/checkout.ts';
 import { PRINT_MODE } from '../support/portable.ts';
 import { runCli } from './support/cli.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
-import type { NodeListJson } from '../../src/io/http/views/cluster.ts';
+import type { NodeListJson } from '../../src/http/views/cluster.ts';
 import type { Cluster } from './support/cluster.ts';
 import { layers } from './support/pipelines.ts';
 import { scenario } from './support/scenario.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { traceIdOf } from '../../src/io/tracing/ids.ts';
 import { CLOCKS_AGREE_MS } from '../../src/runtime/leader/clock-poll.ts';
 import { runCli } from './support/cli.ts';

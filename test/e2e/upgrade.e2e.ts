@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { RunListJson } from '../../src/io/http/views/run-lists.ts';
+import type { RunListJson } from '../../src/http/views/run-lists.ts';
 import { runCli } from './support/cli.ts';
 import { withClients } from './support/clients.ts';
 import type { Cluster } from './support/cluster.ts';

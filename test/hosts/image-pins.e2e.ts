@@ -4,7 +4,7 @@ import { execSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { runCli } from '../e2e/support/cli.ts';
 import { scenario } from '../e2e/support/scenario.ts';
 import { boxEngine, skipUnlessBox, TEST_IMAGE, testInBox } from './support/engine-box.ts';

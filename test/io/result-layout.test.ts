@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { FilesRef } from '../../src/core/cell/spec/types.ts';
-import { resultEntries } from '../../src/io/http/server/archive.ts';
+import { resultEntries } from '../../src/http/server/archive.ts';
 import { finalArtifacts, layOutResults } from '../../src/io/results/layout.ts';
 import type { OutputTree } from '../../src/io/results/result-tree.ts';
 import { module, spec } from '../core/cell/cells.ts';

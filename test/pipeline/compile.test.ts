@@ -156,7 +156,7 @@ test('a bundle that is too large for the log is put as a blob, once, and goes by
     [{ cid: blob.cid, size: blob.size }],
   );
   assert.equal(specProblem(spec), undefined);
-  const { runSpecSchema } = await import('../../src/io/http/server/schemas.ts');
+  const { runSpecSchema } = await import('../../src/http/server/schemas.ts');
   assert.deepEqual(runSpecSchema.safeParse(spec).error, undefined);
   assert.deepEqual(decodeSpec(encodeSpec(spec)), spec);
   assert.deepEqual(
@@ -239,7 +239,7 @@ test('the environment that a run carries fits the HTTP API and the reducer', asy
   );
   assert.equal(Object.keys(spec.modules[0]?.env ?? {}).length, 256);
   assert.equal(specProblem(spec), undefined);
-  const { runSpecSchema } = await import('../../src/io/http/server/schemas.ts');
+  const { runSpecSchema } = await import('../../src/http/server/schemas.ts');
   assert.equal(runSpecSchema.safeParse(spec).success, true);
 });
 

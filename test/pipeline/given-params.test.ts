@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { recompile } from '../../src/io/automation/recompile.ts';
-import { rerunSubmission } from '../../src/io/http/routes/run-origin.ts';
+import { rerunSubmission } from '../../src/http/routes/run-origin.ts';
 import { compileTextWith } from '../../src/io/submissions/compile-text.ts';
 import { parseSubmission, specOfSubmission } from '../../src/io/submissions/read.ts';
 import { submissionStore } from '../../src/io/submissions/store.ts';

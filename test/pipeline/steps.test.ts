@@ -5,7 +5,7 @@ import test from 'node:test';
 import { seesItsPlace } from '../../src/core/cell/cache/legacy-key.ts';
 import type { ModuleSpec } from '../../src/core/cell/spec/types.ts';
 import { unknownAt } from '../../src/core/cell/spec/versioned-fields.ts';
-import { runSpecSchema } from '../../src/io/http/server/schemas.ts';
+import { runSpecSchema } from '../../src/http/server/schemas.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { pipelineToJson } from '../../src/pipeline/print/to-json.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '../../sim/kernel/prng.ts';
-import type { ModuleJson } from '../../src/io/http/views/runs.ts';
+import type { ModuleJson } from '../../src/http/views/runs.ts';
 import { reversed } from './observers.ts';
 import { edits, parameterFlags, pipelineText, randomProject, type Project } from './project.ts';
 import { Runner, type Result } from './runner.ts';

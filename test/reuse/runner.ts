@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { RunJson } from '../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../src/http/views/runs.ts';
 import { runInProcess, type CliMain } from '../e2e/support/cli-in-process.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { shellObserver } from './observers.ts';

@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { LogIndexReader, markLine, type LogMark } from '../../src/core/lib/log-index.ts';
 import { truncationMarker } from '../../src/core/lib/truncation-marker.ts';
 import { LogIndexWriter } from '../../src/executor/process/log-index-writer.ts';
-import { LineStamper } from '../../src/io/http/streams/line-stamper.ts';
+import { LineStamper } from '../../src/http/streams/line-stamper.ts';
 import type { LogEvent } from '../../src/runtime/api.ts';
 import { LogAnnotations } from '../../src/runtime/logs/annotations.ts';
 

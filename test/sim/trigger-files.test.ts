@@ -8,7 +8,7 @@ import type { SimNode } from '../../sim/sim-node.ts';
 import { bundledRun, uploadRunFiles } from '../../sim/workload/bundles.ts';
 import { describeTrigger } from '../../src/cli/commands/automation/trigger-text.ts';
 import type { Cid } from '../../src/core/lib/ids.ts';
-import { presentTrigger } from '../../src/io/http/automation/trigger-views.ts';
+import { presentTrigger } from '../../src/http/automation/trigger-views.ts';
 import type { TriggerApi, TriggerView } from '../../src/runtime/api.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';

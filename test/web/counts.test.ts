@@ -5,7 +5,7 @@ import { RunTracker } from '../../src/cli/client/tracker.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { finishedCount, isCounted } from '../../src/core/lib/module-counts.ts';
 import { runToCompletion } from '../../src/core/lib/slice.ts';
-import { presentRun, presentTable } from '../../src/io/http/views/runs.ts';
+import { presentRun, presentTable } from '../../src/http/views/runs.ts';
 import { queueView } from '../../src/runtime/client/views/queue-view.ts';
 import { runTable } from '../../src/runtime/client/views/run-table.ts';
 import { runView } from '../../src/runtime/client/views/views.ts';

@@ -1,7 +1,7 @@
 /** Tests how the tables and the events of an open run are combined. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RunEventJson } from '../../src/io/http/views/events.ts';
+import type { RunEventJson } from '../../src/http/views/events.ts';
 import { LiveRun } from '../../src/web/run/live-run.ts';
 import { tableOf } from './support/run.ts';
 

@@ -1,7 +1,7 @@
 /** Tests how a log is divided into steps, and which step opens. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { LogEventJson } from '../../src/io/http/views/events.ts';
+import type { LogEventJson } from '../../src/http/views/events.ts';
 import { outlineOf, sectionToOpen } from '../../src/web/logs/log-outline.ts';
 
 const execution = (fence: number): LogEventJson => ({

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import type { LogEventJson } from '../../src/io/http/views/events.ts';
+import type { LogEventJson } from '../../src/http/views/events.ts';
 import { noteBetween, LogWindow, logPositionOf } from '../../src/web/logs/log-window.ts';
 
 /** Returns the log events that a node would send for `text`, in chunks of `piece` characters. */

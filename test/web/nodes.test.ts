@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { NodeLossJson } from '../../src/io/http/views/cluster.ts';
+import type { NodeLossJson } from '../../src/http/views/cluster.ts';
 import { consequencesOf } from '../../src/web/nodes/failure-cost.ts';
 import { gpuText, hostOf, statusOf } from '../../src/web/nodes/node-status.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ActivityJson } from '../../src/io/http/views/cluster.ts';
-import type { QueueExplanationJson } from '../../src/io/http/views/queue.ts';
-import type { RunSummaryJson } from '../../src/io/http/views/runs.ts';
+import type { ActivityJson } from '../../src/http/views/cluster.ts';
+import type { QueueExplanationJson } from '../../src/http/views/queue.ts';
+import type { RunSummaryJson } from '../../src/http/views/runs.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { fanOut, matrix, sweep } from '../../src/web/overview/examples.ts';

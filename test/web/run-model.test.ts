@@ -1,8 +1,8 @@
 /** Tests the browser's model of a run: loading the run table and applying events. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RunEventJson } from '../../src/io/http/views/events.ts';
-import type { RunTableJson } from '../../src/io/http/views/runs.ts';
+import type { RunEventJson } from '../../src/http/views/events.ts';
+import type { RunTableJson } from '../../src/http/views/runs.ts';
 import { RunModel } from '../../src/web/run/run-model.ts';
 
 const submittedAt = '2026-03-01T12:00:00.000Z';

@@ -1,6 +1,6 @@
 /** Reads a run although some of its output values are only on unreachable nodes. */
 import { isSkeinError } from '../../errors.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 import { line, type CliIo } from '../io.ts';
 import type { Call, Client } from './client.ts';
 import { unavailableText, type ValuesOwner } from '../../core/cell/state/packs/unavailable.ts';

@@ -13,7 +13,7 @@ import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Socket } from 'node:net';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
-import { STALENESS_HEADER } from '../../io/http/server/staleness.ts';
+import { STALENESS_HEADER } from '../../http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
 import { Fallback } from './fallback.ts';
 import { RESPONSE_BYTES_MAX } from '../limits.ts';

@@ -2,9 +2,9 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { unreachable } from '../../core/lib/assert.ts';
 import { SkeinError } from '../../errors.ts';
-import type { StatusJson } from '../../io/http/views/cluster.ts';
-import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
+import type { StatusJson } from '../../http/views/cluster.ts';
+import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 import { printedIncomplete } from './available.ts';
 import type { Client } from './client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';

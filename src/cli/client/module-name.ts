@@ -1,5 +1,5 @@
 /** Resolves the module names that only a node knows. */
-import type { ModuleJson } from '../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../http/views/runs.ts';
 import type { Client } from './client.ts';
 import { getAvailable } from './available.ts';
 

@@ -3,7 +3,7 @@
  * have lost its quorum and be counting down to a takeover.
  */
 import { isSkeinError } from '../../errors.ts';
-import type { StatusJson } from '../../io/http/views/cluster.ts';
+import type { StatusJson } from '../../http/views/cluster.ts';
 import { oneLine } from '../output/format.ts';
 import type { Client } from './client.ts';
 

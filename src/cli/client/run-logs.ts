@@ -1,8 +1,8 @@
 /** Streams the output of several modules of a run concurrently, for `skein logs` and `--logs`. */
 import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { LogEventJson, RunEventJson } from '../../io/http/views/events.ts';
-import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import type { LogEventJson, RunEventJson } from '../../http/views/events.ts';
+import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import type { Client } from './client.ts';
 import { oneLine, titleOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';

@@ -1,7 +1,7 @@
 /** Asks why a run is stalled, which means that it has ready modules but no running ones. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import type { NodeListJson } from '../../io/http/views/cluster.ts';
-import type { RunExplanationJson } from '../../io/http/views/queue.ts';
+import type { NodeListJson } from '../../http/views/cluster.ts';
+import type { RunExplanationJson } from '../../http/views/queue.ts';
 import { oneLine } from '../output/format.ts';
 import { groupNames } from '../output/render.ts';
 import type { Client } from './client.ts';

@@ -4,8 +4,8 @@
  * only changes.
  */
 import { isCounted } from '../../core/lib/module-counts.ts';
-import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
-import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
+import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { timeOf, titleOf } from '../output/format.ts';
 
 type Phase = ModuleJson['phase'];

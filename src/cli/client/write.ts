@@ -2,7 +2,7 @@
 import { Option, type Command } from 'commander';
 import { hintOf, unknownOutcomeHint } from '../../error-hints.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { WarningJson } from '../../io/http/views/common.ts';
+import type { WarningJson } from '../../http/views/common.ts';
 import { isOutcomeUnknown, type Client } from './client.ts';
 import type { EndpointFlags } from './endpoints.ts';
 import { oneLine, painter } from '../output/format.ts';

@@ -16,7 +16,7 @@ import type {
   BlobStoredJson,
   BlobSweepJson,
   BlobVerifiedJson,
-} from '../../io/http/views/blobs.ts';
+} from '../../http/views/blobs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';

@@ -1,6 +1,6 @@
 /** `skein cache ls|rm`: lists and deletes dependency caches. */
 import type { Command } from 'commander';
-import type { CacheListJson } from '../../io/http/routes/caches.ts';
+import type { CacheListJson } from '../../http/routes/caches.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { age, size, timeOf } from '../output/format.ts';

@@ -1,5 +1,5 @@
 /** `skein cluster recover`: recovers from a permanent loss of quorum. */
-import type { StatusJson } from '../../io/http/views/cluster.ts';
+import type { StatusJson } from '../../http/views/cluster.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';

@@ -2,9 +2,9 @@
 import { Option, type Command } from 'commander';
 import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
 import { SkeinError } from '../../errors.ts';
-import type { RunEventJson } from '../../io/http/views/events.ts';
-import { LOG_TAIL_LINES_MAX } from '../../io/http/limits.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
+import type { RunEventJson } from '../../http/views/events.ts';
+import { LOG_TAIL_LINES_MAX } from '../../http/limits.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { listedName } from '../client/module-name.ts';

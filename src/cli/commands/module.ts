@@ -3,9 +3,9 @@
  * one is not running.
  */
 import { memoryCell } from '../../core/lib/memory-text.ts';
-import type { ModuleExplanationJson, RunExplanationJson } from '../../io/http/views/queue.ts';
-import type { RunProgressJson } from '../../io/http/views/events.ts';
-import type { ModuleJson, ModuleListJson } from '../../io/http/views/runs.ts';
+import type { ModuleExplanationJson, RunExplanationJson } from '../../http/views/queue.ts';
+import type { RunProgressJson } from '../../http/views/events.ts';
+import type { ModuleJson, ModuleListJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';

@@ -6,7 +6,7 @@ import type {
   NodeWorkJson,
   StatusJson,
   WakeJson,
-} from '../../io/http/views/cluster.ts';
+} from '../../http/views/cluster.ts';
 import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { buildText, shortCommit } from '../../core/lib/build-text.ts';

@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { cacheRoot } from '../../io/paths.ts';
 import { SkeinError } from '../../errors.ts';
-import type { LoginLinkJson } from '../../io/http/routes/session.ts';
+import type { LoginLinkJson } from '../../http/routes/session.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';

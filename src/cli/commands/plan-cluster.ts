@@ -5,9 +5,9 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { secondsText } from '../../core/lib/seconds-text.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
-import type { NodeListJson } from '../../io/http/views/cluster.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
+import type { NodeListJson } from '../../http/views/cluster.ts';
+import type { RunJson } from '../../http/views/runs.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
 import {
   planOnCluster,
   type ClusterPlan,

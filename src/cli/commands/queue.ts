@@ -1,7 +1,7 @@
 /** `skein queue [stats|pause|resume]`: inspects and pauses the cluster-wide queue. */
 import type { Command } from 'commander';
 import { shellQuote } from '../../core/lib/shell-quote.ts';
-import type { QueueJson, QueuePausedJson } from '../../io/http/views/queue.ts';
+import type { QueueJson, QueuePausedJson } from '../../http/views/queue.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { age, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';

@@ -1,8 +1,8 @@
 /** `skein runs rerun RUN`: submits a finished run again. */
 import { Option } from 'commander';
 import type { Json } from '../../core/cell/spec/types.ts';
-import type { AcceptedJson } from '../../io/http/views/runs.ts';
-import type { RunPipelineJson } from '../../io/http/views/specs.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
+import type { RunPipelineJson } from '../../http/views/specs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import type { ExitCode } from '../exit-codes.ts';

@@ -9,8 +9,8 @@ import { needsNewer, reducedTo, unknownAt } from '../../core/cell/spec/versioned
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
-import type { AcceptedJson, RunJson } from '../../io/http/views/runs.ts';
-import type { NodeListJson } from '../../io/http/views/cluster.ts';
+import type { AcceptedJson, RunJson } from '../../http/views/runs.ts';
+import type { NodeListJson } from '../../http/views/cluster.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';

@@ -3,8 +3,8 @@
  * and `cancel`.
  */
 import { Option, type Command } from 'commander';
-import type { RunPausedJson } from '../../io/http/views/queue.ts';
-import type { RunJson, RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunPausedJson } from '../../http/views/queue.ts';
+import type { RunJson, RunSummaryJson } from '../../http/views/runs.ts';
 import { addDownload } from '../download/command.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
 import { addRerun } from './rerun.ts';

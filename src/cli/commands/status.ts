@@ -1,7 +1,7 @@
 /** `skein status`: shows the cluster's health, its leader, and how many nodes can fail. */
 import { sizeText } from '../../core/lib/size-text.ts';
-import type { StatusJson } from '../../io/http/views/cluster.ts';
-import type { WorkerJson, WorkerListJson } from '../../io/http/workers/schemas.ts';
+import type { StatusJson } from '../../http/views/cluster.ts';
+import type { WorkerJson, WorkerListJson } from '../../http/workers/schemas.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';

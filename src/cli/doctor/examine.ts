@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isSkeinError } from '../../errors.ts';
 import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
-import type { NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
+import type { NodeListJson, StatusJson } from '../../http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { dialOrder, hostPort, isProxied, joinAddresses } from '../../io/libp2p/addresses.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';

@@ -1,5 +1,5 @@
 /** Warns about final artifacts that `--out` renames because their paths collide. */
-import type { ModuleJson } from '../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../http/views/runs.ts';
 import { keyOf } from '../../io/results/result-names.ts';
 import type { Renamed } from '../../io/results/result-tree.ts';
 import { oneLine, titleOf } from '../output/format.ts';

@@ -10,7 +10,7 @@ import {
   RUN_FILE,
   safePath,
 } from '../../io/artifact-paths.ts';
-import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';

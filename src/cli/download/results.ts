@@ -4,7 +4,7 @@ import { access, constants, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { ModuleJson, RunJson } from '../../io/http/views/runs.ts';
+import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
 import {

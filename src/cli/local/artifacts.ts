@@ -1,7 +1,7 @@
 /** Saves the final artifacts of `skein run --local`, which would be deleted with the private node. */
 import path from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
 import { downloadResults } from '../download/results.ts';

@@ -1,6 +1,6 @@
 /** Formats durations, sizes and names for display. */
 import type { NodeCondition } from '../../core/lib/node-condition.ts';
-import type { ModuleJson } from '../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../http/views/runs.ts';
 import { sanitize, styled } from '../../terminal/sanitize.ts';
 
 /** Formats a duration as `00:00:08`. The hours may have more than two digits. */

@@ -2,8 +2,8 @@
  * Prints module output: unchanged for a single module, or line by line with a name prefix for
  * several.
  */
-import { LineStamper } from '../../io/http/streams/line-stamper.ts';
-import type { LogEventJson } from '../../io/http/views/events.ts';
+import { LineStamper } from '../../http/streams/line-stamper.ts';
+import type { LogEventJson } from '../../http/views/events.ts';
 import type { LogWriter } from '../../terminal/output.ts';
 import { render } from '../../terminal/sanitize.ts';
 import { estimate, oneLine, painter, type Colour } from './format.ts';

@@ -1,6 +1,6 @@
 /** Formats the warnings in the notes of a run's modules. */
 import { warningIn } from '../../core/cell/spec/sentences.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 import { oneLine } from './format.ts';
 import type { Paint } from './render.ts';
 

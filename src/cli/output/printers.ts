@@ -2,8 +2,8 @@
  * Displays a followed run: as a live block on a terminal, as plain lines in a pipe, or as JSON
  * events.
  */
-import type { RunEventJson } from '../../io/http/views/events.ts';
-import type { RunJson } from '../../io/http/views/runs.ts';
+import type { RunEventJson } from '../../http/views/events.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 import { oneLine, painter } from './format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { printData } from './output.ts';

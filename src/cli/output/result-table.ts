@@ -1,6 +1,6 @@
 /** Arranges the results of a run as a table. The CLI and the web UI share this file. */
 import { own } from '../../core/lib/own.ts';
-import type { RunResultsJson } from '../../io/http/views/results.ts';
+import type { RunResultsJson } from '../../http/views/results.ts';
 import { csv } from './csv.ts';
 
 export type ResultRow = RunResultsJson['rows'][number];

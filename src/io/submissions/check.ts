@@ -20,9 +20,9 @@ import type {
   PipelineCheckJson,
   PipelineParamJson,
   PipelineProblemJson,
-} from '../http/views/pipelines.ts';
-import { checked } from '../http/server/problem.ts';
-import { checkBodySchema } from '../http/server/schemas.ts';
+} from '../../http/views/pipelines.ts';
+import { checked } from '../../http/server/problem.ts';
+import { checkBodySchema } from '../../http/server/schemas.ts';
 import { checkSize } from './check-size.ts';
 import { loadText, type SubmissionStore } from './compile-text.ts';
 import { CHECKED_STEPS_MAX, CHECKED_NAMES_MAX, CHECKED_PLANNED_MAX } from './limits.ts';

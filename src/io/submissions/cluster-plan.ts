@@ -18,7 +18,7 @@ import {
 } from '../../core/plan/preview/dry-run.ts';
 import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
 import { assumedTools, withoutTools } from '../capabilities/assumed-tools.ts';
-import type { RunJson } from '../http/views/runs.ts';
+import type { RunJson } from '../../http/views/runs.ts';
 
 interface PlayedNode {
   readonly name: string;

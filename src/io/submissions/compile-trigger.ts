@@ -2,8 +2,8 @@
 import { SkeinError } from '../../errors.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import { compileRegistration, type Registration } from '../../pipeline/compile/registration.ts';
-import { checked } from '../http/server/problem.ts';
-import { compileTriggerBodySchema } from '../http/server/schemas.ts';
+import { checked } from '../../http/server/problem.ts';
+import { compileTriggerBodySchema } from '../../http/server/schemas.ts';
 import { loadText, type SubmissionStore } from './compile-text.ts';
 import { COMPILED_TRIGGER_BYTES_MAX } from './limits.ts';
 import { parseSubmission } from './read.ts';

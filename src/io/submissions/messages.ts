@@ -3,7 +3,7 @@ import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import { errorCodes, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
-import type { PipelineCheckJson } from '../http/views/pipelines.ts';
+import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import type { SubmissionStore } from './compile-text.ts';
 
 export type ToThread =

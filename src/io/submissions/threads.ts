@@ -8,7 +8,7 @@ import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
 import type { Registration } from '../../pipeline/compile/registration.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import { programPath } from '../../programs.ts';
-import type { PipelineCheckJson } from '../http/views/pipelines.ts';
+import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { TOO_LARGE_HINT } from './check-size.ts';
 import type { SubmissionStore } from './compile-text.ts';
 import {

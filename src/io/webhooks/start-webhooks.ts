@@ -3,8 +3,8 @@ import { SkeinError } from '../../errors.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { readSecret } from '../../runtime/secrets/open-secret.ts';
-import { listenForHooks } from '../http/automation/hook-port.ts';
-import type { CertificateFiles } from '../http/tls/certificate-files.ts';
+import { listenForHooks } from '../../http/automation/hook-port.ts';
+import type { CertificateFiles } from '../../http/tls/certificate-files.ts';
 import { WebhookReceiver, type ReceiverInit } from './receiver.ts';
 
 export interface Webhooks {

@@ -2,8 +2,8 @@
  * The web UI's HTTP client for the node that serves it. The response types are shared with the
  * server.
  */
-import type { TriggerListJson } from '../../io/http/automation/trigger-views.ts';
-import type { BlobFilesJson } from '../../io/http/views/blobs.ts';
+import type { TriggerListJson } from '../../http/automation/trigger-views.ts';
+import type { BlobFilesJson } from '../../http/views/blobs.ts';
 import type {
   ActivityJson,
   JoinJson,
@@ -12,19 +12,19 @@ import type {
   NodeLossJson,
   NodeWorkJson,
   StatusJson,
-} from '../../io/http/views/cluster.ts';
-import type { RunProgressJson } from '../../io/http/views/events.ts';
-import type { ModuleExecutionsJson, ModuleJson, RunTableJson } from '../../io/http/views/runs.ts';
-import type { ModuleDefinitionJson, RunPipelineJson } from '../../io/http/views/specs.ts';
-import type { RunResultsJson } from '../../io/http/views/results.ts';
-import type { ProblemJson } from '../../io/http/views/common.ts';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
+} from '../../http/views/cluster.ts';
+import type { RunProgressJson } from '../../http/views/events.ts';
+import type { ModuleExecutionsJson, ModuleJson, RunTableJson } from '../../http/views/runs.ts';
+import type { ModuleDefinitionJson, RunPipelineJson } from '../../http/views/specs.ts';
+import type { RunResultsJson } from '../../http/views/results.ts';
+import type { ProblemJson } from '../../http/views/common.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
 import type {
   ModuleExplanationJson,
   QueueExplanationJson,
   QueueJson,
   RunExplanationJson,
-} from '../../io/http/views/queue.ts';
+} from '../../http/views/queue.ts';
 
 /** The response type of each endpoint in `paths`. */
 export interface ApiResponses {

@@ -3,8 +3,8 @@
  * responding.
  */
 import { computed, signal } from '@preact/signals';
-import type { NodeChangesJson, NodeListJson, StatusJson } from '../../io/http/views/cluster.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { NodeChangesJson, NodeListJson, StatusJson } from '../../http/views/cluster.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { get, nodeNow } from './api.ts';
 import type { StreamEvent } from './event-parser.ts';
 import { followEvents } from './event-stream.ts';

@@ -1,7 +1,7 @@
 /** Reads and changes the cluster's named resources: triggers, secrets, tokens and receivers. */
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { WarningJson } from '../../io/http/views/common.ts';
+import type { WarningJson } from '../../http/views/common.ts';
 import { errorText } from '../ui/toasts.tsx';
 import { apiFetch } from './api.ts';
 

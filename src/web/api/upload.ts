@@ -1,6 +1,6 @@
 /** Uploads files to the node. An interrupted upload resumes when the node responds again. */
 import { apiFetch, ApiError, apiErrorOf } from './api.ts';
-import type { ProblemJson } from '../../io/http/views/common.ts';
+import type { ProblemJson } from '../../http/views/common.ts';
 
 const RETRY_MS = 1000;
 /** An upload fails after this long without progress. */

@@ -1,6 +1,6 @@
 /** The name and role of the logged-in user. The node enforces roles; the UI only disables controls. */
 import { signal } from '@preact/signals';
-import type { ViewerJson } from '../../io/http/routes/session.ts';
+import type { ViewerJson } from '../../http/routes/session.ts';
 import { apiFetch } from './api.ts';
 
 const roles = ['viewer', 'runner', 'admin'] as const;

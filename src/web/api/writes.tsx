@@ -3,7 +3,7 @@
  * shows the warning that the node returns for such a request during a network partition.
  */
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
-import type { WarningJson } from '../../io/http/views/common.ts';
+import type { WarningJson } from '../../http/views/common.ts';
 import { toast } from '../ui/toasts.tsx';
 import { nodeNow, ApiError, apiPost } from './api.ts';
 

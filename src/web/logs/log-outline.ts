@@ -1,5 +1,5 @@
 /** Divides a log into one section per step. This file has no side effects. */
-import type { LogEventJson } from '../../io/http/views/events.ts';
+import type { LogEventJson } from '../../http/views/events.ts';
 import { logPositionOf, LogWindow, noteBetween } from './log-window.ts';
 
 type StepEvent = Extract<LogEventJson, { type: 'step' }>;

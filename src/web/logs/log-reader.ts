@@ -3,7 +3,7 @@
  * user scrolls.
  */
 import { signal } from '@preact/signals';
-import type { LogEventJson } from '../../io/http/views/events.ts';
+import type { LogEventJson } from '../../http/views/events.ts';
 import { apiFetch, ApiError } from '../api/api.ts';
 import { EventParser } from '../api/event-parser.ts';
 import { followEvents } from '../api/event-stream.ts';

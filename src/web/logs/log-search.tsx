@@ -3,7 +3,7 @@
  */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { LogHitsJson } from '../../io/http/views/events.ts';
+import type { LogHitsJson } from '../../http/views/events.ts';
 import { apiFetch } from '../api/api.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';

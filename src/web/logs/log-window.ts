@@ -2,7 +2,7 @@
  * A sliding window over a module's log. It grows at both ends and drops lines far from the reading
  * position, so memory use is bounded for a log of any length. This file has no side effects.
  */
-import type { LogEventJson } from '../../io/http/views/events.ts';
+import type { LogEventJson } from '../../http/views/events.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
 import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
 

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
-import type { LogEventJson, LogOutlineJson } from '../../io/http/views/events.ts';
+import type { LogEventJson, LogOutlineJson } from '../../http/views/events.ts';
 import { apiFetch } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';

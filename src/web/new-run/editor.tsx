@@ -1,6 +1,6 @@
 /** The pipeline editor, which marks the lines that have validation errors. */
 import { useRef } from 'preact/hooks';
-import type { PipelineProblemJson } from '../../io/http/views/pipelines.ts';
+import type { PipelineProblemJson } from '../../http/views/pipelines.ts';
 import { InlineCodeText } from '../ui/components.tsx';
 import { StatusIcon } from '../ui/icon.tsx';
 

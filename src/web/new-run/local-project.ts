@@ -1,5 +1,5 @@
 /** A directory that the user chose, and the `local` field of the requests that send its files. */
-import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
+import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { pathOf, uploadAll } from './file-upload.ts';
 import { SourceDirectory, type SelectedSource } from './source-directory.ts';
 

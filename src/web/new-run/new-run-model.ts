@@ -7,8 +7,8 @@ import type {
   PipelineCheckJson,
   PipelineParamJson,
   PipelineProblemJson,
-} from '../../io/http/views/pipelines.ts';
-import type { RunPipelineJson } from '../../io/http/views/specs.ts';
+} from '../../http/views/pipelines.ts';
+import type { RunPipelineJson } from '../../http/views/specs.ts';
 import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { get, ApiError, apiPost } from '../api/api.ts';

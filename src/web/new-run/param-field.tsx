@@ -1,5 +1,5 @@
 /** The form field for a pipeline parameter. */
-import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
+import type { PipelineParamJson } from '../../http/views/pipelines.ts';
 import {
   chooseFiles,
   isForTrigger,

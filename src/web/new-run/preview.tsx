@@ -1,6 +1,6 @@
 /** A preview of a run before it is started. */
 import type { ComponentChildren } from 'preact';
-import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
+import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { runs } from '../api/cluster.ts';
 import { amount, bytes, duration, grouped, termsText } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';

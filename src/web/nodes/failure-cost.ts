@@ -1,5 +1,5 @@
 /** Turns the prediction for a node's failure into a list of consequences, worst first. */
-import type { NodeLossJson } from '../../io/http/views/cluster.ts';
+import type { NodeLossJson } from '../../http/views/cluster.ts';
 import { amount, bytes } from '../ui/format.ts';
 import { nameList } from './node-status.ts';
 

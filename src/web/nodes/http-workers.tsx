@@ -1,5 +1,5 @@
 /** The programs that claim modules over HTTP. Nothing is shown if none is registered. */
-import type { WorkerJson, WorkerListJson } from '../../io/http/workers/schemas.ts';
+import type { WorkerJson, WorkerListJson } from '../../http/workers/schemas.ts';
 import { apiFetch } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { Button } from '../ui/button.tsx';

@@ -1,5 +1,5 @@
 /** The banner of the Nodes page, with the actions that only an operator can take. */
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { ConfirmOff, HealthBanner } from '../shell/health-banner.tsx';

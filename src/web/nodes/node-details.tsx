@@ -1,7 +1,7 @@
 /** The cards for the selected node: what it is doing, and what its failure would cost. */
 import { buildText } from '../../core/lib/build-text.ts';
 import { isNotice } from '../../core/lib/node-condition.ts';
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { status } from '../api/cluster.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';

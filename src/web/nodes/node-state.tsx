@@ -1,5 +1,5 @@
 /** The live status of a node, and the buttons that change it. */
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { isUnresponsive, now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { lastSeen } from '../shell/health-store.ts';

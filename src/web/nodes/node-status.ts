@@ -1,6 +1,6 @@
 /** Describes a node's state and hardware in the words of the web UI. */
 import { isNotice } from '../../core/lib/node-condition.ts';
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { when } from '../ui/format.ts';
 
 interface NodeStatus {

@@ -1,6 +1,6 @@
 /** The table of all nodes that have joined, including those that are offline. */
 import { buildText } from '../../core/lib/build-text.ts';
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodes, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';

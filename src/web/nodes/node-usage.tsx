@@ -1,5 +1,5 @@
 /** Charts of a node's load, memory and disk over the last ten minutes. */
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { bytes } from '../ui/format.ts';
 import { areaPath, linePath, rangeOf } from '../ui/sparkline.ts';

@@ -1,6 +1,6 @@
 /** The Nodes page: a table of all nodes, and the details of the one selected by `?machine=`. */
 import { useEffect, useRef } from 'preact/hooks';
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { get } from '../api/api.ts';
 import { isUnresponsive, nodes, runs, status } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';

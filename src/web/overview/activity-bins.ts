@@ -1,5 +1,5 @@
 /** Divides a node's recent executions into equal periods, one for each bar of its chart. */
-import type { ActivityJson } from '../../io/http/views/cluster.ts';
+import type { ActivityJson } from '../../http/views/cluster.ts';
 
 export const BINS = 60;
 

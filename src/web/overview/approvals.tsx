@@ -1,6 +1,6 @@
 /** The overview's cards for modules that wait for approval. */
 import { useSignal } from '@preact/signals';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';

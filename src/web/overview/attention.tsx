@@ -2,8 +2,8 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { isNotice } from '../../core/lib/node-condition.ts';
-import type { QueueExplanationJson } from '../../io/http/views/queue.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { QueueExplanationJson } from '../../http/views/queue.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { go } from '../route.ts';

@@ -1,6 +1,6 @@
 /** The overview's row of figures: capacity in use, queued modules and the last day's runs. */
 import type { ComponentChildren } from 'preact';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { queuedCount } from '../api/queued-count.ts';
 import { grouped } from '../ui/format.ts';

@@ -1,6 +1,6 @@
 /** The overview's list of runs in progress. */
-import type { QueueExplanationJson } from '../../io/http/views/queue.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { QueueExplanationJson } from '../../http/views/queue.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Bar, countsOf, Link } from '../ui/components.tsx';

@@ -1,6 +1,6 @@
 /** The overview's chart of how busy each node was in the last ten minutes. */
 import { useMemo } from 'preact/hooks';
-import type { ActivityJson, NodeJson } from '../../io/http/views/cluster.ts';
+import type { ActivityJson, NodeJson } from '../../http/views/cluster.ts';
 import { nodeNow } from '../api/api.ts';
 import { nodes, now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';

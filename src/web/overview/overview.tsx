@@ -1,5 +1,5 @@
 /** The Overview page: problems and approvals first, then runs, schedules and nodes. */
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now, runs, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { HealthBanner } from '../shell/health-banner.tsx';

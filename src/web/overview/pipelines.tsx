@@ -1,5 +1,5 @@
 /** The recent history of pipelines, as one bar per run. */
-import type { RunGroupJson } from '../../io/http/views/run-lists.ts';
+import type { RunGroupJson } from '../../http/views/run-lists.ts';
 import { now } from '../api/cluster.ts';
 import { follow } from '../route.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';

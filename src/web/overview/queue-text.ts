@@ -1,5 +1,5 @@
 /** Words the queue's reasons for the web UI: in local time, and without commands to type. */
-import type { QueueExplanationJson, QueueJson } from '../../io/http/views/queue.ts';
+import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { amount, roughly, when } from '../ui/format.ts';
 
 type Group = QueueExplanationJson['groups'][number];

@@ -1,7 +1,7 @@
 /** The Queue page: why modules and runs are queued, and who holds each mutex and limit. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { QueueExplanationJson, QueueJson } from '../../io/http/views/queue.ts';
+import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { get } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';

@@ -1,6 +1,6 @@
 /** Derives from run summaries what the overview and the list of runs show. */
-import type { QueueExplanationJson } from '../../io/http/views/queue.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { QueueExplanationJson } from '../../http/views/queue.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 
 type Times = Pick<RunSummaryJson, 'submittedAt' | 'finishedAt'>;
 

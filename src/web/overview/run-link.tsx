@@ -1,5 +1,5 @@
 /** The name and status of a run in a list. */
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import type { Status } from '../ui/icon.tsx';
 

@@ -1,6 +1,6 @@
 /** The Runs page: a table of all runs, with filters that are kept in the URL. */
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';

@@ -1,7 +1,7 @@
 /** A hook that loads a filtered list of runs and keeps it up to date. */
 import { effect, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
 import { ApiError, apiFetch, nodeNow } from '../api/api.ts';
 import { runs } from '../api/cluster.ts';
 import { errorText } from '../ui/toasts.tsx';

@@ -1,6 +1,6 @@
 /** Combines the fetched tables of a run with its event stream. This file does not use the DOM. */
-import type { RunEventJson } from '../../io/http/views/events.ts';
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunEventJson } from '../../http/views/events.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 import { RunModel } from './run-model.ts';
 
 export class LiveRun {

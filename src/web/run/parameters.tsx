@@ -1,5 +1,5 @@
 /** The Parameters tab of a run: its parameter values, its origin and its pipeline file. */
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Button } from '../ui/button.tsx';
 import { Card, Empty } from '../ui/layout.tsx';

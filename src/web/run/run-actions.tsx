@@ -1,7 +1,7 @@
 /** The buttons that pause, cancel and re-run a run, and the menu of its other actions. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { write } from '../api/writes.tsx';
 import { go } from '../route.ts';
 import { Button } from '../ui/button.tsx';

@@ -1,6 +1,6 @@
 /** The header of a run's page: its name, status, actions and facts. */
 import type { ComponentChildren } from 'preact';
-import type { RunSummaryJson, RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Badge, Bar, Link, Params, stateOfRun } from '../ui/components.tsx';

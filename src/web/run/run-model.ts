@@ -2,8 +2,8 @@
  * The browser's model of a run: the columns of the run table, updated by events. This file does not
  * use the DOM, so it can be tested without a browser.
  */
-import type { RunEventJson, RunProgressJson } from '../../io/http/views/events.ts';
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 
 export type Phase = RunTableJson['modules']['phase'][number];
 type Terms = NonNullable<RunTableJson['terms']>[number];

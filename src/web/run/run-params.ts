@@ -1,5 +1,5 @@
 /** Selects the parameters of a run that users know. */
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 
 /**
  * Returns the parameters, with uploaded files shown by name. Names with a slash, such as

@@ -3,8 +3,8 @@
  * stream.
  */
 import { effect, signal } from '@preact/signals';
-import type { RunEventJson } from '../../io/http/views/events.ts';
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunEventJson } from '../../http/views/events.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 import { get, ApiError } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { followEvents } from '../api/event-stream.ts';

@@ -1,7 +1,7 @@
 /** The page of a run: its header, its tabs, and the drawer of the selected module. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 import { path, query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
 import { Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';

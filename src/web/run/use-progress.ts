@@ -1,6 +1,6 @@
 /** Polls the progress that a run's modules report, and the estimates derived from it. */
 import { useEffect, useState } from 'preact/hooks';
-import type { RunProgressJson } from '../../io/http/views/events.ts';
+import type { RunProgressJson } from '../../http/views/events.ts';
 import { get, nodeNow } from '../api/api.ts';
 import type { RunModel } from './run-model.ts';
 

@@ -3,9 +3,9 @@ import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
-} from '../../io/http/automation/trigger-views.ts';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+} from '../../http/automation/trigger-views.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import { useResource } from '../api/resources.tsx';
 import { causeOf } from '../overview/run-facts.ts';

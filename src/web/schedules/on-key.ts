@@ -1,5 +1,5 @@
 /** Adds an `on` key to the text of a pipeline. */
-import type { PipelineParamJson } from '../../io/http/views/pipelines.ts';
+import type { PipelineParamJson } from '../../http/views/pipelines.ts';
 
 export function scheduleKey(cron: string): string {
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();

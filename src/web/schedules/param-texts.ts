@@ -1,5 +1,5 @@
 /** Formats the registered parameters of a trigger. */
-import type { TriggerJson } from '../../io/http/automation/trigger-views.ts';
+import type { TriggerJson } from '../../http/automation/trigger-views.ts';
 import { amount } from '../ui/format.ts';
 
 /** Returns the parameters that have a value. A file is shown by name, and a directory by its count. */

@@ -1,9 +1,6 @@
 /** Loads a stored trigger into the form, and saves the form as a trigger. */
-import type { TriggerJson } from '../../io/http/automation/trigger-views.ts';
-import type {
-  CompiledTriggerJson,
-  TriggerPipelineJson,
-} from '../../io/http/automation/triggers.ts';
+import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { CompiledTriggerJson, TriggerPipelineJson } from '../../http/automation/triggers.ts';
 import { ApiError, apiFetch, apiPost } from '../api/api.ts';
 import { change } from '../api/resources.tsx';
 import type { Submission } from '../api/submit.ts';

@@ -1,9 +1,6 @@
 /** The Schedules page: schedules, webhooks and watched folders. */
 import { useSignal } from '@preact/signals';
-import type {
-  TriggerListJson,
-  TriggerSummaryJson,
-} from '../../io/http/automation/trigger-views.ts';
+import type { TriggerListJson, TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
 import { useResource } from '../api/resources.tsx';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';

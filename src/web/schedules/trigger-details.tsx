@@ -5,8 +5,8 @@ import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
-} from '../../io/http/automation/trigger-views.ts';
-import type { TriggerPipelineJson } from '../../io/http/automation/triggers.ts';
+} from '../../http/automation/trigger-views.ts';
+import type { TriggerPipelineJson } from '../../http/automation/triggers.ts';
 import { now } from '../api/cluster.ts';
 import { useResource } from '../api/resources.tsx';
 import { query, setQuery } from '../route.ts';

@@ -1,8 +1,8 @@
 /** The page that creates or edits a trigger. It shares its editor and parameters with New run. */
 import { useSignal, type Signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { TriggerJson } from '../../io/http/automation/trigger-views.ts';
-import type { PipelineCheckJson } from '../../io/http/views/pipelines.ts';
+import type { TriggerJson } from '../../http/automation/trigger-views.ts';
+import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { now } from '../api/cluster.ts';
 import type { Submission } from '../api/submit.ts';
 import { can, whyNot } from '../api/viewer.ts';

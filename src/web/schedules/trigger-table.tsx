@@ -1,6 +1,6 @@
 /** The table of triggers, with the controls to pause and run each one. */
-import type { TriggerSummaryJson } from '../../io/http/automation/trigger-views.ts';
-import type { AcceptedJson } from '../../io/http/views/runs.ts';
+import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
 import { ApiError } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { change, reloadResources } from '../api/resources.tsx';

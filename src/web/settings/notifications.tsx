@@ -1,6 +1,6 @@
 /** The channels that receive the cluster's notifications. The API calls them receivers. */
 import { useSignal } from '@preact/signals';
-import type { ReceiverListJson, ReceiverTestedJson } from '../../io/http/automation/receivers.ts';
+import type { ReceiverListJson, ReceiverTestedJson } from '../../http/automation/receivers.ts';
 import { nodeNow } from '../api/api.ts';
 import { change, useResource } from '../api/resources.tsx';
 import { Button } from '../ui/button.tsx';

@@ -1,6 +1,6 @@
 /** The cluster's secrets. The node never returns their values. */
 import { useSignal } from '@preact/signals';
-import type { SecretListJson } from '../../io/http/automation/secrets.ts';
+import type { SecretListJson } from '../../http/automation/secrets.ts';
 import { nodeNow } from '../api/api.ts';
 import { change, useResource } from '../api/resources.tsx';
 import { can } from '../api/viewer.ts';

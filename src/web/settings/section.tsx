@@ -1,7 +1,7 @@
 /** The parts that the sections of the Settings page share. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { WarningJson } from '../../io/http/views/common.ts';
+import type { WarningJson } from '../../http/views/common.ts';
 import { change } from '../api/resources.tsx';
 import { can, type Role, whyNot } from '../api/viewer.ts';
 import { Button } from '../ui/button.tsx';

@@ -1,7 +1,7 @@
 /** The cluster's API tokens. A new token is shown once. */
 import { signal, useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
-import type { TokenCreatedJson, TokenListJson } from '../../io/http/routes/access.ts';
+import type { TokenCreatedJson, TokenListJson } from '../../http/routes/access.ts';
 import { nodeNow } from '../api/api.ts';
 import { change, useResource } from '../api/resources.tsx';
 import { can, viewer } from '../api/viewer.ts';

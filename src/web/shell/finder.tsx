@@ -5,8 +5,8 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { RunListJson } from '../../io/http/views/run-lists.ts';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { apiFetch } from '../api/api.ts';
 import { nodes, now, runs } from '../api/cluster.ts';
 import { statusOf } from '../overview/run-link.tsx';

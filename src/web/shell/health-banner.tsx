@@ -1,6 +1,6 @@
 /** The banners that say what is wrong with the cluster, what still works and what to do. */
 import type { ComponentChildren } from 'preact';
-import type { StatusJson } from '../../io/http/views/cluster.ts';
+import type { StatusJson } from '../../http/views/cluster.ts';
 import { isUnresponsive, nodes, now, status } from '../api/cluster.ts';
 import { viewer } from '../api/viewer.ts';
 import { write } from '../api/writes.tsx';

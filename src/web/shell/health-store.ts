@@ -1,6 +1,6 @@
 /** The current health of the cluster, the nodes that have just returned, and dismissed banners. */
 import { computed, effect, signal } from '@preact/signals';
-import type { NodeJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodeNow } from '../api/api.ts';
 import { isUnresponsive, nodes, status, unresponsiveSince } from '../api/cluster.ts';
 import { connecting, describeHealth, disconnected } from './health.ts';

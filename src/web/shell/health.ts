@@ -1,5 +1,5 @@
 /** Describes the health of the cluster for the sidebar and the banners. This file has no side effects. */
-import type { NodeJson, StatusJson } from '../../io/http/views/cluster.ts';
+import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
 import { amount, clock } from '../ui/format.ts';
 
 export type HealthStatus = Pick<

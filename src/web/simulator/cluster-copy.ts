@@ -3,8 +3,8 @@
  * effects.
  */
 import type { Step as Simulated, SimPipelines } from '../../../sim/browser/pipelines.ts';
-import type { NodeListJson } from '../../io/http/views/cluster.ts';
-import type { RunTableJson } from '../../io/http/views/runs.ts';
+import type { NodeListJson } from '../../http/views/cluster.ts';
+import type { RunTableJson } from '../../http/views/runs.ts';
 import { RunModel, stateOf } from '../run/run-model.ts';
 import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
 import { amount } from '../ui/format.ts';

@@ -1,6 +1,6 @@
 /** Small components shared by all views. */
 import type { ComponentChildren } from 'preact';
-import type { RunSummaryJson } from '../../io/http/views/runs.ts';
+import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { follow } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { sharesOf } from './progress-shares.ts';

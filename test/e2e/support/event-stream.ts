@@ -1,6 +1,6 @@
 /** The event stream of one run, read from its beginning to its end. */
-import type { RunEventJson } from '../../../src/io/http/views/events.ts';
-import type { RunJson } from '../../../src/io/http/views/runs.ts';
+import type { RunEventJson } from '../../../src/http/views/events.ts';
+import type { RunJson } from '../../../src/http/views/runs.ts';
 import type { TestNode } from './test-node.ts';
 
 export interface Told {

@@ -3,7 +3,7 @@
  * wrote, and every node's API.
  */
 import assert from 'node:assert/strict';
-import type { RunJson } from '../../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../../src/http/views/runs.ts';
 import {
   agreement,
   readOfflineLog,

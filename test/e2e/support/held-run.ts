@@ -1,7 +1,7 @@
 /** A run that stops in its middle, with a module on every slot of every node, until it is let go. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RunJson } from '../../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../../src/http/views/runs.ts';
 import type { Cluster } from './cluster.ts';
 import { readLedger, type Execution } from './ledger.ts';
 import { waitingFor, working } from './pipelines.ts';

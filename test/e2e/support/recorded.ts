@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { RunJson } from '../../../src/io/http/views/runs.ts';
+import type { RunJson } from '../../../src/http/views/runs.ts';
 import { allSaid } from '../../protocol/said.ts';
 import { Cluster } from './cluster.ts';
 import { released } from './released.ts';

@@ -7,7 +7,7 @@ import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { socketPathOf } from '../../../src/io/paths.ts';
-import type { StatusJson } from '../../../src/io/http/views/cluster.ts';
+import type { StatusJson } from '../../../src/http/views/cluster.ts';
 import { plainEnvironment } from '../../support/environment.ts';
 import { MARK } from './processes.ts';
 

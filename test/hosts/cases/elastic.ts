@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LanHost } from '../../../sim/hosts/lan.ts';
-import type { RunExplanationJson } from '../../../src/io/http/views/queue.ts';
+import type { RunExplanationJson } from '../../../src/http/views/queue.ts';
 import { until } from '../../e2e/support/until.ts';
 import type { HostCase } from '../support/world.ts';
 

@@ -14,8 +14,8 @@ import {
   type Network,
 } from '../../../examples/train/network.ts';
 import { normalise, spirals } from '../../../examples/train/rows.ts';
-import type { BlobFilesJson, BlobListJson } from '../../../src/io/http/views/blobs.ts';
-import type { RunJson } from '../../../src/io/http/views/runs.ts';
+import type { BlobFilesJson, BlobListJson } from '../../../src/http/views/blobs.ts';
+import type { RunJson } from '../../../src/http/views/runs.ts';
 import { runCli } from '../../e2e/support/cli.ts';
 import type { TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';

@@ -1,5 +1,5 @@
 /** How nodes are connected to each other, as they report it. */
-import type { NodeListJson } from '../../../src/io/http/views/cluster.ts';
+import type { NodeListJson } from '../../../src/http/views/cluster.ts';
 import type { TestNode } from '../../e2e/support/test-node.ts';
 import { until } from '../../e2e/support/until.ts';
 

@@ -11,8 +11,8 @@ import {
   blobStoredSchema,
   blobSweepSchema,
   uploadStateSchema,
-} from '../../../src/io/http/views/blobs.ts';
-import { problemSchema } from '../../../src/io/http/views/common.ts';
+} from '../../../src/http/views/blobs.ts';
+import { problemSchema } from '../../../src/http/views/common.ts';
 import { PACK_FILES_MAX, PACKED_BYTES_MAX, unpacked } from '../../../src/io/blobs/pack.ts';
 import { encodePack } from '../../../src/protocol/pack-codec.ts';
 import { compileTextWith } from '../../../src/io/submissions/compile-text.ts';

@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import {
   matchesIfNoneMatch,
   parseRangeHeader,
-} from '../../../src/io/http/server/conditional-requests.ts';
+} from '../../../src/http/server/conditional-requests.ts';
 
 const tag = '"a"';
 const part = (range: string, size = 100): unknown => parseRangeHeader({ range }, tag, size);

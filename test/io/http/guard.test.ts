@@ -1,7 +1,7 @@
 /** Tests API authorisation: DNS rebinding, cross-origin requests and tokens. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { hostName, isAllowedHost } from '../../../src/io/http/auth/guard.ts';
+import { hostName, isAllowedHost } from '../../../src/http/auth/guard.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';
 

@@ -1,8 +1,8 @@
 /** Goal: the parts of the Python client join into one file, or are refused if that would break them. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { readPythonClient } from '../../../src/io/http/client/client-route.ts';
-import { joinPython } from '../../../src/io/http/client/join-python.ts';
+import { readPythonClient } from '../../../src/http/client/client-route.ts';
+import { joinPython } from '../../../src/http/client/join-python.ts';
 
 function join(b: string): string {
   const parts = {

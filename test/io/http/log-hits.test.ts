@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { truncationMarker } from '../../../src/core/lib/truncation-marker.ts';
-import { LOG_HITS_MAX } from '../../../src/io/http/limits.ts';
-import { findInLog } from '../../../src/io/http/routes/log-search.ts';
+import { LOG_HITS_MAX } from '../../../src/http/limits.ts';
+import { findInLog } from '../../../src/http/routes/log-search.ts';
 import type { LogEvent } from '../../../src/runtime/api.ts';
 
 /** Yields `text` as log events of `piece` bytes each. */

@@ -7,15 +7,15 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import test, { type TestContext } from 'node:test';
 import { SkeinError } from '../../../src/errors.ts';
-import { SSE_STREAMS_MAX } from '../../../src/io/http/limits.ts';
-import { listenHttp } from '../../../src/io/http/server/listen.ts';
+import { SSE_STREAMS_MAX } from '../../../src/http/limits.ts';
+import { listenHttp } from '../../../src/http/server/listen.ts';
 import {
   logHitsSchema,
   type LogEventJson,
   logEventSchema,
   runProgressSchema,
-} from '../../../src/io/http/views/events.ts';
-import { problemSchema } from '../../../src/io/http/views/common.ts';
+} from '../../../src/http/views/events.ts';
+import { problemSchema } from '../../../src/http/views/common.ts';
 import type { LogEvent, LogOptions } from '../../../src/runtime/api.ts';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';

@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import fastify from 'fastify';
-import { webUiRoutes } from '../../../src/io/http/server/web-files.ts';
+import { webUiRoutes } from '../../../src/http/server/web-files.ts';
 import { folderWith } from '../../pipeline/helpers.ts';
 
 test('who asks while the package is being updated gets the new page a moment later', async (t) => {

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test, { after } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { pipelineCheckSchema } from '../../../src/io/http/views/pipelines.ts';
-import { moduleSchema, runTableSchema } from '../../../src/io/http/views/runs.ts';
-import { Sessions } from '../../../src/io/http/auth/sessions.ts';
-import type { LoginLinkJson } from '../../../src/io/http/routes/session.ts';
+import { pipelineCheckSchema } from '../../../src/http/views/pipelines.ts';
+import { moduleSchema, runTableSchema } from '../../../src/http/views/runs.ts';
+import { Sessions } from '../../../src/http/auth/sessions.ts';
+import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';
 

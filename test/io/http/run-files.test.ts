@@ -1,7 +1,7 @@
 /** Tests the paths in a run's zip archive, including those for unsafe names. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { blobStoredSchema } from '../../../src/io/http/views/blobs.ts';
+import { blobStoredSchema } from '../../../src/http/views/blobs.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from './support.ts';

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import test, { type TestContext } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { isSkeinError } from '../../../src/errors.ts';
-import { SubmissionBodies } from '../../../src/io/http/server/submission-bodies.ts';
+import { SubmissionBodies } from '../../../src/http/server/submission-bodies.ts';
 import { SUBMISSION_WAIT_MS_MAX, UPLOAD_CHECK_MS } from '../../../src/io/submissions/limits.ts';
 
 const MIB = 1024 * 1024;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { chain } from '../../../sim/scenarios/apart.ts';
-import { FailedLogins } from '../../../src/io/http/auth/failed-logins.ts';
-import { LOGIN_ADDRESSES_MAX } from '../../../src/io/http/limits.ts';
-import type { AuditJson } from '../../../src/io/http/routes/access.ts';
+import { FailedLogins } from '../../../src/http/auth/failed-logins.ts';
+import { LOGIN_ADDRESSES_MAX } from '../../../src/http/limits.ts';
+import type { AuditJson } from '../../../src/http/routes/access.ts';
 import { digestOf, newClusterToken } from '../../../src/io/key/cluster-token.ts';
 import { loadHttpToken } from '../../../src/io/key/http-token.ts';
 import {

@@ -1,7 +1,7 @@
 /** Tests that a module's command is shown as it was written in the pipeline. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { writtenCommand } from '../../../src/io/http/views/written-command.ts';
+import { writtenCommand } from '../../../src/http/views/written-command.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { load } from '../../pipeline/helpers.ts';
 

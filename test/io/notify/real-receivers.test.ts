@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import tls from 'node:tls';
-import { issueSelfSigned } from '../../../src/io/http/tls/self-signed.ts';
+import { issueSelfSigned } from '../../../src/http/tls/self-signed.ts';
 import { missing, startMailpit, startNtfy } from '../../support/receivers.ts';
 import { DELIVERED, errorOf, failure, filledWith, marked, send } from './support.ts';
 

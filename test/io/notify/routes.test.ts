@@ -1,7 +1,7 @@
 /** The routes of receivers, against a simulated cluster. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ReceiverListJson } from '../../../src/io/http/automation/receivers.ts';
+import type { ReceiverListJson } from '../../../src/http/automation/receivers.ts';
 import { accessCluster, OWNER } from '../http/access-cluster.ts';
 
 test('receivers are validated, replaced and removed, and no reply has their address [full]', async () => {

@@ -15,7 +15,7 @@ import { text } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
 import { Client } from '../../../src/cli/client/client.ts';
 import { knockWebSocket } from '../../../src/io/diagnosis/knock-websocket.ts';
-import { issueSelfSigned } from '../../../src/io/http/tls/self-signed.ts';
+import { issueSelfSigned } from '../../../src/http/tls/self-signed.ts';
 import { webSocketAcceptor } from '../../../src/io/libp2p/websocket/sockets.ts';
 import { Collector } from '../../../src/io/tracing/collector.ts';
 import { withCheckout } from '../../../src/pipeline/git/remote-checkout.ts';

@@ -6,10 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { OfferedNode } from '../../../src/core/plan/explain/unplaceable.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import {
-  pipelineCheckSchema,
-  type PipelineCheckJson,
-} from '../../../src/io/http/views/pipelines.ts';
+import { pipelineCheckSchema, type PipelineCheckJson } from '../../../src/http/views/pipelines.ts';
 import { checkPipelineText } from '../../../src/io/submissions/check.ts';
 import { SubmissionThreads } from '../../../src/io/submissions/threads.ts';
 import type { BlobPlace } from '../../../src/pipeline/files/param-files.ts';

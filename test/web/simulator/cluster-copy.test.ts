@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/story-link.ts';
 import { Session } from '../../../sim/browser/session.ts';
-import type { NodeListJson } from '../../../src/io/http/views/cluster.ts';
+import type { NodeListJson } from '../../../src/http/views/cluster.ts';
 import { copyCluster } from '../../../src/web/simulator/cluster-copy.ts';
 import { packWorkloads, unpackWorkloads } from '../../../src/web/simulator/packed-workloads.ts';
 import { submittedAt, tableOf, type TestModule } from '../support/run.ts';

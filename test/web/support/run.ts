@@ -1,5 +1,5 @@
 /** Builds runs for web UI tests from short descriptions. */
-import type { RunTableJson } from '../../../src/io/http/views/runs.ts';
+import type { RunTableJson } from '../../../src/http/views/runs.ts';
 import { RunModel, type Phase } from '../../../src/web/run/run-model.ts';
 
 export const submittedAt = Date.parse('2026-03-01T12:00:00.000Z');

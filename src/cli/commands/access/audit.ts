@@ -1,6 +1,6 @@
 /** `skein audit`: lists who changed what. */
 import { AUDIT_ENTRIES_MAX } from '../../../core/cell/spec/limits.ts';
-import type { AuditJson } from '../../../io/http/routes/access.ts';
+import type { AuditJson } from '../../../http/routes/access.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import {
   action,

@@ -5,7 +5,7 @@ import type {
   TokenCreatedJson,
   TokenListJson,
   TokenRevokedJson,
-} from '../../../io/http/routes/access.ts';
+} from '../../../http/routes/access.ts';
 import { digestOf, newClusterToken, roles, type Role } from '../../../io/key/cluster-token.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';

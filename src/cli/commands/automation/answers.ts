@@ -1,7 +1,7 @@
 /** `skein runs approve|reject|signal`. */
 import type { Command } from 'commander';
 import { SkeinError } from '../../../errors.ts';
-import type { AnswerJson } from '../../../io/http/automation/answers.ts';
+import type { AnswerJson } from '../../../http/automation/answers.ts';
 import { sendWrite, withWrite, type WriteFlags } from '../../client/write.ts';
 import { action, clientFor, type CommandContext } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';

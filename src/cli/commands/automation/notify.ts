@@ -7,7 +7,7 @@ import type {
   ReceiverListJson,
   ReceiverRemovedJson,
   ReceiverTestedJson,
-} from '../../../io/http/automation/receivers.ts';
+} from '../../../http/automation/receivers.ts';
 import {
   eventNames,
   notifyFormats,

@@ -1,7 +1,7 @@
 /** `skein secret set|list|rm`: manages the secrets of the cluster. */
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import type { SecretChangedJson, SecretListJson } from '../../../io/http/automation/secrets.ts';
+import type { SecretChangedJson, SecretListJson } from '../../../http/automation/secrets.ts';
 import { checkSecretName, checkSecretValue } from '../../../io/key/secret-checks.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';

@@ -3,13 +3,10 @@ import { join } from 'node:path';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import { Uploads } from '../../../io/blobs/uploads.ts';
-import type { TriggerJson, TriggerListJson } from '../../../io/http/automation/trigger-views.ts';
-import type {
-  TriggerPipelineJson,
-  TriggerRemovedJson,
-} from '../../../io/http/automation/triggers.ts';
-import type { RunListJson } from '../../../io/http/views/run-lists.ts';
-import type { AcceptedJson } from '../../../io/http/views/runs.ts';
+import type { TriggerJson, TriggerListJson } from '../../../http/automation/trigger-views.ts';
+import type { TriggerPipelineJson, TriggerRemovedJson } from '../../../http/automation/triggers.ts';
+import type { RunListJson } from '../../../http/views/run-lists.ts';
+import type { AcceptedJson } from '../../../http/views/runs.ts';
 import { cacheRoot } from '../../../io/paths.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import type { Client } from '../../client/client.ts';

@@ -4,8 +4,8 @@ import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
-} from '../../../io/http/automation/trigger-views.ts';
-import type { RunListJson } from '../../../io/http/views/run-lists.ts';
+} from '../../../http/automation/trigger-views.ts';
+import type { RunListJson } from '../../../http/views/run-lists.ts';
 import { formatDuration } from '../../../pipeline/text/units.ts';
 import { localTime, oneLine, shortLine } from '../../output/format.ts';
 import { table, type Column } from '../../output/table.ts';

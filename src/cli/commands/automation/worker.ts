@@ -4,7 +4,7 @@ import type {
   WorkerJson,
   WorkerListJson,
   WorkerRemovedJson,
-} from '../../../io/http/workers/schemas.ts';
+} from '../../../http/workers/schemas.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';

@@ -1,7 +1,7 @@
 /** Chooses the nodes whose links `skein bench` measures, and measures one link at a time. */
 import { median } from '../../../core/lib/median.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import type { NodeJson } from '../../../io/http/views/cluster.ts';
+import type { NodeJson } from '../../../http/views/cluster.ts';
 import type { LinkFigures, LinkResult } from '../../../io/libp2p/bench/messages.ts';
 import { rounded, type BenchSession } from './session.ts';
 

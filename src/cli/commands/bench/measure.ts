@@ -2,7 +2,7 @@
 import { open, type FileHandle } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { SkeinError } from '../../../errors.ts';
-import type { NodeListJson, StatusJson } from '../../../io/http/views/cluster.ts';
+import type { NodeListJson, StatusJson } from '../../../http/views/cluster.ts';
 import * as limits from '../../../io/libp2p/bench/limits.ts';
 import { invalid, parseBytes } from '../../../options/values.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { median } from '../../../core/lib/median.ts';
-import type { NodeJson, StatusJson } from '../../../io/http/views/cluster.ts';
-import type { AcceptedJson, ModuleExecutionsJson, RunJson } from '../../../io/http/views/runs.ts';
+import type { NodeJson, StatusJson } from '../../../http/views/cluster.ts';
+import type { AcceptedJson, ModuleExecutionsJson, RunJson } from '../../../http/views/runs.ts';
 import { timeOf } from '../../output/format.ts';
 import { cleanUp, rounded, type BenchSession } from './session.ts';
 

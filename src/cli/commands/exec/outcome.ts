@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../../http/views/runs.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
 import { waitForBlobQuietly } from '../../download/download.ts';
 import { exitCodes } from '../../exit-codes.ts';

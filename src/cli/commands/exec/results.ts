@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { cp, lstat, realpath, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../../http/views/runs.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
 import type { DownloadFile } from '../../../io/results/result-tree.ts';
 import { checkUnchanged, type FoundFile } from '../../../pipeline/files/find-files.ts';

@@ -1,7 +1,7 @@
 /** Follows the run of `skein exec` and shows its output. It prints nothing else while all is well. */
 import { SkeinError } from '../../../errors.ts';
-import type { RunEventJson } from '../../../io/http/views/events.ts';
-import type { RunJson } from '../../../io/http/views/runs.ts';
+import type { RunEventJson } from '../../../http/views/events.ts';
+import type { RunJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
 import { OutageWatch } from '../../client/outage-watch.ts';
 import { LogFollower, LogReader, namedLines, type Print } from '../../client/run-logs.ts';

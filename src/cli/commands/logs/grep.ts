@@ -4,9 +4,9 @@
  */
 import { SUMMARY_TAILS_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { isSkeinError } from '../../../errors.ts';
-import { PAGE_LIMIT_MAX } from '../../../io/http/limits.ts';
-import type { RunListJson } from '../../../io/http/views/run-lists.ts';
-import type { RunJson, RunSummaryJson } from '../../../io/http/views/runs.ts';
+import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
+import type { RunListJson } from '../../../http/views/run-lists.ts';
+import type { RunJson, RunSummaryJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
 import { LogReader, modulesWithLogs } from '../../client/run-logs.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';

@@ -7,7 +7,7 @@ import {
   type StaleResults,
   type Verdict,
 } from '../../../pipeline/compile/resume-plan.ts';
-import type { DryRunModuleJson } from '../../../io/http/views/dry-run.ts';
+import type { DryRunModuleJson } from '../../../http/views/dry-run.ts';
 import { subjectOf } from '../../../core/cell/cache/parts.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */

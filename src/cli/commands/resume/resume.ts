@@ -5,7 +5,7 @@ import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spe
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import type { RunJson } from '../../../io/http/views/runs.ts';
+import type { RunJson } from '../../../http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
 import { FilesMissing, FilesProblem, findFiles } from '../../../pipeline/files/find-files.ts';
@@ -26,7 +26,7 @@ import {
 import { checkEffects, checkpointLines, reportLines } from './report.ts';
 import { staleResultsOf } from './stale.ts';
 import { withCacheOverrides } from '../../../pipeline/compile/cache-overrides.ts';
-import type { DryRunJson } from '../../../io/http/views/dry-run.ts';
+import type { DryRunJson } from '../../../http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
 import { getAvailable, reportUnavailable } from '../../client/available.ts';

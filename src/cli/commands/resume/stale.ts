@@ -1,7 +1,7 @@
 /** Finds the results in a run that were made with older source files or parameter values. */
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../../errors.ts';
-import type { RunJson } from '../../../io/http/views/runs.ts';
+import type { RunJson } from '../../../http/views/runs.ts';
 import { staleResults, type StaleResults } from '../../../pipeline/compile/resume-plan.ts';
 import type { Client } from '../../client/client.ts';
 import { line, type CliIo } from '../../io.ts';

@@ -1,9 +1,9 @@
 /** `skein runs list`, and its shortcut `ps`. */
 import { Option, type Command } from 'commander';
 import { finishedCount } from '../../../core/lib/module-counts.ts';
-import { PAGE_LIMIT_MAX } from '../../../io/http/limits.ts';
-import type { RunSummaryJson } from '../../../io/http/views/runs.ts';
-import type { RunListJson } from '../../../io/http/views/run-lists.ts';
+import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
+import type { RunSummaryJson } from '../../../http/views/runs.ts';
+import type { RunListJson } from '../../../http/views/run-lists.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { age, clock, localTime, shortLine, oneLine, timeOf } from '../../output/format.ts';

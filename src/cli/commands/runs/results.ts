@@ -1,7 +1,7 @@
 /** `skein runs results`: the values of a sweep as a table. */
 import { Option } from 'commander';
 import { SkeinError } from '../../../errors.ts';
-import type { RunResultsJson } from '../../../io/http/views/results.ts';
+import type { RunResultsJson } from '../../../http/views/results.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type CommandContext } from '../../command.ts';
 import { listedName } from '../../client/module-name.ts';

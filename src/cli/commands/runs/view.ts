@@ -2,9 +2,9 @@
 import { paramText } from '../../../core/cell/spec/param-text.ts';
 import { declaredParams } from '../../../core/cell/spec/source.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { RunExplanationJson } from '../../../io/http/views/queue.ts';
-import type { ModuleJson, RunJson } from '../../../io/http/views/runs.ts';
-import type { RunPipelineJson } from '../../../io/http/views/specs.ts';
+import type { RunExplanationJson } from '../../../http/views/queue.ts';
+import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
+import type { RunPipelineJson } from '../../../http/views/specs.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { localTime, shortLine, oneLine, painter } from '../../output/format.ts';

@@ -14,7 +14,7 @@ import { runningNodeKey } from '../../client/node-key.ts';
 import { action, collect, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import type { StatusJson } from '../../../io/http/views/cluster.ts';
+import type { StatusJson } from '../../../http/views/cluster.ts';
 import { decodeInvitation, INVITATION_LENGTH_MAX, type Invitation } from './invitation.ts';
 
 interface JoinFlags {

@@ -1,8 +1,8 @@
 /** Lists the artifacts of some modules, and previews the selected file. */
 import { useSignal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
-import type { BlobFilesJson } from '../../../io/http/views/blobs.ts';
-import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import type { BlobFilesJson } from '../../../http/views/blobs.ts';
+import type { ModuleJson } from '../../../http/views/runs.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { query, setQuery } from '../../route.ts';
 import { amount, bytes, grouped } from '../../ui/format.ts';

@@ -1,6 +1,6 @@
 /** The Artifacts tab of a run: the artifacts of all its modules. */
 import { useRef } from 'preact/hooks';
-import type { RunArtifactsJson } from '../../../io/http/views/artifacts.ts';
+import type { RunArtifactsJson } from '../../../http/views/artifacts.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { query, setQuery } from '../../route.ts';
 import { amount, bytes, grouped } from '../../ui/format.ts';

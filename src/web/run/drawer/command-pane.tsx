@@ -1,5 +1,5 @@
 /** Shows a module's command as it was written, its services, environment variables and limits. */
-import type { ModuleDefinitionJson } from '../../../io/http/views/specs.ts';
+import type { ModuleDefinitionJson } from '../../../http/views/specs.ts';
 import { duration } from '../../ui/format.ts';
 import { Values } from './values.tsx';
 

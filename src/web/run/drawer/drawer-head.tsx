@@ -1,6 +1,6 @@
 /** The header of the module drawer: the module's name, its result and its key figures. */
 import type { ComponentChildren } from 'preact';
-import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { setQuery } from '../../route.ts';
 import { Button } from '../../ui/button.tsx';

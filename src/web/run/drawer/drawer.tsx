@@ -1,7 +1,7 @@
 /** The module drawer: a module's logs, artifacts, outputs, command and node. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { ModuleJson, RunSummaryJson } from '../../../io/http/views/runs.ts';
-import type { ModuleDefinitionJson } from '../../../io/http/views/specs.ts';
+import type { ModuleJson, RunSummaryJson } from '../../../http/views/runs.ts';
+import type { ModuleDefinitionJson } from '../../../http/views/specs.ts';
 import { paths } from '../../api/api.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { write } from '../../api/writes.tsx';

@@ -1,6 +1,6 @@
 /** Shows where a module ran: each execution, its memory use, and which nodes hold its artifacts. */
 import { memoryAdvice, memoryCell } from '../../../core/lib/memory-text.ts';
-import type { ModuleExecutionsJson, ModuleJson } from '../../../io/http/views/runs.ts';
+import type { ModuleExecutionsJson, ModuleJson } from '../../../http/views/runs.ts';
 import { paths } from '../../api/api.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { clock, duration } from '../../ui/format.ts';

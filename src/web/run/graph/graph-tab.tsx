@@ -1,5 +1,5 @@
 /** The Graph tab of a run: what needs an answer, the graph, the failures and the queue. */
-import type { RunTableJson } from '../../../io/http/views/runs.ts';
+import type { RunTableJson } from '../../../http/views/runs.ts';
 import { InlineCodeText } from '../../ui/components.tsx';
 import { Icon, statuses, StatusIcon } from '../../ui/icon.tsx';
 import { amount } from '../../ui/format.ts';

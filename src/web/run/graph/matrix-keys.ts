@@ -1,7 +1,7 @@
 /** Loads the keys of a run's matrices, which the run's table does not include. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { RunResultsJson } from '../../../io/http/views/results.ts';
+import type { RunResultsJson } from '../../../http/views/results.ts';
 import { apiFetch } from '../../api/api.ts';
 import type { RunModel } from '../run-model.ts';
 

@@ -1,6 +1,6 @@
 /** Shows the open waits of a run, and lets the user approve or reject. */
 import { useSignal } from '@preact/signals';
-import type { RunSummaryJson } from '../../../io/http/views/runs.ts';
+import type { RunSummaryJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { can } from '../../api/viewer.ts';
 import { write } from '../../api/writes.tsx';

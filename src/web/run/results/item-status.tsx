@@ -1,5 +1,5 @@
 /** The live state of a sweep's items. It is newer than the fetched results. */
-import type { RunProgressJson } from '../../../io/http/views/events.ts';
+import type { RunProgressJson } from '../../../http/views/events.ts';
 import { StatusIcon } from '../../ui/icon.tsx';
 import type { Phase, RunModel } from '../run-model.ts';
 import type { Row } from './sweep.ts';

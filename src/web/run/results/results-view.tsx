@@ -1,6 +1,6 @@
 /** The Results tab of a sweep: a table, a plot and a matrix that share one selection. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { RunResultsJson } from '../../../io/http/views/results.ts';
+import type { RunResultsJson } from '../../../http/views/results.ts';
 import { get } from '../../api/api.ts';
 import { query, setQuery } from '../../route.ts';
 import { Empty } from '../../ui/layout.tsx';

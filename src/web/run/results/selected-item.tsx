@@ -1,5 +1,5 @@
 /** The card of the selected item, which opens it and downloads its artifacts. */
-import type { ModuleJson } from '../../../io/http/views/runs.ts';
+import type { ModuleJson } from '../../../http/views/runs.ts';
 import { paths } from '../../api/api.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { setQuery } from '../../route.ts';

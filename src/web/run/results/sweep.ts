@@ -7,7 +7,7 @@ import {
   type ResultColumn,
   type ResultRow,
 } from '../../../cli/output/result-table.ts';
-import type { RunResultsJson } from '../../../io/http/views/results.ts';
+import type { RunResultsJson } from '../../../http/views/results.ts';
 
 export type Row = ResultRow;
 export type Column = ResultColumn;

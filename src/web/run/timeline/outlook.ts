@@ -1,5 +1,5 @@
 /** What the timeline shows besides executions: outages, and the forecast. */
-import type { RunProgressJson } from '../../../io/http/views/events.ts';
+import type { RunProgressJson } from '../../../http/views/events.ts';
 import { stateOf, type RunModel } from '../run-model.ts';
 import type { Lane } from './lanes.ts';
 import type { Outage } from './outages.ts';

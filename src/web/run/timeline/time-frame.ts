@@ -1,5 +1,5 @@
 /** Paints the frame of the timeline: the time axis, the row labels and the current time. */
-import type { NodeListJson } from '../../../io/http/views/cluster.ts';
+import type { NodeListJson } from '../../../http/views/cluster.ts';
 import type { Canvas, Pen } from '../../ui/canvas.ts';
 import { AXIS_PX, GAP_PX, type Bars } from './bars.ts';
 import { FORECAST_LANE, type Outlook } from './outlook.ts';

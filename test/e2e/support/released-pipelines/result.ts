@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { isUtf8 } from 'node:buffer';
-import type { ModuleJson } from '../../../../src/io/http/views/runs.ts';
+import type { ModuleJson } from '../../../../src/http/views/runs.ts';
 
 export const NODE_URL = 'http://127.0.0.1:8080';
 export const TOKEN = 'the-token-of-the-node-in-the-sandbox';

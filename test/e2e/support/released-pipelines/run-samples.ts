@@ -9,7 +9,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import type { AcceptedJson, RunJson } from '../../../../src/io/http/views/runs.ts';
+import type { AcceptedJson, RunJson } from '../../../../src/http/views/runs.ts';
 import { until } from '../until.ts';
 import { getJson, NODE_URL, readResult, request, TOKEN, type Result } from './result.ts';
 import type { Sample } from './samples.ts';

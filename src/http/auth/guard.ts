@@ -1,0 +1,142 @@
+/**
+ * Authorises API requests. Any client that can open the Unix socket is allowed. Over TCP, Host must
+ * be one of the node's names or an IP address, and Origin, if sent, must match Host; this blocks
+ * DNS rebinding and cross-site requests. The caller (`authenticator.ts`) must then have the role
+ * that the route declares.
+ */
+import { isIP } from 'node:net';
+import type { FastifyRequest } from 'fastify';
+import { SkeinError } from '../../errors.ts';
+import { assert } from '../../core/lib/assert.ts';
+import { mayCall, type Caller } from './roles.ts';
+
+export interface GuardInit {
+  /** Returns who sent a request, or undefined if it has no credentials. */
+  readonly authenticate: (request: FastifyRequest) => Promise<Caller | undefined>;
+  /** Additional host names to accept. IP addresses and localhost are always accepted. */
+  readonly allowedHosts: readonly string[];
+  /** Returns whether the request came over the Unix socket. */
+  readonly isLocalSocket: (request: FastifyRequest) => boolean;
+}
+
+const callers = new WeakMap<FastifyRequest, Caller>();
+
+/** Returns who sent a request. The route must require a role. */
+export function callerOf(request: FastifyRequest): Caller {
+  const caller = callers.get(request);
+  assert(caller !== undefined, 'only a route that requires a role has a caller');
+  return caller;
+}
+
+/**
+ * Checks a request before its body is read.
+ * @returns The caller, or undefined if the route is open to anyone.
+ * @throws SkeinError UNAUTHORISED, or LIMIT_EXCEEDED after many failed logins
+ */
+export async function guard(request: FastifyRequest, init: GuardInit): Promise<Caller | undefined> {
+  const { isOpen, operationOf } = request.routeOptions.config;
+  const { role, isSigned } = operationOf?.(request)?.operation ?? {};
+  if (!init.isLocalSocket(request) && isSigned !== true) checkHostAndOrigin(request, init);
+  if (isOpen === true || role === 'anyone') return undefined;
+  const caller = await init.authenticate(request);
+  // This response is unauthenticated, so it must not contain a local path.
+  if (caller === undefined)
+    throw new SkeinError('UNAUTHORISED', 'A bearer token is required: Authorization: Bearer …', {
+      status: 401,
+      hint: 'Ask the owner of the node for a token from `skein token create`, or for the one in the file http.token beside the cluster key. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
+    });
+  // A request without a role matches no operation, and is answered with 404 or 405.
+  if (role !== undefined && !mayCall(caller.role, role))
+    throw new SkeinError(
+      'UNAUTHORISED',
+      `This request requires the role ${role}, but the token ${caller.name} has the role ${caller.role}`,
+      { hint: `Ask an administrator to run \`skein token create NAME --role ${role}\`.` },
+    );
+  callers.set(request, caller);
+  return caller;
+}
+
+/** Returns whether the client may read the cluster's state. Open routes show more to such a client. */
+export async function isAdmitted(request: FastifyRequest, init: GuardInit): Promise<boolean> {
+  try {
+    const caller = await init.authenticate(request);
+    return caller !== undefined && mayCall(caller.role, 'viewer');
+  } catch (error) {
+    if (error instanceof SkeinError) return false;
+    throw error;
+  }
+}
+
+function checkHostAndOrigin(request: FastifyRequest, init: GuardInit): void {
+  const { host = '', origin } = request.headers;
+  const name = hostName(host);
+  // Browsers always send Host. HTTP/1.0 health probes may omit it.
+  if (
+    host !== '' &&
+    (name === undefined ||
+      !(isAllowedHost(name, init.allowedHosts) || isLanName(name, init.allowedHosts)))
+  ) {
+    throw new SkeinError(
+      'UNAUTHORISED',
+      `The Host header ${quoted(host)} is not a name of this node`,
+      {
+        hint: 'Use the address of the node (http://127.0.0.1:8080), its --name or host name, or start it with --http-allow-host NAME.',
+        unknownHost: name,
+      },
+    );
+  }
+  // A page that was loaded over plain HTTP from the same port may have been altered in transit.
+  const isDowngraded = request.protocol === 'https' && origin?.startsWith('https:') === false;
+  if (isDowngraded || (origin !== undefined && originHost(origin) !== host.toLowerCase()))
+    throw new SkeinError(
+      'UNAUTHORISED',
+      `Cross-origin requests from ${quoted(origin)} are not allowed`,
+    );
+}
+
+/**
+ * Returns the lower-case host name of a Host header without the port, or undefined if it is
+ * malformed.
+ */
+export function hostName(host: string | undefined): string | undefined {
+  const match = /^(?:\[([0-9A-Fa-f:.]{2,45})\]|([A-Za-z0-9._-]{1,253}))(?::\d{1,5})?$/.exec(
+    host ?? '',
+  );
+  return (match?.[1] ?? match?.[2])?.toLowerCase();
+}
+
+/** IP addresses are always allowed, because DNS rebinding works only with names. */
+export function isAllowedHost(name: string, allowed: readonly string[]): boolean {
+  return (
+    isIP(name) !== 0 ||
+    name === 'localhost' ||
+    name.endsWith('.localhost') ||
+    allowed.some((own) => own.toLowerCase() === name)
+  );
+}
+
+/**
+ * Whether a name is acceptable only as one of the node's names in a local domain, such as
+ * `server.local`. Nobody can register these domains, but any device on the network can answer for
+ * them. A request to such a name must therefore have credentials, even if it comes from this host.
+ */
+export function isLanName(name: string, allowed: readonly string[]): boolean {
+  const host = /^([^.]+)\.(?:local|lan|home|home\.arpa|internal|localdomain)$/.exec(name)?.[1];
+  return (
+    !isAllowedHost(name, allowed) &&
+    allowed.some((own) => isIP(own) === 0 && own.toLowerCase().split('.')[0] === host)
+  );
+}
+
+function originHost(origin: string): string | undefined {
+  try {
+    const url = new URL(origin);
+    return url.protocol === 'http:' || url.protocol === 'https:' ? url.host : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text.slice(0, 100));
+}

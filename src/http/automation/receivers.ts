@@ -1,0 +1,184 @@
+/** Routes to add, list, test and remove the cluster's receivers of notifications. */
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { SkeinError } from '../../errors.ts';
+import { ADDRESS_FORMS, parseAddress } from '../../pipeline/text/notify-address.ts';
+import {
+  eventNames,
+  notifyFormats,
+  type EventName,
+} from '../../records/automation/notifications.ts';
+import { NAME_LENGTH_MAX } from '../../records/limits.ts';
+import type { NodeApi, NotificationsApi, ReceiverView } from '../../runtime/api.ts';
+import { callerOf } from '../auth/guard.ts';
+import { checked } from '../server/problem.ts';
+import { route, verbs } from '../server/route.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
+import { count, time, timeText, warningShape } from '../views/common.ts';
+
+const DEFAULT_EVENTS: readonly EventName[] = eventNames.filter((name) => name !== 'success');
+
+const nameSchema = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9][\w.-]{0,62}$/,
+    'must be 1 to 63 letters, digits, dots, dashes or underscores, and start with a letter or digit',
+  );
+const pipelineSchema = z.string().min(1).max(NAME_LENGTH_MAX);
+
+const addBodySchema = z
+  .strictObject({
+    name: nameSchema,
+    url: z.string().meta({ description: 'The address. It is stored encrypted and never returned' }),
+    format: z
+      .enum(notifyFormats)
+      .exactOptional()
+      .meta({ description: 'Default: the format that the address selects, or `json`' }),
+    on: z
+      .array(z.enum(eventNames))
+      .min(1)
+      .exactOptional()
+      .meta({ description: 'Default: every event except `success`' }),
+    pipeline: pipelineSchema
+      .exactOptional()
+      .meta({ description: 'Restricts the events of runs to this pipeline' }),
+  })
+  .meta({ examples: [{ name: 'ops', url: 'ntfy+https://ntfy.example.com/ops' }] });
+
+const receiverShape = {
+  name: z.string(),
+  id: z.string().meta({ description: 'Distinguishes receivers that share a name after a merge' }),
+  address: z.string().meta({ description: 'Only the scheme and the host' }),
+  format: z.enum(notifyFormats),
+  on: z.array(z.enum(eventNames)),
+  pipeline: z.string().nullable(),
+  createdAt: time,
+  createdBy: z.string(),
+  pending: count.meta({ description: 'Notifications that have not been delivered yet' }),
+  problem: z
+    .strictObject({ state: z.enum(['retrying', 'failed']), error: z.string(), since: time })
+    .nullable()
+    .meta({ description: 'Null unless the latest delivery failed' }),
+};
+
+const listSchema = z
+  .strictObject({ count, receivers: z.array(z.strictObject(receiverShape)) })
+  .meta({ id: 'ReceiverList' });
+export type ReceiverListJson = z.infer<typeof listSchema>;
+
+const addedSchema = z
+  .strictObject({ ...receiverShape, ...warningShape })
+  .meta({ id: 'ReceiverAdded' });
+export type ReceiverAddedJson = z.infer<typeof addedSchema>;
+
+const testedSchema = z
+  .strictObject({ name: z.string(), delivered: z.boolean(), error: z.string().nullable() })
+  .meta({ id: 'ReceiverTested' });
+export type ReceiverTestedJson = z.infer<typeof testedSchema>;
+
+const removedSchema = z
+  .strictObject({ name: z.string(), ...warningShape })
+  .meta({ id: 'ReceiverRemoved' });
+export type ReceiverRemovedJson = z.infer<typeof removedSchema>;
+
+export function receiverRoutes(app: FastifyInstance, api: NodeApi): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/receivers',
+    { summary: 'List the receivers of notifications', role: 'viewer', answer: listSchema },
+    async (): Promise<ReceiverListJson> => {
+      const receivers = (await notificationsOf(api).list()).map(presentReceiver);
+      return { count: receivers.length, receivers };
+    },
+  );
+  route(
+    app,
+    'POST',
+    '/api/v1/receivers',
+    {
+      summary: 'Add a receiver of notifications, or replace the one with this name',
+      role: 'admin',
+      action: 'receivers.add',
+      headers: keyHeader,
+      body: addBodySchema,
+      isBodySecret: true,
+      answer: addedSchema,
+    },
+    async ({ body, headers, request }): Promise<ReceiverAddedJson> => {
+      const address = parseAddress(body.url, body.format);
+      if ('fault' in address)
+        throw new SkeinError(
+          'REQUEST_INVALID',
+          `The address ${address.fault}. Use ${ADDRESS_FORMS}`,
+        );
+      const on = eventNames.filter((name) => (body.on ?? DEFAULT_EVENTS).includes(name));
+      const receiver = { ...body, format: address.format, on, by: callerOf(request).name };
+      const added = await notificationsOf(api).add(receiver, writeOf(headers, request));
+      return withWarning(api, presentReceiver(added));
+    },
+  );
+  testRoute(app, api);
+  route(
+    app,
+    'DELETE',
+    '/api/v1/receivers/:receiver',
+    {
+      summary: 'Remove a receiver and its undelivered notifications',
+      role: 'admin',
+      description:
+        "Given the name of a pipeline, it dismisses the failed deliveries to that pipeline's own receivers.",
+      headers: keyHeader,
+      answer: removedSchema,
+    },
+    async ({ params, headers, request }): Promise<ReceiverRemovedJson> => {
+      const name = checked(pipelineSchema, params.receiver, 'The receiver name');
+      await notificationsOf(api).remove(name, writeOf(headers, request));
+      return withWarning(api, { name });
+    },
+  );
+}
+
+function testRoute(app: FastifyInstance, api: NodeApi): void {
+  verbs(app, '/api/v1/receivers/:receiver')(
+    'test',
+    {
+      summary: 'Send a test notification from this node',
+      role: 'admin',
+      description: 'It makes one attempt. The status is 200 even if `delivered` is false.',
+      answer: testedSchema,
+    },
+    async ({ params }): Promise<ReceiverTestedJson> => {
+      const name = checked(nameSchema, params.receiver, 'The receiver name');
+      const result = await notificationsOf(api).test(name);
+      return result.type === 'delivered'
+        ? { name, delivered: true, error: null }
+        : { name, delivered: false, error: result.error };
+    },
+  );
+}
+
+function notificationsOf({ notifications }: NodeApi): NotificationsApi {
+  if (notifications !== undefined) return notifications;
+  throw new SkeinError('REQUEST_INVALID', 'This server sends no notifications', { status: 404 });
+}
+
+function presentReceiver(view: ReceiverView): ReceiverListJson['receivers'][number] {
+  const { name, id, address, format, on, pipeline, by, createdAt, pending, problem } = view;
+  return {
+    name,
+    id,
+    address,
+    format,
+    on: [...on],
+    pipeline: pipeline === '' ? null : pipeline,
+    createdAt: timeText(createdAt),
+    createdBy: by,
+    pending,
+    problem: problem && {
+      state: problem.state,
+      error: problem.error,
+      since: timeText(problem.since),
+    },
+  };
+}

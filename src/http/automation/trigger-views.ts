@@ -1,0 +1,131 @@
+/** The JSON forms of triggers. */
+import * as z from 'zod';
+import { nextTimes } from '../../core/schedule/cron.ts';
+import { registeredParams } from '../../pipeline/compile/origin.ts';
+import { CATCH_UP_DEFAULT_MS } from '../../records/automation/trigger-limits.ts';
+import { skipReasons } from '../../records/automation/trigger.ts';
+import type { TriggerOccasion, TriggerSummary, TriggerView } from '../../runtime/api.ts';
+import { count, time, timeText, values, warningShape } from '../views/common.ts';
+
+/** The number of upcoming times that the view of one trigger shows. */
+const NEXT_TIMES = 5;
+
+const occasionSchema = z
+  .strictObject({
+    kind: z.string().meta({ description: '`schedule`, `webhook`, `files` or `manual`' }),
+    id: z.string().meta({ description: 'Identifies the occasion among those of its kind' }),
+    time,
+    since: time.exactOptional().meta({
+      description: 'Present if the entry stands for all scheduled times from `since` to `time`',
+    }),
+    outcome: z.enum(['fired', ...skipReasons]),
+    runId: z.string().exactOptional().meta({ description: 'The run that it started' }),
+    reason: z.string().exactOptional().meta({ description: 'Why it started no run' }),
+  })
+  .meta({ id: 'TriggerOccasion' });
+export type OccasionJson = z.infer<typeof occasionSchema>;
+
+const summaryShape = {
+  name: z.string(),
+  id: z.string().meta({ description: 'Distinguishes triggers that share a name after a merge' }),
+  version: z.string().meta({ description: 'Changes with every update' }),
+  createdAt: time,
+  updatedBy: z.string(),
+  on: z
+    .looseObject({
+      schedule: z.array(z.strictObject({ cron: z.string(), timezone: z.string() })),
+      overlap: z.string(),
+      catchUpMs: count,
+    })
+    .meta({ description: 'The settings under `on`' }),
+  paused: z.strictObject({ reason: z.string(), by: z.string(), at: time }).nullable(),
+  next: z
+    .array(z.iso.datetime())
+    .meta({ description: 'The next scheduled times; a list of triggers has only the first' }),
+  last: occasionSchema.nullable().meta({ description: 'The latest occasion, fired or skipped' }),
+  liveRuns: z.array(z.string()).meta({ description: 'The IDs of its unfinished runs' }),
+  conflicts: z
+    .array(z.strictObject({ version: z.string(), by: z.string() }))
+    .meta({ description: 'Updates that lost a merge. The next update clears them' }),
+  sameName: z.array(z.string()).meta({ description: 'The IDs of other triggers with this name' }),
+  watch: z
+    .strictObject({
+      watchers: z.array(z.string()).meta({ description: 'The names of the watching nodes' }),
+      seen: count.meta({ description: 'The number of files that the trigger remembers' }),
+      problems: z.array(z.string()).meta({ description: 'What keeps files from starting runs' }),
+    })
+    .exactOptional()
+    .meta({ description: 'The state of `on.files`' }),
+};
+
+export const triggerListSchema = z
+  .strictObject({ count, triggers: z.array(z.strictObject(summaryShape)) })
+  .meta({ id: 'TriggerList' });
+export type TriggerListJson = z.infer<typeof triggerListSchema>;
+export type TriggerSummaryJson = TriggerListJson['triggers'][number];
+
+export const triggerSchema = z
+  .strictObject({
+    ...summaryShape,
+    pipeline: z.string().meta({ description: 'The name of the pipeline and of its runs' }),
+    file: z.string().exactOptional().meta({ description: 'The name of the stored pipeline file' }),
+    params: values.meta({ description: 'The registered parameters' }),
+    given: z
+      .array(z.string())
+      .meta({ description: 'The names in `params` whose values are not from defaults' }),
+    history: z
+      .array(occasionSchema)
+      .meta({ description: 'The latest fired and skipped occasions, newest first' }),
+    ...warningShape,
+  })
+  .meta({ id: 'Trigger' });
+export type TriggerJson = z.infer<typeof triggerSchema>;
+
+export function presentTriggerSummary(
+  { name, id, version, createdAt, by, on, paused, last, watch, ...more }: TriggerSummary,
+  now: number,
+  nextCount = 1,
+): TriggerSummaryJson {
+  const next = paused === null ? nextTimes(on.schedule, now, nextCount) : [];
+  return {
+    name,
+    id,
+    version,
+    createdAt: timeText(createdAt),
+    updatedBy: by,
+    on: { ...on, schedule: [...on.schedule], catchUpMs: on.catchUpMs || CATCH_UP_DEFAULT_MS },
+    paused: paused && { ...paused, at: timeText(paused.at) },
+    next: next.map((at) => timeText(at)!),
+    last: last && presentOccasion(last),
+    liveRuns: [...more.liveRuns],
+    conflicts: [...more.conflicts],
+    sameName: [...more.sameName],
+    ...(watch && {
+      watch: { ...watch, watchers: [...watch.watchers], problems: [...watch.problems] },
+    }),
+  };
+}
+
+export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
+  const params = registeredParams(trigger.spec, trigger.placeholders);
+  return {
+    ...presentTriggerSummary(trigger, now, NEXT_TIMES),
+    pipeline: trigger.spec.name,
+    ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
+    params,
+    given: Object.keys(params).filter((name) => trigger.given?.includes(name) ?? true),
+    history: trigger.history.map(presentOccasion),
+  };
+}
+
+function presentOccasion(occasion: TriggerOccasion): OccasionJson {
+  const { kind, id, time: at, since, outcome, run, message } = occasion;
+  return {
+    kind,
+    id,
+    time: timeText(at),
+    ...(since < at && { since: timeText(since) }),
+    outcome,
+    ...(outcome === 'fired' ? { runId: run } : { reason: message }),
+  };
+}

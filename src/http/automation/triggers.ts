@@ -1,0 +1,299 @@
+/** Routes to register, inspect, pause, start and remove triggers. */
+import { randomUUID } from 'node:crypto';
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { summaryModule } from '../../core/cell/spec/summary-spec.ts';
+import { SkeinError } from '../../errors.ts';
+import { PARAMS_MAX } from '../../pipeline/limits.ts';
+import { TRIGGER_NAME, TRIGGER_NAME_FORM } from '../../pipeline/compile/trigger-name.ts';
+import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../records/automation/secret.ts';
+import { triggerSettings, type TriggerSettings } from '../../records/automation/trigger.ts';
+import { schemaOf } from '../../records/json-schema.ts';
+import { NAME_LENGTH_MAX } from '../../records/limits.ts';
+import type { NodeApi, TriggerView } from '../../runtime/api.ts';
+import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
+import type { Changes } from '../../io/automation/recompile.ts';
+import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
+import { callerOf } from '../auth/guard.ts';
+import { textOfRun } from '../routes/run-origin.ts';
+import { accepted } from '../routes/runs.ts';
+import { route, verbs } from '../server/route.ts';
+import { reasonBodySchema, runSpecSchema } from '../server/schemas.ts';
+import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
+import { json, values, warningShape } from '../views/common.ts';
+import { acceptedSchema } from '../views/runs.ts';
+import {
+  presentTrigger,
+  presentTriggerSummary,
+  triggerListSchema,
+  triggerSchema,
+  type TriggerJson,
+  type TriggerListJson,
+} from './trigger-views.ts';
+import { plainParamsOf } from '../server/json-body.ts';
+
+export interface TriggerRoutesInit {
+  readonly api: NodeApi;
+  readonly blobs: NodeBlobs;
+  /** Reads the secret of a webhook, or the one with the credentials of a remote `source`. */
+  readonly secretOf?: (name: string) => Promise<string>;
+}
+
+const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
+
+const paramNames = z.array(z.string().min(1).max(NAME_LENGTH_MAX)).max(PARAMS_MAX + 1);
+
+const addBodySchema = z
+  .strictObject({
+    name: z.string().regex(TRIGGER_NAME, `must be ${TRIGGER_NAME_FORM}`),
+    id: z
+      .string()
+      .min(1)
+      .max(64)
+      .exactOptional()
+      .meta({ description: 'Updates this trigger, if a merge left several with the same name' }),
+    expectedVersion: z.string().min(1).max(64).nullable().exactOptional().meta({
+      description:
+        'The `version` that this update must replace, or null if the trigger must not exist',
+    }),
+    spec: runSpecSchema,
+    on: (schemaOf(triggerSettings, json) as z.ZodType<TriggerSettings>)
+      .exactOptional()
+      .meta({ description: 'The compiled `on` key. Without it, only `:run` starts the trigger' }),
+    placeholders: paramNames
+      .exactOptional()
+      .meta({ description: 'The parameters in `spec` whose real values each occasion supplies' }),
+    sourceSecret: z
+      .string()
+      .regex(SECRET_NAME)
+      .max(SECRET_NAME_LENGTH_MAX)
+      .exactOptional()
+      .meta({ description: 'The secret of a remote `source`, which must exist' }),
+    given: paramNames.exactOptional().meta({
+      description: 'The parameters in `spec` whose values are not from defaults. By default, all',
+    }),
+  })
+  .refine(({ on = ONLY_BY_HAND, placeholders = [] }) => !(on.schedule[0] && placeholders[0]), {
+    message: 'a trigger with a schedule needs a value for every parameter',
+  })
+  .meta({
+    examples: [
+      {
+        name: 'nightly',
+        spec: {
+          name: 'nightly',
+          params: {},
+          env: {},
+          bundles: {},
+          modules: [{ ...summaryModule('report', []), action: { type: 'run', command: 'df -h' } }],
+        },
+        on: { ...ONLY_BY_HAND, schedule: [{ cron: '0 3 * * *', timezone: 'Europe/Berlin' }] },
+      },
+    ],
+  });
+
+const {
+  name: _name,
+  id: _id,
+  expectedVersion: _expectedVersion,
+  ...compiledShape
+} = addBodySchema.shape;
+export const compiledTriggerSchema = z.strictObject(compiledShape).meta({ id: 'CompiledTrigger' });
+export type CompiledTriggerJson = z.infer<typeof compiledTriggerSchema>;
+
+const runBodySchema = z
+  .strictObject({
+    params: values.exactOptional().meta({ description: 'Replace the registered parameters' }),
+  })
+  .nullish()
+  .meta({ examples: [{ params: { keep: 30 } }] });
+
+const readQuerySchema = z.strictObject({
+  consistency: z.enum(['local', 'strong']).exactOptional().meta({
+    description: 'The default is `strong` if the node has a quorum, and otherwise `local`',
+  }),
+});
+
+const removedSchema = z
+  .strictObject({ name: z.string(), ...warningShape })
+  .meta({ id: 'TriggerRemoved' });
+export type TriggerRemovedJson = z.infer<typeof removedSchema>;
+
+const pipelineSchema = z
+  .strictObject({
+    text: z.string().nullable().meta({ description: 'Null if the file was not stored' }),
+  })
+  .meta({ id: 'TriggerPipeline' });
+export type TriggerPipelineJson = z.infer<typeof pipelineSchema>;
+
+export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): void {
+  const { api } = init;
+  readRoutes(app, init);
+  triggerVerbs(app, init);
+  route(
+    app,
+    'POST',
+    '/api/v1/triggers',
+    {
+      summary: 'Register a trigger, or update the one with this name',
+      role: 'runner',
+      action: 'triggers.add',
+      description:
+        'The body is what `skein trigger add` or `POST /api/v1/triggers:compile` compiles from a pipeline file. No scheduled time of the past fires. If `expectedVersion` does not match, the response is 409 with the code `TRIGGER_CHANGED`, unless the same definition is already stored.',
+      headers: keyHeader,
+      body: addBodySchema,
+      answer: triggerSchema,
+    },
+    async ({ body, headers, request }) => {
+      const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
+      const { placeholders = [], sourceSecret, given } = body;
+      // The reducer checks the secrets of the modules.
+      for (const secret of [on.webhook?.secret, sourceSecret])
+        if (secret !== undefined) await init.secretOf?.(secret);
+      const definition = {
+        spec,
+        on,
+        placeholders,
+        ...(sourceSecret && { sourceSecret }),
+        ...(given && { given }),
+        by: callerOf(request).name,
+      };
+      const options = {
+        ...writeOf(headers, request),
+        ...(id !== undefined && { id }),
+        ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
+      };
+      return written(api, await triggersOf(api).put(name, definition, options));
+    },
+  );
+  route(
+    app,
+    'DELETE',
+    '/api/v1/triggers/:trigger',
+    {
+      summary: 'Remove a trigger',
+      role: 'runner',
+      action: 'triggers.remove',
+      description: 'Its unfinished runs continue.',
+      headers: keyHeader,
+      answer: removedSchema,
+    },
+    async ({ params: { trigger }, headers, request }): Promise<TriggerRemovedJson> => {
+      await triggersOf(api).remove(trigger, writeOf(headers, request));
+      return withWarning(api, { name: trigger });
+    },
+  );
+}
+
+function written(api: NodeApi, trigger: TriggerView): TriggerJson {
+  return withWarning(api, presentTrigger(trigger, Date.now()));
+}
+
+function readRoutes(app: FastifyInstance, { api, blobs }: TriggerRoutesInit): void {
+  const reading = { role: 'viewer', query: readQuerySchema } as const;
+  const options = (query: z.infer<typeof readQuerySchema>): Required<typeof query> => ({
+    consistency: query.consistency ?? (api.status().quorum ? 'strong' : 'local'),
+  });
+  route(
+    app,
+    'GET',
+    '/api/v1/triggers',
+    { ...reading, summary: 'List the triggers, sorted by name', answer: triggerListSchema },
+    async ({ query }): Promise<TriggerListJson> => {
+      const all = await triggersOf(api).list(options(query));
+      const now = Date.now();
+      return { count: all.length, triggers: all.map((one) => presentTriggerSummary(one, now)) };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/triggers/:trigger',
+    {
+      ...reading,
+      summary: 'Get a trigger with its next times and its history',
+      description:
+        'A trigger is named by its name or ID. A name that several triggers have is 409.',
+      answer: triggerSchema,
+    },
+    async ({ params, query }) =>
+      presentTrigger(await triggersOf(api).get(params.trigger, options(query)), Date.now()),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/triggers/:trigger/pipeline',
+    { ...reading, summary: 'Get the pipeline file of a trigger', answer: pipelineSchema },
+    async ({ params, query }): Promise<TriggerPipelineJson> => {
+      const { spec } = await triggersOf(api).get(params.trigger, options(query));
+      return { text: (await textOfRun(spec, blobs)) ?? null };
+    },
+  );
+}
+
+function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRoutesInit): void {
+  const fetch: Changes['fetch'] = async ({ secret }) => ({
+    credentials: secret === undefined ? undefined : await secretOf?.(secret),
+  });
+  const verb = verbs(app, '/api/v1/triggers/:trigger');
+  const writing = { role: 'runner', headers: keyHeader, answer: triggerSchema } as const;
+  verb(
+    'pause',
+    {
+      ...writing,
+      summary: 'Pause a trigger',
+      description: 'Its unfinished runs continue, and `:run` still works.',
+      body: reasonBodySchema,
+    },
+    async ({ params, headers, body, request }) => {
+      const pause = {
+        ...writeOf(headers, request),
+        reason: body?.reason ?? '',
+        by: callerOf(request).name,
+      };
+      return written(api, await triggersOf(api).pause(params.trigger, pause));
+    },
+  );
+  verb(
+    'resume',
+    { ...writing, summary: 'Resume a paused trigger' },
+    async ({ params, headers, request }) =>
+      written(api, await triggersOf(api).resume(params.trigger, writeOf(headers, request))),
+  );
+  verb(
+    'run',
+    {
+      ...writing,
+      summary: 'Start a run of a trigger now',
+      description:
+        'It is 409 if the trigger starts no run, for example because of `overlap: skip`.',
+      // The log command that creates the run also adds its audit entry.
+      isAudited: false,
+      body: runBodySchema,
+      answer: acceptedSchema,
+      status: 202,
+    },
+    async ({ params, headers, body, request }, reply) => {
+      const triggers = triggersOf(api);
+      const trigger = await triggers.get(params.trigger);
+      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
+      const occasion = { kind: 'manual', id: requestKey } as const;
+      const by = callerOf(request).actor;
+      const answer = await fireTrigger(
+        triggers,
+        blobs,
+        trigger,
+        { occasion, by, isAbandoned },
+        { ...body, plainParams: plainParamsOf(request), fetch },
+      );
+      if (answer.outcome === 'skipped')
+        throw new SkeinError(
+          'REQUEST_INVALID',
+          `trigger ${trigger.name} started no run: ${answer.message}`,
+          { status: 409 },
+        );
+      const duplicate = answer.outcome === 'duplicate';
+      return accepted(reply, { runId: answer.runId, duplicate, requestKey });
+    },
+  );
+}

@@ -1,0 +1,200 @@
+/** Routes to create, list and revoke tokens, and to read the audit log. */
+import { randomUUID } from 'node:crypto';
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { AUDIT_ENTRIES_MAX } from '../../core/cell/spec/limits.ts';
+import { SkeinError } from '../../errors.ts';
+import { AUDIT_TEXT_LENGTH_MAX, roles } from '../../records/access.ts';
+import type { NodeApi } from '../../runtime/api.ts';
+import type { Token } from '../../runtime/client/access-queries.ts';
+import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
+import { digestOf, newClusterToken } from '../../io/key/cluster-token.ts';
+import { callerOf } from '../auth/guard.ts';
+import { PAGE_LIMIT_DEFAULT } from '../limits.ts';
+import { checked } from '../server/problem.ts';
+import { route } from '../server/route.ts';
+import { keyHeader, writeOf } from '../server/writes.ts';
+import { count, time, timeText, warningShape } from '../views/common.ts';
+import { unreachableWarning } from '../views/unreachable-warning.ts';
+
+const nameSchema = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9][\w.-]{0,62}$/,
+    'must be 1 to 63 letters, digits, dots, dashes or underscores, and start with a letter or digit',
+  );
+
+const tokenShape = {
+  name: z.string(),
+  id: z.string().meta({ description: 'Distinguishes tokens that share a name after a merge' }),
+  role: z.enum(roles),
+  createdAt: time,
+  createdBy: z.string(),
+};
+
+const tokenListSchema = z
+  .strictObject({ count, tokens: z.array(z.strictObject(tokenShape)) })
+  .meta({ id: 'TokenList' });
+export type TokenListJson = z.infer<typeof tokenListSchema>;
+
+const createBodySchema = z
+  .strictObject({
+    name: nameSchema,
+    role: z.enum(roles),
+    sha256: z
+      .string()
+      .regex(/^[0-9a-f]{64}$/)
+      .exactOptional()
+      .meta({
+        description:
+          'The digest of a token that the client generated: `skein_` and 32 random bytes in base64url',
+      }),
+  })
+  .meta({ examples: [{ name: 'ci', role: 'runner' }] });
+
+const createdSchema = z
+  .strictObject({
+    ...tokenShape,
+    token: z.string().exactOptional().meta({ description: 'Absent if the request had `sha256`' }),
+  })
+  .meta({ id: 'TokenCreated' });
+export type TokenCreatedJson = z.infer<typeof createdSchema>;
+
+const revokeQuerySchema = z.strictObject({
+  id: z.string().min(1).max(64).exactOptional().meta({ description: 'Revokes only this token' }),
+});
+
+const revokedSchema = z
+  .strictObject({ name: z.string(), ...warningShape })
+  .meta({ id: 'TokenRevoked' });
+export type TokenRevokedJson = z.infer<typeof revokedSchema>;
+
+const filterText = z.string().min(1).max(AUDIT_TEXT_LENGTH_MAX).exactOptional();
+
+const auditQuerySchema = z.strictObject({
+  limit: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(2 * AUDIT_ENTRIES_MAX)
+    .default(PAGE_LIMIT_DEFAULT),
+  since: z.iso.datetime({ offset: true }).exactOptional(),
+  by: filterText.meta({ description: 'The name of a token, or `USER@NODE`' }),
+  action: filterText.meta({ description: 'An action such as `runs.cancel`, or one of its words' }),
+});
+
+const auditSchema = z
+  .strictObject({
+    count,
+    entries: z.array(
+      z.strictObject({
+        at: time,
+        by: z.string().meta({ description: 'The name of a token, or `USER@NODE`' }),
+        action: z.string(),
+        target: z.string(),
+        address: z.string().meta({ description: 'The client address, or `local` for the socket' }),
+        node: z.string().meta({ description: 'The node that received the request' }),
+      }),
+    ),
+  })
+  .meta({ id: 'AuditLog', description: 'Newest first' });
+export type AuditJson = z.infer<typeof auditSchema>;
+
+export function accessRoutes(app: FastifyInstance, api: NodeApi, given?: ClusterAccess): void {
+  const access = (): ClusterAccess => {
+    if (given !== undefined) return given;
+    throw new SkeinError('REQUEST_INVALID', 'This server has no tokens and no audit log', {
+      status: 404,
+    });
+  };
+  tokenRoutes(app, api, access);
+  route(
+    app,
+    'GET',
+    '/api/v1/audit',
+    {
+      summary: 'List who changed what, newest first',
+      role: 'admin',
+      query: auditQuerySchema,
+      answer: auditSchema,
+    },
+    async ({ query: { since, ...filter } }): Promise<AuditJson> => {
+      const from = since === undefined ? {} : { since: Date.parse(since) };
+      const entries = (await access().audit({ ...filter, ...from })).map(
+        ({ at, by: { name, address, node }, action, target }) => ({
+          at: timeText(at),
+          by: name,
+          action,
+          target,
+          address,
+          node,
+        }),
+      );
+      return { count: entries.length, entries };
+    },
+  );
+}
+
+function tokenRoutes(app: FastifyInstance, api: NodeApi, access: () => ClusterAccess): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/tokens',
+    { summary: 'List the tokens of the cluster', role: 'admin', answer: tokenListSchema },
+    async (): Promise<TokenListJson> => {
+      const tokens = await access().tokens(access().hasQuorum ? 'strong' : 'local');
+      return { count: tokens.length, tokens: tokens.map(presentToken) };
+    },
+  );
+  route(
+    app,
+    'POST',
+    '/api/v1/tokens',
+    {
+      summary: 'Create a token',
+      role: 'admin',
+      description:
+        'The token is returned only once, and an existing name is 409. To make the request safe to repeat, generate the token yourself and send its `sha256`.',
+      headers: keyHeader,
+      body: createBodySchema,
+      answer: createdSchema,
+      status: 201,
+    },
+    async ({ headers, body, request }): Promise<TokenCreatedJson> => {
+      const token = newClusterToken();
+      const { name, role, sha256 = digestOf(token) } = body;
+      const value = { role, sha256, by: callerOf(request).name };
+      const made = await access().createToken(name, value, writeOf(headers, request).isAbandoned);
+      return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
+    },
+  );
+  route(
+    app,
+    'DELETE',
+    '/api/v1/tokens/:token',
+    {
+      summary: 'Revoke a token',
+      role: 'admin',
+      action: 'tokens.revoke',
+      description:
+        'Also ends its browser sessions and open streams. `warning` names the unreachable nodes, which may still accept the token.',
+      query: revokeQuerySchema,
+      headers: keyHeader,
+      answer: revokedSchema,
+    },
+    async ({ params, query: { id = '' }, headers, request }): Promise<TokenRevokedJson> => {
+      const name = checked(nameSchema, params.token, 'The token name');
+      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
+      await access().revokeToken(name, id, requestKey, isAbandoned);
+      return { name, ...unreachableWarning(api, describeUnrevoked) };
+    },
+  );
+}
+
+function presentToken({ name, id, role, createdAt, by }: Token): TokenListJson['tokens'][number] {
+  return { name, id, role, createdAt: timeText(createdAt), createdBy: by };
+}
+
+function describeUnrevoked(nodes: string): string {
+  return `The revocation has not reached ${nodes}. An unreachable node may accept the token until it rejoins the cluster.`;
+}

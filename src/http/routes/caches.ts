@@ -1,0 +1,74 @@
+/** Routes to list and delete the dependency caches of all reachable nodes. */
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import { CACHE_KEYS_PER_MESSAGE_MAX } from '../../protocol/limits.ts';
+import type { CacheView, NodeApi } from '../../runtime/api.ts';
+import { route, verbs } from '../server/route.ts';
+import { count, time, timeText } from '../views/common.ts';
+
+const cacheListSchema = z
+  .strictObject({
+    count,
+    bytes: count,
+    caches: z.array(
+      z.strictObject({
+        key: z.string(),
+        about: z
+          .string()
+          .meta({ description: 'Where the cache can be used, and the paths it contains' }),
+        size: count.meta({ description: 'Compressed size in bytes' }),
+        keptAt: time,
+        nodes: z.array(z.string()).meta({ description: 'Names of the nodes that have the cache' }),
+      }),
+    ),
+  })
+  .meta({ id: 'CacheList', description: 'Newest first' });
+
+export type CacheListJson = z.infer<typeof cacheListSchema>;
+
+const keysBodySchema = z
+  .strictObject({
+    keys: z
+      .array(z.string().min(1).max(CACHE_KEY_LENGTH_MAX))
+      .min(1)
+      .max(CACHE_KEYS_PER_MESSAGE_MAX),
+  })
+  .meta({ examples: [{ keys: ['npm-1'] }] });
+
+export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/caches',
+    {
+      summary: 'List the dependency caches on all reachable nodes',
+      role: 'viewer',
+      answer: cacheListSchema,
+    },
+    async () => presentCaches(await api.caches()),
+  );
+  verbs(app, '/api/v1/caches')(
+    'remove',
+    {
+      summary: 'Delete dependency caches by key',
+      role: 'admin',
+      description: 'Also applies to nodes that are offline. The response lists the deleted caches.',
+      body: keysBodySchema,
+      answer: cacheListSchema,
+    },
+    async ({ body: { keys } }) => presentCaches(await api.removeCaches(keys)),
+  );
+}
+
+function presentCaches(caches: readonly CacheView[]): CacheListJson {
+  return {
+    count: caches.length,
+    bytes: caches.reduce((sum, { size }) => sum + size, 0),
+    caches: caches.map(({ keptAt, nodes, ...cache }) => ({
+      ...cache,
+      keptAt: timeText(keptAt),
+      nodes: [...nodes],
+    })),
+  };
+}

@@ -1,0 +1,92 @@
+/** The routes that list and download the artifacts of a run. */
+import type { FastifyInstance } from 'fastify';
+import type { NodeApi } from '../../runtime/api.ts';
+import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
+import {
+  safeDirectoryName,
+  moduleDirectories,
+  selectModules,
+  RUN_FILE,
+} from '../../io/artifact-paths.ts';
+import {
+  archiveEntries,
+  generatedEntry,
+  resultEntries,
+  sendArchive,
+  treeOfRef,
+} from '../server/archive.ts';
+import { jsonChunks } from '../server/large-json.ts';
+import { route } from '../server/route.ts';
+import { artifactsQuerySchema, presentArtifacts, runArtifactsSchema } from '../views/artifacts.ts';
+import { lazyRunJson } from '../views/runs.ts';
+import { runFilesQuerySchema } from '../server/schemas.ts';
+import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
+
+export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/artifacts',
+    {
+      summary: "List a run's artifacts, one page of modules at a time",
+      role: 'viewer',
+      query: artifactsQuerySchema,
+      answer: runArtifactsSchema,
+    },
+    async ({ params, query: { module } }) => {
+      const { runId, moduleList } = await api.run(params.run, { partial: true });
+      // An unknown module selects the first page.
+      const found = module?.includes(' (')
+        ? await api.moduleOf(runId, module, { partial: true }).catch(() => undefined)
+        : undefined;
+      return presentArtifacts(moduleList, found?.name ?? module);
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/files',
+    {
+      summary: "Download a run's artifacts as a zip archive",
+      role: 'viewer',
+      description:
+        'The archive contains `MODULE/OUTPUT/…` and `run.json`, unless `layout` is `final`. That layout fails with 410 if the run finished too long ago.',
+      query: runFilesQuerySchema,
+      answer: 'bytes',
+    },
+    async ({ params, query: { module: wanted, layout } }, reply) => {
+      const run = await api.run(params.run, { partial: true });
+      const modules = await selectModules(run, wanted, async (name) =>
+        api.moduleOf(run.runId, name, { partial: true }),
+      );
+      // A single root directory keeps the extracted files together.
+      const root = `${safeDirectoryName(run.name)}-${run.shortId}`;
+      if (layout === 'final') {
+        const spec = await api.spec(run.runId);
+        const selected = new Set(modules);
+        return sendArchive(reply, blobs, root, async (signal) => {
+          const artifacts = [];
+          for (const artifact of finalArtifacts(spec, run.moduleList))
+            artifacts.push({ ...artifact, ...(await treeOfRef(artifact.ref, blobs, signal)) });
+          const trees = layOutResults(spec, run.moduleList, artifacts);
+          return resultEntries(
+            root,
+            trees.filter(({ maker }) => selected.has(maker)),
+          );
+        });
+      }
+      const folders = moduleDirectories(run.moduleList);
+      return sendArchive(reply, blobs, root, async (signal) => {
+        const known: Buffer[] = [];
+        for await (const part of jsonChunks(lazyRunJson(run))) known.push(part);
+        const files = [generatedEntry(`${root}/${RUN_FILE}`, Buffer.concat(known))];
+        for (const { name, files: outputs } of modules)
+          for (const [output, ref] of Object.entries(outputs)) {
+            const folder = `${root}/${folders.get(name)!}/${safeDirectoryName(output)}`;
+            for (const file of await archiveEntries(folder, ref, blobs, signal)) files.push(file);
+          }
+        return files;
+      });
+    },
+  );
+}

@@ -1,0 +1,110 @@
+/** Routes with which browsers log in. */
+import type { Socket } from 'node:net';
+import type { FastifyInstance } from 'fastify';
+import * as z from 'zod';
+import { SkeinError } from '../../errors.ts';
+import type { Authenticator } from '../auth/authenticator.ts';
+import { callerOf } from '../auth/guard.ts';
+import { mayCall } from '../auth/roles.ts';
+import { LINK_MS, type Sessions } from '../auth/sessions.ts';
+import { LOGIN_BODY_BYTES_MAX } from '../limits.ts';
+import { route, verbs } from '../server/route.ts';
+import { cookieFor } from '../tls/secure-cookie.ts';
+
+export interface SessionRouteInit {
+  readonly sessions: Sessions;
+  readonly authenticator: Authenticator;
+  readonly userOf: (socket: Socket) => Promise<number | undefined>;
+  /** Returns the URLs of the web UI, the local one first. */
+  readonly pageUrls: () => readonly string[];
+}
+
+const loginLinkSchema = z
+  .strictObject({
+    login: z.string(),
+    validMs: z.number(),
+    urls: z
+      .array(z.string())
+      .meta({ description: 'Addresses of the web UI. Append `/#login=LOGIN` to log in' }),
+  })
+  .meta({ id: 'LoginLink' });
+export type LoginLinkJson = z.infer<typeof loginLinkSchema>;
+
+const viewerSchema = z
+  .strictObject({
+    name: z
+      .string()
+      .meta({ description: 'The name of the token, or `USER@NODE` for the owner of the node' }),
+    role: z.enum(['viewer', 'runner', 'worker', 'admin']),
+  })
+  .meta({ id: 'Viewer' });
+export type ViewerJson = z.infer<typeof viewerSchema>;
+
+export function sessionRoute(
+  app: FastifyInstance,
+  { sessions, authenticator, userOf, pageUrls }: SessionRouteInit,
+): void {
+  route(
+    app,
+    'POST',
+    '/api/v1/session',
+    {
+      summary: 'Log in and get a session cookie',
+      role: 'anyone',
+      description:
+        'Exchanges a token or a one-time login code for a cookie that is valid for 12 hours. Browsers need it because they cannot send a token with event streams and downloads.',
+      bodyBytesMax: LOGIN_BODY_BYTES_MAX,
+      body: z.union([
+        z.strictObject({ token: z.string().max(1024) }),
+        z.strictObject({ login: z.string().max(100) }),
+      ]),
+      answer: z.strictObject({ isOpen: z.boolean() }),
+    },
+    async ({ body, request }, reply) => {
+      const identity = await ('login' in body
+        ? authenticator.confirm(sessions.takeLink(body.login))
+        : authenticator.ofToken(body.token, request));
+      if (identity === undefined) throw authenticator.failed(request, refusal('login' in body));
+      if (!mayCall(identity.role, 'viewer'))
+        throw new SkeinError('UNAUTHORISED', `A ${identity.role} token cannot use the web UI`);
+      const cookie = sessions.begin(identity, await userOf(request.raw.socket));
+      reply.header('set-cookie', cookieFor(request, cookie));
+      return { isOpen: true };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/session',
+    { summary: 'Get the name and role of the caller', role: 'viewer', answer: viewerSchema },
+    ({ request }): ViewerJson => {
+      const { name, role } = callerOf(request);
+      return { name, role };
+    },
+  );
+  verbs(app, '/api/v1/session')(
+    'link',
+    {
+      summary: 'Create a login link for the web UI',
+      role: 'viewer',
+      description:
+        'The link can be used once, within one minute. It grants the role of the caller.',
+      answer: loginLinkSchema,
+    },
+    ({ request }): LoginLinkJson => ({
+      login: sessions.newLink(callerOf(request)),
+      validMs: LINK_MS,
+      urls: [...pageUrls()],
+    }),
+  );
+}
+
+function refusal(isLink: boolean): SkeinError {
+  return isLink
+    ? new SkeinError(
+        'UNAUTHORISED',
+        'This login link was already used or has expired (links are valid for one minute)',
+        { hint: 'Run `skein open --print` to get a new link.' },
+      )
+    : new SkeinError('UNAUTHORISED', 'The token is not valid for this node');
+}

@@ -1,0 +1,135 @@
+/**
+ * Routes for the specification and pipeline file of a run, and for the specification of a module.
+ */
+import type { FastifyInstance } from 'fastify';
+import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
+import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
+import { newerNamesIn, ownFunctions } from '../../records/expression-names.ts';
+import { evaluateEnv } from '../../pipeline/expressions/expressions.ts';
+import { withoutSecretVariables } from '../../pipeline/expressions/secret-references.ts';
+import { paramsForRerun } from '../../pipeline/compile/origin.ts';
+import type { ModuleView, NodeApi } from '../../runtime/api.ts';
+import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
+import { abortOf } from '../server/abort-signal.ts';
+import { sendLarge } from '../server/large-json.ts';
+import { route } from '../server/route.ts';
+import { givenOfRun, textOfRun } from './run-origin.ts';
+import { runSpecSchema } from '../server/schemas.ts';
+import {
+  moduleDefinitionSchema,
+  presentModuleDefinition,
+  runPipelineSchema,
+  type ModuleDefinitionJson,
+  type RunPipelineJson,
+} from '../views/specs.ts';
+
+export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/spec',
+    {
+      summary: 'Get the compiled specification of a run',
+      role: 'viewer',
+      description:
+        'The result can be submitted as `spec`. Fails with 410 if the run finished too long ago.',
+      answer: runSpecSchema,
+    },
+    async ({ params: { run } }, reply) => sendLarge(reply, await api.spec(run)),
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/pipeline',
+    {
+      summary: 'Get the pipeline file and parameters of a run',
+      role: 'viewer',
+      description:
+        'The file is returned as written, without evaluating expressions. The source of a TypeScript pipeline is not stored.',
+      answer: runPipelineSchema,
+    },
+    async ({ params: { run } }, reply): Promise<RunPipelineJson> => {
+      const { runId } = await api.summary(run);
+      const spec = await api.spec(runId);
+      const text = await textOfRun(spec, blobs, abortOf(reply));
+      // A stored text that this version refuses must still be readable.
+      const given = await givenOfRun(spec, text ?? '').catch(() => undefined);
+      return {
+        runId,
+        name: spec.name,
+        file: spec.origin?.file ?? null,
+        text: text ?? null,
+        params: { ...paramsForRerun(spec) },
+        ...(given && text !== undefined && { given: [...given] }),
+      };
+    },
+  );
+  route(
+    app,
+    'GET',
+    '/api/v1/runs/:run/modules/:module/spec',
+    {
+      summary: "Get a module's command, environment variables and inputs",
+      role: 'viewer',
+      answer: moduleDefinitionSchema,
+    },
+    async ({ params: { run, module: name } }): Promise<ModuleDefinitionJson> => {
+      const { runId } = await api.summary(run);
+      const [spec, view] = await Promise.all([
+        api.spec(runId),
+        api.moduleOf(runId, name, { partial: true }),
+      ]);
+      const found = spec.modules.find((module) => module.name === (view.item?.of ?? view.name))!;
+      const told = presentModuleDefinition(
+        runId,
+        spec,
+        found,
+        await valuesOf(api, runId, spec, view),
+      );
+      // Hide the internal input that carries the pipeline's source files.
+      const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
+      return { ...told, module: view.name, inputs };
+    },
+  );
+}
+
+/**
+ * Evaluates a module's environment variables in the same way as the node that runs it. Variables
+ * that depend on a secret, a `foreach` item or the execution are omitted. The result is empty if
+ * evaluation is not possible yet.
+ */
+async function valuesOf(
+  api: NodeApi,
+  runId: string,
+  spec: RunSpec,
+  view: ModuleView,
+): Promise<Readonly<Record<string, string>>> {
+  const { env, needs } = spec.modules.find(({ name }) => name === (view.item?.of ?? view.name))!;
+  const own = withoutSecretVariables({ ...spec.env, ...env });
+  const wanted = Object.values(own).some((text) => /\bneeds\b/.test(text)) ? needs : [];
+  const outputs: Record<string, { readonly outputs: Readonly<Record<string, Json>> }> = {};
+  try {
+    for (const need of wanted) {
+      const { name, values } = await api.moduleOf(runId, spec.modules[need]!.name);
+      outputs[name] = { outputs: values };
+    }
+    const names = Object.keys(own).filter((name) =>
+      newerNamesIn(own[name]).every((each) => ownFunctions.includes(each)),
+    );
+    const values = evaluateEnv(
+      own,
+      {
+        params: spec.params,
+        needs: outputs,
+        run: { id: runId, name: spec.name },
+        ...(spec.trigger && { trigger: spec.trigger }),
+      },
+      names,
+    );
+    // Only the node that ran the module knows the value of `item`.
+    const known = Object.entries(values).filter(([name]) => !/\$\{\{.*\bitem\b/.test(own[name]!));
+    return Object.fromEntries(known);
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Streams run events over HTTP. Each event, and the final state of a run, is serialised once for
+ * all clients. Clients are served with backpressure. A client that falls too far behind is
+ * disconnected, and can resume from the ID of its last event.
+ */
+import type { FastifyReply } from 'fastify';
+import { isSkeinError, SkeinError } from '../../errors.ts';
+import type { NodeApi } from '../../runtime/api.ts';
+import { isFinalPhase } from '../../runtime/node-api.ts';
+import { openEventStream, type EventStream } from './event-stream.ts';
+import { EventTexts, type Events, type EventText } from './event-texts.ts';
+import { textWithValues } from './event-values.ts';
+import { jsonChunks } from '../server/large-json.ts';
+import { SSE_BUFFER_BYTES_MAX, SSE_STREAMS_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
+import { presentSummary, lazyRunJson } from '../views/runs.ts';
+import type { StatusBroadcaster } from './cluster-status.ts';
+
+/**
+ * After this long without events, the stream checks whether the run has finished. A client that
+ * reconnects after the run's last event would otherwise wait forever.
+ */
+const QUIET_MS = 5000;
+/**
+ * The serialised final state of a run is cached for this long, so that all clients following the
+ * run can share it.
+ */
+const FINAL_KEPT_MS = 5000;
+
+export class RunStreams {
+  readonly #api: NodeApi;
+  readonly #streams: Set<EventStream>;
+  readonly #texts = new EventTexts();
+  readonly #finals = new Map<string, Promise<readonly Buffer[]>>();
+
+  readonly #standing: StatusBroadcaster;
+
+  /** @param streams All open event streams of this node. */
+  constructor(api: NodeApi, streams: Set<EventStream>, standing: StatusBroadcaster) {
+    this.#api = api;
+    this.#streams = streams;
+    this.#standing = standing;
+  }
+
+  /**
+   * Streams the events of one run and ends with a `final` event, or streams the events of all runs
+   * indefinitely.
+   * @param runId The run, or '' for all runs.
+   * @param final How much of the run the `final` event contains.
+   * @param valuesOf The name of the runs whose modules' output values are sent with their events.
+   * @throws SkeinError LIMIT_EXCEEDED
+   */
+  follow(
+    reply: FastifyReply,
+    runId: string,
+    after: number | undefined,
+    final: 'run' | 'summary' = 'run',
+    valuesOf?: string,
+  ): void {
+    this.#refuseMore();
+    reply.hijack();
+    const { stream, backlog } = this.#open(reply, () => unwatch());
+    const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events));
+    this.#begin(stream, backlog, unwatch, runId, final, valuesOf);
+  }
+
+  /**
+   * Streams the events of all runs, cluster events and status updates.
+   * @throws SkeinError LIMIT_EXCEEDED
+   */
+  followAll(reply: FastifyReply, after: number | undefined, valuesOf?: string): void {
+    this.#refuseMore();
+    reply.hijack();
+    const { stream, backlog } = this.#open(reply, () => {
+      unwatch();
+      endStanding();
+    });
+    const endStanding = this.#standing.follow(stream);
+    const unwatch = this.#api.followAll(after, (events) => backlog.add(events));
+    this.#begin(stream, backlog, unwatch, '', 'summary', valuesOf);
+  }
+
+  #refuseMore(): void {
+    if (this.#streams.size >= SSE_STREAMS_MAX)
+      throw new SkeinError(
+        'LIMIT_EXCEEDED',
+        `This node already has the maximum of ${SSE_STREAMS_MAX} open event streams`,
+      );
+  }
+
+  #open(
+    reply: FastifyReply,
+    closed: () => void,
+  ): { readonly stream: EventStream; readonly backlog: Backlog } {
+    const backlog = new Backlog(this.#texts, () => stream.cut());
+    const stream: EventStream = openEventStream({
+      response: reply.raw,
+      totalUnsentBytes: () =>
+        [...this.#streams].reduce((sum, other) => sum + other.unsentBytes(), 0),
+      onClose: () => {
+        this.#streams.delete(stream);
+        closed();
+        backlog.end();
+      },
+    });
+    this.#streams.add(stream);
+    return { stream, backlog };
+  }
+
+  #begin(
+    stream: EventStream,
+    backlog: Backlog,
+    unwatch: () => void,
+    runId: string,
+    final: 'run' | 'summary',
+    valuesOf: string | undefined,
+  ): void {
+    if (backlog.ended) unwatch();
+    this.#tell(stream, backlog, runId, final, valuesOf).then(
+      () => stream.end(),
+      () => stream.end(),
+    );
+  }
+
+  async #tell(
+    stream: EventStream,
+    backlog: Backlog,
+    runId: string,
+    final: 'run' | 'summary',
+    valuesOf: string | undefined,
+  ): Promise<void> {
+    while (!backlog.ended) {
+      const next = await backlog.next();
+      if (next !== undefined) {
+        this.#texts.sent(next.text);
+        await stream.sendText(
+          valuesOf === undefined
+            ? next.text.bytes
+            : await textWithValues(this.#api, next.events, valuesOf),
+        );
+      }
+      const mayBeOver = next === undefined || next.isEnd;
+      if (runId === '' || !mayBeOver || !(await this.#isFinal(runId))) continue;
+      if (final === 'run') await stream.sendPieces('final', await this.#final(runId));
+      else stream.send('final', presentSummary(await this.#api.summary(runId)));
+      return;
+    }
+  }
+
+  async #isFinal(runId: string): Promise<boolean> {
+    try {
+      // The leader may report that the run has finished before this node has applied that log
+      // entry, so check the local state.
+      const local = await this.#api.summary(runId);
+      return isFinalPhase(local.phase);
+    } catch (error) {
+      if (isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
+      return false;
+    }
+  }
+
+  #final(runId: string): Promise<readonly Buffer[]> {
+    let final = this.#finals.get(runId);
+    if (final === undefined) {
+      final = this.#finalText(runId);
+      this.#finals.set(runId, final);
+      const forget = (): void =>
+        void setTimeout(() => this.#finals.delete(runId), FINAL_KEPT_MS).unref();
+      final.then(forget, forget);
+    }
+    return final;
+  }
+
+  async #finalText(runId: string): Promise<readonly Buffer[]> {
+    const chunks: Buffer[] = [];
+    // A stream cannot report an error, and its client would reconnect forever.
+    const view = await this.#api.run(runId, { partial: true });
+    for await (const chunk of jsonChunks(lazyRunJson(view))) chunks.push(chunk);
+    return chunks;
+  }
+}
+
+interface Waiting {
+  readonly events: Events;
+  readonly text: EventText;
+  /** Whether the last event of the batch ends a run. */
+  readonly isEnd: boolean;
+}
+
+/** The events that have not been sent to one client yet. */
+class Backlog {
+  readonly #texts: EventTexts;
+  readonly #tooMuch: () => void;
+  #waiting: Waiting[] = [];
+  #bytes = 0;
+  #caughtUp = false;
+  #wake: () => void = () => undefined;
+  ended = false;
+
+  constructor(texts: EventTexts, tooMuch: () => void) {
+    this.#texts = texts;
+    this.#tooMuch = tooMuch;
+  }
+
+  add(events: Events): void {
+    if (this.ended) return;
+    if (events.length === 0) this.#caughtUp = true;
+    else {
+      const text = this.#texts.take(events);
+      const last = events.at(-1)!;
+      this.#waiting.push({ events, text, isEnd: last.type === 'run' && isFinalPhase(last.phase) });
+      this.#bytes += text.bytes.byteLength;
+    }
+    if (this.#bytes > SSE_BUFFER_BYTES_MAX || this.#texts.heldBytes > SSE_TOTAL_BYTES_MAX)
+      this.#tooMuch();
+    this.#wake();
+  }
+
+  /**
+   * Returns the next batch, or undefined if the client has caught up or nothing arrived for
+   * QUIET_MS.
+   */
+  async next(): Promise<Waiting | undefined> {
+    if (this.#waiting.length === 0 && !this.#caughtUp && !this.ended)
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, QUIET_MS).unref();
+        this.#wake = () => {
+          clearTimeout(timer);
+          resolve();
+        };
+      });
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#caughtUp = false;
+    else this.#bytes -= next.text.bytes.byteLength;
+    return next;
+  }
+
+  end(): void {
+    this.ended = true;
+    for (const { text } of this.#waiting) this.#texts.sent(text);
+    this.#waiting = [];
+    this.#wake();
+  }
+}

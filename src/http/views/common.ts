@@ -1,0 +1,88 @@
+/**
+ * Schemas shared by the responses for runs, nodes and files. Responses hold the views of
+ * src/runtime/api.ts, with times as RFC 3339 strings (null means not yet). The schemas generate the
+ * OpenAPI document, and tests validate real responses against them.
+ */
+import * as z from 'zod';
+import type { Json } from '../../records/json.ts';
+import type { Pause } from '../../core/cell/state/state.ts';
+
+export const time = z.iso.datetime().nullable();
+export const count = z.int().min(0);
+/** Any JSON value. It avoids a recursive schema, which client generators cannot handle. */
+export const json = z.custom<Json>(() => true).meta({ description: 'Any JSON value' });
+export const itemTitle = z.string().exactOptional().meta({
+  description: 'Display name of a `foreach` item, also accepted in place of its name',
+});
+export const values = z.record(z.string(), json);
+
+export const pauseSchema = z
+  .strictObject({ reason: z.string(), at: time })
+  .nullable()
+  .meta({ description: 'When and why scheduling was paused; null if it is not paused' });
+
+export const marks = z
+  .strictObject({
+    mode: count.meta({ description: 'The nine POSIX permission bits' }),
+    changedUs: count.meta({ description: 'Modification time in µs since 1970' }),
+  })
+  .meta({ description: 'File metadata' });
+
+export const problemSchema = z
+  .looseObject({
+    type: z.string(),
+    title: z.string(),
+    status: z.int(),
+    detail: z.string(),
+    code: z.string().optional(),
+    retryable: z.boolean().optional(),
+    unrecorded: z.boolean().optional(),
+    hint: z.string().optional(),
+    problems: z.array(z.unknown()).optional(),
+    needs: z
+      .unknown()
+      .optional()
+      .meta({ description: 'With `FILES_NEEDED`: what to add to `local` and `params`' }),
+  })
+  .meta({ id: 'Problem', description: 'An error response (RFC 9457)' });
+
+export type ProblemJson = z.infer<typeof problemSchema>;
+
+/**
+ * Formats wall-clock ms as RFC 3339. Returns null for 0 and for times outside the range of `Date`.
+ */
+export function timeText(ms: number): string | null {
+  return ms > 0 && ms < 8.64e15 ? new Date(ms).toISOString() : null;
+}
+
+export function presentPause(
+  pause: Pause | null,
+): { readonly reason: string; readonly at: string | null } | null {
+  return pause === null ? null : { reason: pause.reason, at: timeText(pause.at) };
+}
+
+/** The `if` and `continueOnError` of a module, present only if they are set. */
+export const conditionFieldsShape = {
+  if: z.string().exactOptional().meta({ description: 'The condition of the module, as written' }),
+  continueOnError: z
+    .boolean()
+    .exactOptional()
+    .meta({ description: 'Whether the run can succeed if this module fails' }),
+};
+
+const warningSchema = z
+  .strictObject({
+    nodes: z.array(z.strictObject({ nodeId: z.string(), name: z.string() })),
+    message: z.string(),
+  })
+  .meta({
+    id: 'PartitionWarning',
+    description:
+      'Present if unreachable nodes have not received this change and may still be running modules',
+  });
+
+export const warningShape = { warning: warningSchema.exactOptional() };
+
+export interface WarningJson {
+  readonly warning?: z.infer<typeof warningSchema>;
+}

@@ -1,0 +1,415 @@
+/** Response schemas for the queue and for explanations of why modules are not running. */
+import * as z from 'zod';
+import type { Pause } from '../../core/cell/state/state.ts';
+import type { Explanation } from '../../core/plan/explain/explain.ts';
+import type {
+  ModuleExplanation,
+  Paused,
+  QueueExplanation,
+  QueueView,
+  RunExplanation,
+  RunSummary,
+} from '../../runtime/api.ts';
+import {
+  modulePhase,
+  presentSummary,
+  runPhase,
+  type RunSummaryJson,
+  runSummaryShape,
+} from './runs.ts';
+import {
+  count,
+  itemTitle,
+  pauseSchema,
+  presentPause,
+  time,
+  timeText,
+  warningShape,
+} from './common.ts';
+import { cacheExplanationSchema, presentCacheExplanation } from './cache-explanation.ts';
+
+const reasonCodes = [
+  'needs',
+  'barrier',
+  'retry',
+  'queue-paused',
+  'run-paused',
+  'group',
+  'parallel',
+  'limit',
+  'apart',
+  'again',
+  'inputs',
+  'memory',
+  'no-nodes',
+  'unfit',
+  'drained',
+  'silent',
+  'closed',
+  'full',
+  'holder',
+  'soon',
+  'no-leader',
+  'wait',
+  'items',
+  'executing',
+  'ended',
+] as const;
+const verdicts = [
+  'executes',
+  'unfit',
+  'drained',
+  'silent',
+  'closed',
+  'full',
+  'behind',
+  'room',
+] as const;
+
+const ms = z.number().meta({ description: 'Milliseconds' });
+const placementSchema = z
+  .strictObject({
+    node: z.string().meta({ description: 'Empty if no node is suitable' }),
+    nodeId: z.string(),
+    why: z.string(),
+    waits: z.boolean().meta({
+      description: 'Whether the module waits for this busy node although others have capacity',
+    }),
+    waitedMs: ms,
+    inputBytes: z.number().meta({ description: 'Total size of the inputs' }),
+    nodes: z
+      .array(
+        z.strictObject({
+          node: z.string(),
+          nodeId: z.string(),
+          waitMs: ms
+            .nullable()
+            .meta({ description: 'Time until the node has capacity; null if unknown' }),
+          bytesToMove: z.number().meta({ description: 'Input bytes that the node does not have' }),
+          bytesPerSecond: z.number().meta({
+            description: 'Download speed of the node: measured, or a default until then',
+          }),
+          moveMs: ms,
+          predictedMs: ms.meta({
+            description:
+              'Expected duration: declared, learned from earlier runs, or the average of the run',
+          }),
+          sumMs: ms.nullable(),
+        }),
+      )
+      .meta({
+        description: 'Candidates, lowest `sumMs` first; in a large cluster, only the relevant ones',
+      }),
+  })
+  .meta({ id: 'Placement' });
+
+const reasonSchema = z.strictObject({
+  code: z.enum(reasonCodes),
+  text: z.string(),
+  awaits: z
+    .string()
+    .exactOptional()
+    .meta({ description: 'What the module is queued for, such as `a GPU`' }),
+});
+
+const explanationShape = {
+  summary: z.string().meta({ description: 'The reasons in one line' }),
+  reasons: z
+    .array(reasonSchema)
+    .meta({ description: 'All current reasons, in the order in which they must be resolved' }),
+  nodes: z
+    .array(
+      z.strictObject({
+        node: z.string(),
+        nodeId: z.string(),
+        verdict: z.enum(verdicts),
+        text: z.string(),
+      }),
+    )
+    .meta({ description: 'Whether each node could run the module' }),
+  placement: placementSchema.nullable().meta({
+    description:
+      'The node chosen for the module and the estimated cost on each candidate; null if unknown',
+  }),
+};
+const titles = z.array(z.string()).exactOptional().meta({
+  description: 'Display names of `modules`, if they differ',
+});
+const ofRun = { runId: z.string(), shortId: z.string() };
+
+export const moduleExplanationSchema = z
+  .strictObject({
+    ...ofRun,
+    module: z.string(),
+    title: itemTitle,
+    phase: modulePhase,
+    ...explanationShape,
+    cache: cacheExplanationSchema.exactOptional(),
+  })
+  .meta({ id: 'ModuleExplanation' });
+export const runExplanationSchema = z
+  .strictObject({
+    ...ofRun,
+    phase: runPhase,
+    summary: z.string(),
+    groups: z
+      .array(
+        z.strictObject({
+          modules: z.array(z.string()),
+          titles,
+          count,
+          ...explanationShape,
+        }),
+      )
+      .meta({ description: 'Ready modules, grouped by reason' }),
+  })
+  .meta({ id: 'RunExplanation' });
+
+export const queueExplanationSchema = z
+  .strictObject({
+    runs: count.meta({ description: 'Number of runs with ready modules' }),
+    explainedRuns: count.meta({ description: 'Number of runs examined, oldest first' }),
+    groups: z.array(
+      z.strictObject({
+        summary: z.string(),
+        stuck: z
+          .boolean()
+          .exactOptional()
+          .meta({ description: 'Whether no node meets the requirements of these modules' }),
+        reasons: z
+          .array(reasonSchema)
+          .exactOptional()
+          .meta({ description: 'The parts of `summary`' }),
+        count,
+        runsCount: count,
+        runs: z.array(
+          z.strictObject({
+            ...ofRun,
+            name: z.string(),
+            count,
+            modules: z.array(z.string()),
+            titles,
+          }),
+        ),
+      }),
+    ),
+  })
+  .meta({ id: 'QueueExplanation' });
+
+const queueShape = {
+  paused: pauseSchema,
+  runs: count,
+  pausedRunsCount: count,
+  pausedRuns: z.array(z.strictObject({ ...ofRun, name: z.string(), paused: pauseSchema })),
+  waitingRunsCount: count.exactOptional().meta({
+    description: 'Number of runs waiting for an earlier run, an approval, an event or a time',
+  }),
+  waitingRuns: z
+    .array(
+      z.strictObject({
+        ...ofRun,
+        name: z.string(),
+        waits: z.string(),
+        behind: z
+          .strictObject({
+            shortId: z.string(),
+            kind: z.enum(['trigger', 'group']),
+            name: z.string(),
+          })
+          .exactOptional()
+          .meta({
+            description: 'The run that must finish first, and the trigger or group that both share',
+          }),
+        wait: z
+          .strictObject({
+            module: z.string(),
+            kind: z.enum(['approval', 'event', 'duration']),
+            event: z.string(),
+            message: z.string(),
+            elapsesAt: time,
+            expiresAt: time,
+            count,
+          })
+          .exactOptional()
+          .meta({ description: 'The first of `count` open waits' }),
+      }),
+    )
+    .exactOptional(),
+  modules: z.strictObject({
+    waiting: count,
+    ready: count,
+    claimed: count,
+    delayed: count
+      .exactOptional()
+      .meta({ description: 'How many of the ready modules are waiting for their next attempt' }),
+    completed: count
+      .exactOptional()
+      .meta({ description: 'Modules of retained runs that succeeded' }),
+    failed: count
+      .exactOptional()
+      .meta({ description: 'Modules of retained runs that failed and will not be retried' }),
+  }),
+  priorities: z.array(
+    z.strictObject({ priority: count, waiting: count, ready: count, claimed: count }),
+  ),
+  oldest: z
+    .strictObject({ ...ofRun, module: z.string(), title: itemTitle, since: time })
+    .nullable(),
+  slots: z.strictObject({ total: z.number(), used: z.number(), free: z.number() }),
+  limitsCount: count,
+  limits: z.array(
+    z.strictObject({
+      key: z.string(),
+      max: count,
+      held: count,
+      holders: z.array(
+        z.strictObject({
+          runId: z.string(),
+          module: z.string(),
+          node: z.string(),
+          text: z.string(),
+          title: itemTitle,
+          since: time
+            .exactOptional()
+            .meta({ description: 'When the execution started; absent once it is stopping' }),
+        }),
+      ),
+    }),
+  ),
+};
+const changed = z
+  .boolean()
+  .meta({ description: 'False if the requested state was already in effect' });
+
+export const queueSchema = z.strictObject(queueShape).meta({ id: 'Queue' });
+export const queuePausedSchema = z
+  .strictObject({ ...queueShape, changed, ...warningShape })
+  .meta({ id: 'QueuePaused' });
+export const runPausedSchema = z
+  .strictObject({ ...runSummaryShape, changed, ...warningShape })
+  .meta({ id: 'RunPaused' });
+
+export type QueueExplanationJson = z.infer<typeof queueExplanationSchema>;
+export type QueueJson = z.infer<typeof queueSchema>;
+export type QueuePausedJson = z.infer<typeof queuePausedSchema>;
+export type RunPausedJson = z.infer<typeof runPausedSchema>;
+export type ModuleExplanationJson = z.infer<typeof moduleExplanationSchema>;
+export type RunExplanationJson = z.infer<typeof runExplanationSchema>;
+
+type NewInQueue = 'waitingRuns' | 'waitingRunsCount';
+
+export function presentQueue(
+  queue: Omit<QueueView, NewInQueue> & Partial<Pick<QueueView, NewInQueue>>,
+): QueueJson {
+  const {
+    paused,
+    runs,
+    pausedRunsCount,
+    pausedRuns,
+    // Leaders of earlier versions do not send these fields.
+    waitingRunsCount = 0,
+    waitingRuns = [],
+    modules,
+    priorities,
+    oldest,
+    slots,
+    limitsCount,
+    limits,
+  } = queue;
+  return {
+    paused: presentPause(paused),
+    runs,
+    pausedRunsCount,
+    pausedRuns: pausedRuns.map(
+      ({
+        runId,
+        shortId,
+        name,
+        paused: of,
+      }: {
+        runId: string;
+        shortId: string;
+        name: string;
+        paused: Pause;
+      }) => ({ runId, shortId, name, paused: presentPause(of) }),
+    ),
+    waitingRunsCount,
+    waitingRuns: waitingRuns.map(({ wait, ...run }) => ({
+      ...run,
+      ...(wait && {
+        wait: { ...wait, elapsesAt: timeText(wait.elapsesAt), expiresAt: timeText(wait.expiresAt) },
+      }),
+    })),
+    modules,
+    priorities: [...priorities],
+    oldest: oldest === null ? null : { ...oldest, since: timeText(oldest.since) },
+    slots,
+    limitsCount,
+    limits: limits.map((limit) => ({
+      ...limit,
+      holders: limit.holders.map(({ since, ...holder }) => ({
+        ...holder,
+        ...(since !== undefined && { since: timeText(since) }),
+      })),
+    })),
+  };
+}
+
+export function presentQueueExplanation({
+  groups,
+  ...counts
+}: QueueExplanation): QueueExplanationJson {
+  return {
+    ...counts,
+    groups: groups.map(({ reasons, ...group }) => ({
+      ...group,
+      ...(reasons && { reasons: [...reasons] }),
+      runs: group.runs.map(({ titles: called, ...run }) => ({
+        ...run,
+        modules: [...run.modules],
+        ...(called === undefined ? {} : { titles: [...called] }),
+      })),
+    })),
+  };
+}
+
+export function presentQueuePaused(queue: Paused<QueueView>): QueuePausedJson {
+  return { ...presentQueue(queue), changed: queue.changed };
+}
+
+export function presentRunPaused(run: Paused<RunSummary>): RunSummaryJson & { changed: boolean } {
+  return { ...presentSummary(run), changed: run.changed };
+}
+
+export function presentModuleExplanation(whole: ModuleExplanation): ModuleExplanationJson {
+  const { cache, isUnopenedWait: _, ...explanation } = whole;
+  return {
+    ...explanation,
+    ...presentExplained(explanation),
+    ...(cache && { cache: presentCacheExplanation(cache) }),
+  };
+}
+
+export function presentRunExplanation(explanation: RunExplanation): RunExplanationJson {
+  return {
+    ...explanation,
+    groups: explanation.groups.map(({ titles, ...group }) => ({
+      ...group,
+      modules: [...group.modules],
+      ...(titles === undefined ? {} : { titles: [...titles] }),
+      ...presentExplained(group),
+    })),
+  };
+}
+
+function presentExplained({
+  reasons,
+  nodes,
+  placement,
+}: Explanation): Pick<ModuleExplanationJson, 'reasons' | 'nodes' | 'placement'> {
+  return {
+    reasons: [...reasons],
+    nodes: [...nodes],
+    placement: placement === null ? null : { ...placement, nodes: [...placement.nodes] },
+  };
+}

@@ -1,0 +1,71 @@
+/** Response schemas for lists of runs. */
+import * as z from 'zod';
+import type { RunGroup, RunList } from '../../runtime/api.ts';
+import { presentSummary, runPhase, runSummarySchema } from './runs.ts';
+import { count, time, timeText } from './common.ts';
+
+const groupSchema = z.strictObject({
+  name: z.string(),
+  count,
+  succeeded: count,
+  failed: count,
+  cancelled: count,
+  succeededMs: z
+    .number()
+    .meta({ description: 'Total duration of the successful runs, from submission to finish' }),
+  runs: z
+    .array(
+      z.strictObject({
+        runId: z.string(),
+        shortId: z.string(),
+        phase: runPhase,
+        submittedAt: time,
+        startedAt: time,
+        finishedAt: time,
+      }),
+    )
+    .meta({ description: 'The 20 newest runs, newest first' }),
+});
+
+export const runListSchema = z
+  .strictObject({
+    count: count.meta({ description: 'Total across all pages' }),
+    phases: z.record(runPhase, count).meta({
+      description: 'Number of runs in each phase, ignoring the `phase` and `status` filters',
+    }),
+    runs: z.array(runSummarySchema),
+    nextCursor: z.string().nullable(),
+    groupsCount: count.exactOptional(),
+    groups: z.array(groupSchema).exactOptional().meta({
+      description: 'With `group=name`: one group per pipeline, most recently run first',
+    }),
+  })
+  .meta({ id: 'RunList' });
+
+export type RunListJson = z.infer<typeof runListSchema>;
+export type RunGroupJson = z.infer<typeof groupSchema>;
+
+export function presentRunList(
+  { count: total, phases, runs, next, groupsCount, groups }: RunList,
+  byName: boolean,
+): RunListJson {
+  return {
+    count: total,
+    phases,
+    runs: runs.map(presentSummary),
+    nextCursor: next === '' ? null : next,
+    ...(byName && { groupsCount, groups: groups.map(presentGroup) }),
+  };
+}
+
+function presentGroup({ runs, ...group }: RunGroup): RunGroupJson {
+  return {
+    ...group,
+    runs: runs.map((run) => ({
+      ...run,
+      submittedAt: timeText(run.submittedAt),
+      startedAt: timeText(run.startedAt),
+      finishedAt: timeText(run.finishedAt),
+    })),
+  };
+}

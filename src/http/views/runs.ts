@@ -1,0 +1,530 @@
+/** Response schemas for runs and their modules. */
+import * as z from 'zod';
+import { passthroughSchemas } from '../../records/json-schema.ts';
+import { MappedList } from '../../core/lib/json-pieces.ts';
+import type {
+  ModuleExecutions,
+  ModuleView,
+  RunSummary,
+  RunTable,
+  RunView,
+} from '../../runtime/api.ts';
+import {
+  count,
+  marks,
+  pauseSchema,
+  presentPause,
+  conditionFieldsShape,
+  time,
+  timeText,
+  values,
+} from './common.ts';
+import { waitKinds } from '../../records/automation/wait.ts';
+
+const status = z.enum(['pending', 'running', 'completed', 'failed']);
+export const runPhase = z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']);
+export const modulePhase = z.enum([
+  'waiting',
+  'ready',
+  'claimed',
+  'running',
+  'succeeded',
+  'cached',
+  'failed',
+  'skipped',
+  'cancelled',
+]);
+
+export const runSummaryShape = {
+  runId: z.string(),
+  shortId: z.string(),
+  name: z.string(),
+  phase: runPhase,
+  status,
+  submittedAt: time,
+  startedAt: time,
+  finishedAt: time,
+  modules: z.strictObject({
+    total: count,
+    succeeded: count,
+    failed: count,
+    claimed: count,
+    ready: count,
+    waiting: count,
+    cancelled: count,
+    skipped: count,
+  }),
+  reason: z.string(),
+  priority: count,
+  paused: pauseSchema,
+  rerunOf: z.string().meta({ description: 'ID of the original run if this is a rerun, or empty' }),
+  startedBy: z.string().exactOptional().meta({
+    description:
+      'Who started the run: the name of a token, `USER@NODE` or `trigger NAME`. Absent if unknown',
+  }),
+  trigger: z
+    .strictObject({ name: z.string(), kind: z.string(), time })
+    .exactOptional()
+    .meta({ description: 'The trigger that the run belongs to, and the nominal time' }),
+  paramSummary: z.string().exactOptional().meta({
+    description: 'The parameters on one line of at most 200 characters. Absent if there are none',
+  }),
+  failure: z
+    .strictObject({ module: z.string(), code: z.string(), message: z.string() })
+    .exactOptional()
+    .meta({
+      description:
+        'For a failed run: the display name of its first failed module, and up to 200 characters of the error',
+    }),
+  approvals: z
+    .array(
+      z.strictObject({ module: z.string(), message: z.string(), since: time, expiresAt: time }),
+    )
+    .exactOptional()
+    .meta({ description: 'The first 10 modules that wait for approval. Absent if there are none' }),
+  concurrency: z
+    .strictObject({
+      group: z.string(),
+      waitsFor: z.string().meta({ description: 'The run that must finish first, or empty' }),
+    })
+    .exactOptional()
+    .meta({ description: 'Present only for runs with `concurrency`' }),
+  git: z
+    .strictObject({
+      branch: z.string().meta({ description: 'Empty if HEAD was detached' }),
+      tag: z.string().meta({ description: 'A tag of the commit, or empty' }),
+      commit: z.string(),
+      dirty: z.boolean().meta({ description: 'Whether there were uncommitted changes' }),
+      message: z.string().exactOptional().meta({
+        description: 'The first line of the commit message, if the pipeline reads `git.message`',
+      }),
+    })
+    .exactOptional()
+    .meta({ description: 'The git checkout that the run was submitted from, if any' }),
+};
+
+export const filesRef = z
+  .strictObject({
+    kind: z.enum(['file', 'program', 'tree']),
+    cid: z.string(),
+    name: z.string(),
+    size: count,
+    count,
+    marks: marks.exactOptional(),
+    details: z
+      .strictObject({ cid: z.string(), digest: z.string() })
+      .exactOptional()
+      .meta({ description: 'For a `tree`, the blob with the metadata of its files' }),
+  })
+  .meta({
+    description: 'For `file` and `program` the blob is the content; for `tree` it is a file list',
+  });
+
+const logRef = z
+  .strictObject({
+    cid: z.string(),
+    size: count,
+    cut: count.meta({ description: 'Number of bytes dropped from the log' }),
+    cutAt: count,
+  })
+  .nullable()
+  .meta({ description: 'The blob with the full log; null if `tail` is the full log' });
+
+const moduleError = z
+  .strictObject({
+    code: z.string(),
+    message: z.string(),
+    step: z.string().exactOptional().meta({ description: 'Name of the step that failed' }),
+    keptDirectory: z.string().exactOptional().meta({
+      description: "Path of the working directory on the module's node, if `keepFailed` kept it",
+    }),
+  })
+  .nullable();
+
+/** The fields for an execution's peak and reserved memory. */
+const memoryShape = {
+  memoryUsed: count.exactOptional().meta({
+    description: 'Peak memory usage in bytes; 0 if unknown',
+  }),
+  memoryAsked: count.exactOptional().meta({ description: 'Reserved memory in bytes' }),
+};
+
+export const valuesJson = z.string().exactOptional().meta({
+  description:
+    "A Python function's `values` as JSON text, if they have lost number types or key order",
+});
+
+export const valuesUnavailable = z.literal(true).exactOptional().meta({
+  description: 'Set if `values` is empty because no reachable node has them',
+});
+
+const moduleView = z.strictObject({
+  name: z.string(),
+  item: z
+    .strictObject({ of: z.string(), index: count, name: z.string().optional() })
+    .nullable()
+    .meta({
+      description:
+        'For a `foreach` item: its parent module, its index and its name (empty for files)',
+    }),
+  items: count
+    .nullable()
+    .meta({ description: 'Number of `foreach` items, once the list is known' }),
+  phase: modulePhase,
+  status,
+  needs: z.array(z.string()),
+  node: z.string(),
+  nodeId: z.string(),
+  attempt: count,
+  losses: count,
+  fence: count,
+  startedAt: time,
+  durationMs: z.number(),
+  ...memoryShape,
+  values,
+  exitCode: z.int().nullable(),
+  error: moduleError,
+  tail: z.string(),
+  valuesUnavailable,
+  valuesJson,
+  tailOmitted: z.literal(true).exactOptional().meta({
+    description:
+      "Set if `tail` is empty because it is unreachable, or too much for one response. Read the module's log instead",
+  }),
+  log: logRef,
+  earlierExecutions: count.meta({
+    description: 'Number of superseded executions, including those whose logs were lost',
+  }),
+  files: z.record(z.string(), filesRef),
+  holders: z
+    .array(z.strictObject({ node: z.string(), nodeId: z.string(), alive: z.boolean() }))
+    .meta({ description: 'Nodes that have the artifacts' }),
+  indexUnread: z.literal(true).exactOptional().meta({
+    description: "Set if a function made this item's result without reading its index",
+  }),
+  generation: count,
+  note: z.string(),
+  priority: count,
+  limits: z.array(z.strictObject({ key: z.string(), max: count })),
+  copy: z
+    .strictObject({ node: z.string(), nodeId: z.string(), fence: count, startedAt: time })
+    .nullable()
+    .meta({ description: 'The second execution of a hedged module, running alongside the first' }),
+  ...passthroughSchemas,
+  ...conditionFieldsShape,
+  waitsFor: z
+    .enum(waitKinds)
+    .exactOptional()
+    .meta({ description: 'Set while the wait of a `wait` module is open' }),
+});
+
+const policy = z.strictObject({
+  priority: count,
+  parallelMax: count.meta({
+    description: 'Maximum number of modules running at once; 0 means no limit',
+  }),
+  barrier: z.enum(['none', 'wave']),
+});
+
+export const runSummarySchema = z.strictObject(runSummaryShape).meta({ id: 'RunSummary' });
+export const runViewSchema = z
+  .strictObject({
+    ...runSummaryShape,
+    policy,
+    params: values,
+    logsComplete: z.literal(true).exactOptional().meta({
+      description: 'Set if the run has many short logs, and no older version can have dropped any',
+    }),
+    spelledParams: z
+      .record(z.string(), z.string())
+      .exactOptional()
+      .meta({ description: 'The original text of numeric parameters such as 3.10' }),
+    images: z
+      .array(z.strictObject({ name: z.string(), arch: z.string(), id: z.string() }))
+      .exactOptional()
+      .meta({ description: 'The container images that the run has pinned, by CPU architecture' }),
+    unplaceable: z
+      .array(z.strictObject({ name: z.string(), lacks: z.string() }))
+      .exactOptional()
+      .meta({
+        description:
+          'The modules and items that `--skip-unplaceable` has skipped, with the requirements that no node met',
+      }),
+    moduleList: z.array(moduleView),
+  })
+  .meta({ id: 'Run' });
+export const moduleListSchema = z
+  .strictObject({ count, modules: z.array(moduleView) })
+  .meta({ id: 'ModuleList' });
+const column = <T extends z.ZodType>(cell: T): z.ZodArray<T> => z.array(cell);
+const position = z.int().min(-1);
+const executionState = z.enum(['running', 'succeeded', 'failed', 'lost', 'returned', 'stopped']);
+export const runTableSchema = z
+  .strictObject({
+    sequence: count.meta({
+      description: 'ID of the last event that the table reflects; resume the event stream after it',
+    }),
+    run: z.strictObject(runSummaryShape),
+    params: values,
+    nodes: z.array(z.string()),
+    modules: z
+      .strictObject({
+        name: column(z.string()),
+        phase: column(modulePhase),
+        node: column(position),
+        attempt: column(count),
+        startedAfterMs: column(z.number()),
+        durationMs: column(z.number()),
+        readyAfterMs: column(z.number()).exactOptional(),
+        filesMs: column(z.number()).exactOptional(),
+        beganMs: column(z.number()).exactOptional(),
+        needs: column(z.array(count)),
+        itemOf: column(position),
+        demand: column(position).exactOptional(),
+      })
+      .meta({ description: 'Parallel arrays with one element per module; -1 means none' }),
+    demands: z
+      .array(
+        z.strictObject({
+          slots: z.number(),
+          effectful: z.boolean(),
+          nodes: column(count)
+            .nullable()
+            .meta({ description: 'Nodes that meet the requirements; null means all' }),
+        }),
+      )
+      .exactOptional()
+      .meta({
+        description:
+          'Requirements of the modules that have special needs, such as several slots or particular nodes',
+      }),
+    itemNames: z
+      .array(z.strictObject({ of: count, names: z.array(z.string()) }))
+      .exactOptional()
+      .meta({
+        description: 'Item names in order, by the index of their parent module',
+      }),
+    terms: z
+      .array(z.strictObject({ module: count, ...conditionFieldsShape }))
+      .exactOptional()
+      .meta({
+        description:
+          '`if` and `continueOnError` of the modules that set them. Items that are not listed inherit them from their parent',
+      }),
+    cleansUp: z.boolean().exactOptional().meta({
+      description:
+        'Whether the run was cancelled and is running its cleanup modules. A second cancel stops those too',
+    }),
+    artifacts: z
+      .strictObject({ count, size: count })
+      .exactOptional()
+      .meta({ description: 'The number of files in all artifacts, and their size in bytes' }),
+    hasResults: z
+      .boolean()
+      .exactOptional()
+      .meta({ description: 'Whether any item has output values' }),
+    waits: z
+      .array(
+        z.strictObject({
+          module: count,
+          kind: z.enum(waitKinds),
+          event: z.string(),
+          message: z.string(),
+          endsAfterMs: z.number().meta({
+            description:
+              'Time from the submission until the wait elapses or times out; -1 if never',
+          }),
+        }),
+      )
+      .exactOptional()
+      .meta({ description: 'The open waits of `wait` modules. Absent if there are none' }),
+    past: z
+      .strictObject({
+        module: column(count),
+        node: column(position),
+        state: column(executionState),
+        readyAfterMs: column(z.number()),
+        startedAfterMs: column(z.number()),
+        filesMs: column(z.number()),
+        beganMs: column(z.number()),
+        endedAfterMs: column(z.number()),
+      })
+      .exactOptional()
+      .meta({ description: 'Superseded executions, as parallel arrays' }),
+    failures: z.array(
+      z.strictObject({
+        module: count,
+        exitCode: z.int().nullable(),
+        error: moduleError,
+        tail: z.string(),
+        note: z.string(),
+      }),
+    ),
+  })
+  .meta({ id: 'RunTable' });
+export const moduleSchema = moduleView.meta({ id: 'Module' });
+export const moduleExecutionsSchema = z
+  .strictObject({
+    runId: z.string(),
+    module: z.string(),
+    count,
+    executions: z.array(
+      z.strictObject({
+        fence: count,
+        attempt: count,
+        node: z.string(),
+        nodeId: z.string(),
+        state: executionState.meta({
+          description:
+            '`lost`: its node was lost. `returned`: it was requeued. `stopped`: it was cancelled, or a hedged execution finished first',
+        }),
+        code: z.string().meta({ description: 'Error code, or empty' }),
+        readyAt: time.meta({ description: 'When the module became ready to run' }),
+        claimedAt: time.meta({ description: 'When the execution was assigned to its node' }),
+        filesAt: time.meta({ description: 'When the input files were available on the node' }),
+        beganAt: time,
+        endedAt: time.meta({
+          description: 'When the cluster learned that the execution had ended',
+        }),
+        durationMs: z.number().meta({ description: 'Duration as measured by the node' }),
+        ...memoryShape,
+      }),
+    ),
+  })
+  .meta({ id: 'ModuleExecutions' });
+
+export const acceptedSchema = z
+  .strictObject({
+    runId: z.string(),
+    requestKey: z.string(),
+    duplicate: z.boolean(),
+    status,
+    warnings: z
+      .array(z.string())
+      .exactOptional()
+      .meta({ description: 'What the run does differently until every node is upgraded' }),
+  })
+  .meta({ id: 'Accepted' });
+
+export type RunSummaryJson = z.infer<typeof runSummarySchema>;
+export type RunJson = z.infer<typeof runViewSchema>;
+export type RunTableJson = z.infer<typeof runTableSchema>;
+export type ModuleListJson = z.infer<typeof moduleListSchema>;
+export type ModuleJson = RunJson['moduleList'][number];
+export type ModuleExecutionsJson = z.infer<typeof moduleExecutionsSchema>;
+export type AcceptedJson = z.infer<typeof acceptedSchema>;
+
+export function presentSummary(run: RunSummary): RunSummaryJson {
+  const {
+    runId,
+    shortId,
+    name,
+    phase,
+    status: word,
+    submittedAt,
+    startedAt,
+    finishedAt,
+    modules,
+    reason,
+    priority,
+    paused,
+    rerunOf,
+    startedBy,
+    concurrency,
+    git,
+  } = run;
+  return {
+    runId,
+    shortId,
+    name,
+    phase,
+    status: word,
+    submittedAt: timeText(submittedAt),
+    startedAt: timeText(startedAt),
+    finishedAt: timeText(finishedAt),
+    modules,
+    reason,
+    priority,
+    paused: presentPause(paused),
+    rerunOf,
+    ...(startedBy !== undefined && { startedBy }),
+    ...(run.trigger && { trigger: { ...run.trigger, time: timeText(run.trigger.time) } }),
+    ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
+    ...(run.failure && { failure: { ...run.failure } }),
+    ...(run.approvals && {
+      approvals: run.approvals.map((approval) => ({
+        ...approval,
+        since: timeText(approval.since),
+        expiresAt: timeText(approval.expiresAt),
+      })),
+    }),
+    ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
+    ...(git && { git: { ...git } }),
+  };
+}
+
+export function presentRun(run: RunView): RunJson {
+  return { ...lazyRunJson(run), moduleList: run.moduleList.map(presentModule) };
+}
+
+/** Returns a `RunJson` whose modules are converted lazily, during serialisation. */
+export function lazyRunJson(run: RunView): Omit<RunJson, 'moduleList'> & {
+  readonly moduleList: MappedList<ModuleView>;
+} {
+  return {
+    ...presentSummary(run),
+    policy: run.policy,
+    params: run.params,
+    ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
+    ...(run.logsComplete && { logsComplete: true }),
+    ...(run.images && { images: run.images.map((image) => ({ ...image })) }),
+    ...(run.unplaceable && { unplaceable: [...run.unplaceable] }),
+    moduleList: new MappedList(run.moduleList, presentModule),
+  };
+}
+
+export function presentTable({ run, ...table }: RunTable): RunTableJson {
+  return { ...table, run: presentSummary(run) } as RunTableJson;
+}
+
+/** Returns a `ModuleListJson` whose modules are converted lazily, during serialisation. */
+export function lazyModuleListJson({ moduleList }: RunView): Omit<ModuleListJson, 'modules'> & {
+  readonly modules: MappedList<ModuleView>;
+} {
+  return { count: moduleList.length, modules: new MappedList(moduleList, presentModule) };
+}
+
+export function presentExecutions({
+  runId,
+  module,
+  executions,
+}: ModuleExecutions): ModuleExecutionsJson {
+  return {
+    runId,
+    module,
+    count: executions.length,
+    executions: executions.map((execution) => ({
+      ...execution,
+      readyAt: timeText(execution.readyAt),
+      claimedAt: timeText(execution.claimedAt),
+      filesAt: timeText(execution.filesAt),
+      beganAt: timeText(execution.beganAt),
+      endedAt: timeText(execution.endedAt),
+    })),
+  };
+}
+
+export function presentModule(module: ModuleView): ModuleJson {
+  return {
+    ...module,
+    item: module.item && { ...module.item },
+    needs: [...module.needs],
+    values: module.values,
+    ...(module.valuesJson !== undefined && { valuesJson: module.valuesJson }),
+    files: { ...module.files },
+    holders: module.holders.map((holder) => ({ ...holder })),
+    limits: [...module.limits],
+    copy: module.copy && { ...module.copy, startedAt: timeText(module.copy.startedAt) },
+    startedAt: timeText(module.startedAt),
+  };
+}

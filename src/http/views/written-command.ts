@@ -1,0 +1,51 @@
+/** Recovers the text that a pipeline's author wrote from the compiled command of a module. */
+import type { ModuleSpec } from '../../core/cell/spec/types.ts';
+import { withoutScriptFile } from '../../records/script-file.ts';
+import { describeSteps } from '../../records/steps.ts';
+import { decodeServices, splitDirectory } from '../../records/stored-services.ts';
+
+type Variables = Readonly<Record<string, string>>;
+
+/** Matches the command that sets the options of a `#!` line. */
+const LINE_OPTIONS = /^set [-+\w ]+; (?=#!)/;
+
+interface WrittenCommand {
+  readonly written?: string;
+  readonly workingDirectory?: string;
+  readonly services?: { name: string; command: string }[];
+}
+
+/** Returns an empty object for a module that does not run shell commands. */
+export function writtenCommand({ action, env, wait }: ModuleSpec): WrittenCommand {
+  if (wait !== undefined || (action.type !== 'run' && action.type !== 'steps')) return {};
+  const stored = action.type === 'run' ? action.command : action.services;
+  const { command, services } = decodeServices({ command: stored, env });
+  const own = asWritten(command, env);
+  const writtenServices = services.map(({ name, run }) => ({
+    name,
+    command: asWritten(run, env).command,
+  }));
+  if (action.type === 'run')
+    return {
+      written: own.command,
+      ...(own.directory !== '' && { workingDirectory: own.directory }),
+      services: writtenServices,
+    };
+  const steps = action.steps.map((step) => {
+    const { directory, command: text } = asWritten(step.command, step.expressions);
+    const setting = directory === '' ? '' : `#   working-directory: ${directory}\n`;
+    return { ...step, command: setting + text, expressions: {} };
+  });
+  return { written: describeSteps({ ...action, steps }), services: writtenServices };
+}
+
+function asWritten(stored: string, expressions: Variables): { directory: string; command: string } {
+  const { directory, command } = splitDirectory(stored);
+  const restore = (text: string): string =>
+    text.replaceAll(
+      /\$\{(SKEIN_EXPR_\d+)\}/g,
+      (reference, name: string) => expressions[name] ?? reference,
+    );
+  const script = withoutScriptFile(command).replace(LINE_OPTIONS, '');
+  return { directory: restore(directory), command: restore(script) };
+}
