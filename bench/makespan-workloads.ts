@@ -1,7 +1,7 @@
 /** Loads the recorded workflows that the makespan benchmark schedules. */
 import { existsSync, readFileSync } from 'node:fs';
 import type { Scheduled } from '../src/core/plan/preview/schedule.ts';
-import { importWorkflow } from '../src/pipeline/import/import-recorded.ts';
+import { importWorkflow } from '../src/import/import-recorded.ts';
 
 export const FIXTURES = new URL('../../shared/fixtures/', import.meta.url);
 export const NODES = 3;

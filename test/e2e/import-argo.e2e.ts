@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import type { RunJson } from '../../src/http/views/runs.ts';
-import { importPipeline } from '../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../src/import/import-definition.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 

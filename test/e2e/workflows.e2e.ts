@@ -12,7 +12,7 @@ import {
 import { basename, join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import type { RunJson } from '../../src/http/views/runs.ts';
-import { importPipeline } from '../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../src/import/import-definition.ts';
 import { runCli } from './support/cli.ts';
 import { scenario } from './support/scenario.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import test from 'node:test';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import { importPipeline } from '../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../src/import/import-definition.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { failure, folderWith, load } from './helpers.ts';
 

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import test from 'node:test';
 import { unexpandedExpressions } from '../../src/pipeline/expressions/shell-scan.ts';
-import { withExpandableExpressions } from '../../src/pipeline/import/shell-text.ts';
+import { withExpandableExpressions } from '../../src/import/shell-text.ts';
 import { unexpandedRemark } from '../../src/executor/node/unexpanded.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { temporaryFolder } from '../io/executor/harness.ts';

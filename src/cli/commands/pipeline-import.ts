@@ -7,7 +7,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { ImportedFile } from '../../pipeline/import/import-definition.ts';
+import type { ImportedFile } from '../../import/import-definition.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import type { DocumentedCommand } from '../help/documented-command.ts';
 import { line, type CliIo } from '../io.ts';
@@ -63,8 +63,8 @@ async function importFile(
 ): Promise<ExitCode> {
   const out = given === '-' ? undefined : given;
   const [{ importWorkflow }, { isRecorded }] = await Promise.all([
-    import('../../pipeline/import/import-recorded.ts'),
-    import('../../pipeline/import/import-definition.ts'),
+    import('../../import/import-recorded.ts'),
+    import('../../import/import-definition.ts'),
   ]);
   const shown = file === '-' ? 'standard input' : file;
   const bytes =
@@ -113,9 +113,9 @@ async function importWritten(
   { text, shown, file, out, force, strict }: Written,
 ): Promise<ExitCode> {
   const [{ importPipeline }, { projectNameOf }, { reportOf }] = await Promise.all([
-    import('../../pipeline/import/import-definition.ts'),
-    import('../../pipeline/import/project-name.ts'),
-    import('../../pipeline/import/report.ts'),
+    import('../../import/import-definition.ts'),
+    import('../../import/project-name.ts'),
+    import('../../import/report.ts'),
   ]);
   const workflow = file === '-' ? undefined : resolve(io.cwd, file);
   const project = await projectNameOf(workflow === undefined ? io.cwd : rootOf(workflow));
@@ -232,7 +232,7 @@ function readWhole(path: string): string | undefined {
 }
 
 async function readBytes(path: string, file: string): Promise<Uint8Array> {
-  const { WORKFLOW_FILE_BYTES_MAX } = await import('../../pipeline/import/limits.ts');
+  const { WORKFLOW_FILE_BYTES_MAX } = await import('../../import/limits.ts');
   const refuse = (why: string): never => {
     throw new SkeinError('PIPELINE_INVALID', `${file}: ${why}`);
   };

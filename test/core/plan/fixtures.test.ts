@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import test from 'node:test';
 import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { importWorkflow } from '../../../src/pipeline/import/import-recorded.ts';
+import { importWorkflow } from '../../../src/import/import-recorded.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { module } from '../cell/cells.ts';
 

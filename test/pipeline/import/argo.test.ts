@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { readWhen } from '../../../src/pipeline/import/argo/expressions.ts';
-import { dataPattern } from '../../../src/pipeline/import/argo/inserted-values.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { readWhen } from '../../../src/import/argo/expressions.ts';
+import { dataPattern } from '../../../src/import/argo/inserted-values.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 import { load } from '../helpers.ts';
 
 type Keys = Readonly<Record<string, unknown>>;

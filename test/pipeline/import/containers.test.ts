@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { containerOf, needsImage } from '../../../src/pipeline/import/containers.ts';
+import { containerOf, needsImage } from '../../../src/import/containers.ts';
 
 test('a basic script on a base image needs no container', () => {
   for (const script of [

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { parse } from 'yaml';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 import { load } from '../helpers.ts';
 
 interface Module {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { folderWith } from '../helpers.ts';
 

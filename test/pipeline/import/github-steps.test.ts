@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
-import { HOLE, placesIn } from '../../../src/pipeline/import/github/expressions/script-places.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { HOLE, placesIn } from '../../../src/import/github/expressions/script-places.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 import { load } from '../helpers.ts';
 
 interface Imported {

@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import type { Json } from '../../../src/records/json.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { evaluateEnv, evaluateOverParams } from '../../../src/pipeline/expressions/expressions.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { folderWith, load } from '../helpers.ts';
 

@@ -10,7 +10,7 @@ import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { compileCondition } from '../../../src/pipeline/expressions/condition.ts';
 import { evaluateEnv } from '../../../src/pipeline/expressions/expressions.ts';
 import { globMatcher, GlobSearch } from '../../../src/pipeline/files/glob.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 
 type Keys = Readonly<Record<string, unknown>>;
 type Params = Readonly<Record<string, Json>>;

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { isNode, isPair, LineCounter, parse, parseDocument, stringify, visit } from 'yaml';
 import { isSkeinError } from '../../../src/errors.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 
 type Path = readonly (string | number)[];
 

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import test from 'node:test';
 import fc from 'fast-check';
 import { isModuleName } from '../../../src/pipeline/fields/module/name.ts';
-import { moduleNames } from '../../../src/pipeline/import/module-names.ts';
+import { moduleNames } from '../../../src/import/module-names.ts';
 import { lacks } from '../../support/portable.ts';
 import { failure } from '../helpers.ts';
 import { document, imported, needsOf } from './support.ts';

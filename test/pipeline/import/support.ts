@@ -3,10 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import {
-  importWorkflow,
-  type ImportOptions,
-} from '../../../src/pipeline/import/import-recorded.ts';
+import { importWorkflow, type ImportOptions } from '../../../src/import/import-recorded.ts';
 import { load, repository } from '../helpers.ts';
 
 const folder = path.join(repository, '../shared/fixtures');

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { importPipeline, isRecorded } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline, isRecorded } from '../../../src/import/import-definition.ts';
 import { failure, repository } from '../helpers.ts';
 import { readFixture, skip } from './support.ts';
 import { importWritten, unreadable } from './written.ts';

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
-import { importPipeline } from '../../../src/pipeline/import/import-definition.ts';
+import { importPipeline } from '../../../src/import/import-definition.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { folderWith } from '../helpers.ts';
 

@@ -1,0 +1,191 @@
+/** Builds the YAML of an imported pipeline: ordered keys with comments between them. */
+import { stringify } from 'yaml';
+import { escapeControls, hasControls } from '../terminal/sanitize.ts';
+import type { YamlValue } from './yaml-access.ts';
+
+/** Lists and maps of up to this many characters are written on one line, in flow style. */
+const FLOW_LENGTH_MAX = 100;
+
+/** A list of drafts is written in block style, as steps are. */
+type DraftValue = YamlValue | Draft | readonly Draft[];
+
+interface Entry {
+  readonly key: string;
+  readonly value: DraftValue;
+  readonly comments: readonly string[];
+}
+
+export class Draft {
+  readonly #entries: Entry[] = [];
+  readonly #lead: string[] = [];
+  #comments: string[] = [];
+
+  /** Appends a key. Does nothing if the value is undefined, an empty list or an empty map. */
+  set(key: string, value: DraftValue | undefined): this {
+    if (value === undefined || isEmpty(value)) return this;
+    this.#entries.push({ key, value, comments: this.#comments });
+    this.#comments = [];
+    return this;
+  }
+
+  /** Like `set`, but makes the key the first one. */
+  prepend(key: string, value: DraftValue): this {
+    if (!isEmpty(value)) this.#entries.unshift({ key, value, comments: [] });
+    return this;
+  }
+
+  get(key: string): DraftValue | undefined {
+    return this.#entries.find((entry) => entry.key === key)?.value;
+  }
+
+  /** Removes a key, and returns its value. */
+  take(key: string): DraftValue | undefined {
+    const at = this.#entries.findIndex((entry) => entry.key === key);
+    return at === -1 ? undefined : this.#entries.splice(at, 1)[0]!.value;
+  }
+
+  get values(): readonly DraftValue[] {
+    return this.#entries.map(({ value }) => value);
+  }
+
+  /** Adds comments above the next key, or at the end if no key follows. */
+  comment(...texts: readonly string[]): this {
+    this.#comments.push(...texts);
+    return this;
+  }
+
+  /** Adds comments above the first key, after those of earlier `lead` calls. */
+  lead(...texts: readonly string[]): this {
+    this.#lead.push(...texts);
+    return this;
+  }
+
+  /** Appends all keys and comments of another draft. */
+  append(other: Draft): this {
+    this.comment(...other.#lead);
+    for (const { key, value, comments } of other.#entries)
+      this.comment(...comments).set(key, value);
+    return this.comment(...other.#comments);
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.length + this.#comments.length + this.#lead.length === 0;
+  }
+
+  /** Returns the number of keys in the nested draft under `key`, or 0 if there is none. */
+  count(key: string): number {
+    const value = this.get(key);
+    return value instanceof Draft ? value.#entries.length : 0;
+  }
+
+  toYaml(): string {
+    // Escaping the whole text is safe, because control characters occur only in comments and
+    // double-quoted strings.
+    return escapeControls(`${this.#lines('').join('\n')}\n`);
+  }
+
+  /** @param isSpaced Whether to put an empty line between the keys. */
+  #lines(indent: string, isSpaced = false): string[] {
+    const comment = (text: string): string => `${indent}# ${text}`;
+    const lines = this.#entries.flatMap(({ key, value, comments }, at) => [
+      ...(at > 0 && (isSpaced || (indent === '' && value instanceof Draft)) ? [''] : []),
+      ...comments.map(comment),
+      ...Draft.#linesOfEntry(key, value, indent),
+    ]);
+    return [...this.#lead.map(comment), ...lines, ...this.#comments.map(comment)];
+  }
+
+  static #linesOfEntry(key: string, value: DraftValue, indent: string): string[] {
+    const start = `${indent}${scalar(key)}:`;
+    if (value instanceof Draft)
+      return [start, ...value.#lines(`${indent}  `, indent === '' && key === 'modules')];
+    if (!isDraftList(value)) return entryLines(key, value, indent);
+    return [start, ...value.flatMap((item) => item.#linesOfItem(`${indent}  `))];
+  }
+
+  /** A draft without keys is only its comments. */
+  #linesOfItem(indent: string): string[] {
+    const lines = this.#lines(`${indent}  `);
+    const first = lines.findIndex((line) => !line.startsWith('#', indent.length + 2));
+    return lines.map((line, at) => {
+      if (at === first) return `${indent}- ${line.slice(indent.length + 2)}`;
+      return first === -1 || at < first ? line.slice(2) : line;
+    });
+  }
+}
+
+function isDraftList(value: DraftValue): value is readonly Draft[] {
+  return Array.isArray(value) && value[0] instanceof Draft;
+}
+
+function isEmpty(value: DraftValue): boolean {
+  if (value instanceof Draft) return value.isEmpty;
+  return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
+}
+
+function entryLines(key: string, value: YamlValue, indent: string): string[] {
+  const start = `${indent}${scalar(key)}:`;
+  if (typeof value === 'string' && value.includes('\n'))
+    return [`${start} ${block(value, indent, key === 'run')}`];
+  if (typeof value === 'string') return [`${start} ${scalar(value, null)}`];
+  const short = flow(value);
+  if (
+    typeof value !== 'object' ||
+    value === null ||
+    (short.length <= FLOW_LENGTH_MAX && !/\\n|\$\{\{/.test(short))
+  )
+    return [`${start} ${short}`];
+  const inner = `${indent}  `;
+  if (!Array.isArray(value))
+    return [
+      start,
+      ...Object.entries(value).flatMap(([name, each]) => entryLines(name, each, inner)),
+    ];
+  return [
+    start,
+    ...(value as readonly YamlValue[]).map(
+      (each) => `${inner}- ${typeof each === 'string' ? scalar(each, null) : flow(each)}`,
+    ),
+  ];
+}
+
+/** Formats multi-line text as a YAML block scalar. */
+function block(text: string, indent: string, isScript: boolean): string {
+  const body = text.replace(/\n+$/, '');
+  // A value must keep its exact ending, which does not matter to a script.
+  const ending = isScript || text === `${body}\n` ? '' : text === body ? '-' : undefined;
+  // A block scalar cannot preserve control characters or a leading newline, so fall back to a
+  // quoted string.
+  if (ending === undefined || /[^\n\t\P{C}]|^\n/u.test(body) || hasControls(body))
+    return JSON.stringify(text);
+  return `${body.startsWith(' ') ? '|2' : '|'}${ending}\n${body.replaceAll(/^(?=.)/gm, `${indent}  `)}`;
+}
+
+function flow(value: YamlValue): string {
+  if (typeof value !== 'object' || value === null) return scalar(value);
+  if (Array.isArray(value)) return `[${(value as readonly YamlValue[]).map(flow).join(', ')}]`;
+  const entries = Object.entries(value).map(([key, each]) => `${scalar(key)}: ${flow(each)}`);
+  return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
+}
+
+/**
+ * Formats a scalar on one line.
+ * @param within `flow` if the result must also be valid inside a flow collection.
+ */
+function scalar(value: string | number | boolean | null, within: 'flow' | null = 'flow'): string {
+  if (typeof value === 'string') {
+    if (yamlWords.has(value.toLowerCase())) return JSON.stringify(value);
+    if (/^[A-Za-z_][\w./-]*$/.test(value)) return value;
+  }
+  const options = { flowCollectionPadding: false, lineWidth: 0 };
+  const text =
+    within === 'flow'
+      ? stringify([value], { ...options, collectionStyle: 'flow' })
+          .trim()
+          .slice(1, -1)
+      : stringify([value], options).slice(2, -1);
+  return text.includes('\n') || hasControls(text) ? JSON.stringify(value) : text;
+}
+
+/** Words that YAML 1.1 parsers read as a boolean or null unless they are quoted. */
+const yamlWords = new Set(['true', 'false', 'null', 'yes', 'no', 'on', 'off', 'y', 'n']);

@@ -1,0 +1,64 @@
+/** What is known about the events that start a workflow, and about their payloads. */
+import type { InputNode } from '../../../pipeline/text/input.ts';
+import { entriesOf, textsOf } from '../../yaml-access.ts';
+
+/** Returns the value at a path of keys. Unlike `at`, it does not mark the keys as read. */
+export function peek(
+  node: InputNode | undefined,
+  ...keys: readonly string[]
+): InputNode | undefined {
+  let found = node;
+  for (const key of keys) found = entriesOf(found).find((entry) => entry.key === key)?.value;
+  return found?.kind === 'scalar' && found.value === null ? undefined : found;
+}
+
+/** Returns the workflow's events. The first is the one that a plain `skein run` stands for. */
+export function eventsOf(root: InputNode): readonly string[] {
+  const on = peek(root, 'on');
+  const names = on?.kind === 'map' ? entriesOf(on).map(({ key }) => key) : textsOf(on);
+  // A called workflow has the event of its caller.
+  const own = names.filter((name) => name !== 'workflow_call');
+  // Inputs take effect only on a dispatch, so a run that can be given inputs is one.
+  const hasInputs = entriesOf(peek(on, 'workflow_dispatch', 'inputs')).length > 0;
+  const preferred = hasInputs ? [] : ['push'];
+  const usual = [...preferred, 'workflow_dispatch', 'pull_request'].find((name) =>
+    own.includes(name),
+  );
+  return [...new Set([usual ?? own[0] ?? 'push', ...own])];
+}
+
+/** Whether the workflow's usual event is about a tag. */
+export function isForTags(root: InputNode, event: string): boolean {
+  const has = (key: string): boolean => peek(root, 'on', 'push', key) !== undefined;
+  return event === 'release' || (has('tags') && !has('branches') && !has('branches-ignore'));
+}
+
+const IN_EVERY_PAYLOAD = ['enterprise', 'installation', 'organization', 'repository', 'sender'];
+const PAYLOAD_KEYS: Readonly<Record<string, string>> = {
+  push: 'after base_ref before commits compare created deleted forced head_commit pusher ref',
+  workflow_dispatch: 'inputs ref workflow',
+  schedule: 'schedule workflow',
+  release: 'action changes release',
+  merge_group: 'action merge_group reason',
+};
+
+/** Whether the payload of an event can have a top-level key. If in doubt, it can. */
+export function mayHave(event: string, key: string): boolean {
+  if (IN_EVERY_PAYLOAD.includes(key)) return true;
+  if (Object.hasOwn(PAYLOAD_KEYS, event)) return PAYLOAD_KEYS[event]!.split(' ').includes(key);
+  if (key === 'pull_request') return event.startsWith('pull_request');
+  return !['commits', 'head_commit', 'inputs', 'schedule'].includes(key);
+}
+
+/** Returns the parameter type of a payload field, by its last name. */
+export function fieldType(name: string): 'boolean' | 'integer' | 'string' {
+  if (
+    /^(?:archived|created|deleted|draft|forced|fork|is_template|locked|maintainer_can_modify|mergeable|merged|prerelease|private)$/.test(
+      name,
+    )
+  )
+    return 'boolean';
+  return /^(?:additions|changed_files|deletions|number|run_attempt|run_number)$/.test(name)
+    ? 'integer'
+    : 'string';
+}

@@ -1,0 +1,341 @@
+/**
+ * Translates the values that GitHub supplies: `github.*`, `runner.*`, `vars.*`, `inputs.*` and
+ * `secrets.*`. A value that the checkout cannot tell becomes a required parameter.
+ */
+import type { InputNode } from '../../../pipeline/text/input.ts';
+import { quote } from '../../../pipeline/text/problems.ts';
+import type { Notes } from '../../notes.ts';
+import { entriesOf, textOf, textsOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
+import { eventsOf, fieldType, isForTags, mayHave, peek } from './events.ts';
+import {
+  BOOLEAN,
+  call,
+  concatenated,
+  constant,
+  either,
+  entryNamed,
+  property,
+  reference,
+  SYSTEM,
+  textReference,
+  UNKNOWN,
+  Untranslatable,
+  withEffect,
+  type Known,
+  type Term,
+} from './term.ts';
+
+const BRANCH_REF = "git.branch && format('refs/heads/{0}', git.branch)";
+const TAG_REF = "git.tag && format('refs/tags/{0}', git.tag)";
+
+const CONSTANTS: Readonly<Record<string, string>> = {
+  api_url: 'https://api.github.com',
+  graphql_url: 'https://api.github.com/graphql',
+  run_attempt: '1',
+  server_url: 'https://github.com',
+};
+/** The properties of `github` that only the user can supply. */
+const ASKED =
+  /^(?:actor|actor_id|ref_protected|repository_id|repository_owner_id|repositoryurl|retention_days|run_number|triggering_actor|workflow_ref|workflow_sha)$/;
+/** Payload fields that repeat a property of `github`. */
+const ALIASES: Readonly<Record<string, string>> = {
+  'head_commit.id': 'sha',
+  'pull_request.base.ref': 'base_ref',
+  'pull_request.head.ref': 'head_ref',
+  'pull_request.head.sha': 'sha',
+  'release.tag_name': 'ref_name',
+  'repository.full_name': 'repository',
+  'repository.owner.login': 'repository_owner',
+};
+const FROM_CHECKOUT: Readonly<Record<string, string>> = {
+  'github.sha': 'git.commit',
+  'github.repository': 'git.repository',
+  'github.head_ref': 'git.branch',
+  'github.event.repository.default_branch': 'git.default-branch',
+  'github.event.head_commit.message': 'git.message',
+};
+
+export const RUNNER_OS =
+  "case(node.os == 'darwin', 'macOS', node.os == 'linux', 'Linux', 'Windows')";
+export const RUNNER_ARCH =
+  "case(node.arch == 'x64', 'X64', node.arch == 'arm64', 'ARM64', node.arch == 'arm', 'ARM', 'X86')";
+
+export class GithubValues {
+  /** The workflow's events, starting with the default. */
+  readonly events: readonly string[];
+  /** The expression over `git` for the full name of the branch or tag. */
+  readonly checkoutRef: string;
+  readonly #root: InputNode;
+  readonly #notes: Notes;
+  readonly #params = new Map<string, YamlMap>();
+  /** The values that are taken to be missing, as for the default event, with their payload keys. */
+  readonly #missing = new Map<string, string>();
+
+  constructor(root: InputNode, notes: Notes) {
+    this.#root = root;
+    this.#notes = notes;
+    this.events = eventsOf(root);
+    const event = this.events[0]!;
+    const refs = isForTags(root, event) ? [TAG_REF, BRANCH_REF] : [BRANCH_REF, TAG_REF];
+    // The ref of a pull request is never that of a branch. The branch stands in for its number.
+    this.checkoutRef =
+      event === 'pull_request' ? "format('refs/pull/{0}/merge', git.branch)" : refs.join(' || ');
+  }
+
+  isDeclared(name: string): boolean {
+    return this.#params.has(name);
+  }
+
+  /** A field that is missing for the default event must not stay empty for an event that has it. */
+  params(): Record<string, YamlValue> {
+    const params = Object.fromEntries(this.#params);
+    const { github_event_name: event } = params;
+    if (event === undefined || this.#missing.size === 0) return params;
+    const keys = [...this.#missing.values()];
+    const allowed = this.events.filter((name) => !keys.some((key) => mayHave(name, key)));
+    if (peek(this.#root, 'on', 'workflow_call') !== undefined)
+      for (const name of Array.from(this.#missing.keys(), paramName)) {
+        const { required: _, ...spec } = params[name] ?? {};
+        if (Object.hasOwn(params, name)) params[name] = spec;
+      }
+    else if (allowed.length < this.events.length)
+      params['github_event_name'] = {
+        ...event,
+        enum: allowed,
+        description: `github.event_name in GitHub Actions. To allow another event, add it here and supply ${[...this.#missing.keys()].join(', ')}`,
+      };
+    return params;
+  }
+
+  /** @param path The names after `github`, in lower case. */
+  github(path: readonly string[], isContainer = false): Term {
+    const [name = '', ...rest] = path;
+    const written = ['github', ...path].join('.');
+    if (name === 'event') return this.#payload(rest, isContainer);
+    if (rest.length > 0) throw unsupported(written);
+    if (Object.hasOwn(CONSTANTS, name)) return constant(CONSTANTS[name]!);
+    if (ASKED.test(name))
+      return this.#param(written, name === 'ref_protected' ? 'boolean' : 'string');
+    switch (name) {
+      case 'ref':
+      case 'sha':
+      case 'repository':
+      case 'event_name':
+        return this.#param(written);
+      case 'ref_name':
+        return call('extract', this.github(['ref']), constant('^(?:refs/[^/]+/)?(.*)'));
+      case 'ref_type': {
+        const isTag = call('startsWith', this.github(['ref']), constant('refs/tags/'));
+        return call('case', isTag, constant('tag'), constant('branch'));
+      }
+      case 'repository_owner':
+        return call('extract', this.github(['repository']), constant('^([^/]*)'));
+      case 'head_ref':
+      case 'base_ref':
+        return this.#field(written, 'pull_request', 'string');
+      case 'workspace':
+        return textReference('paths.work', SYSTEM);
+      case 'run_id':
+        return textReference('run.id', SYSTEM);
+      case 'token':
+        return this.secret('GITHUB_TOKEN');
+      case 'workflow': {
+        const title = textOf(peek(this.#root, 'name'));
+        return title === undefined ? textReference('run.name') : constant(title);
+      }
+      default:
+        throw unsupported(written);
+    }
+  }
+
+  #payload(path: readonly string[], isContainer: boolean): Term {
+    const [key, ...rest] = path;
+    const field = path.join('.');
+    const written = ['github.event', ...path].join('.');
+    if (key === undefined) throw unsupported(written);
+    if (key === 'inputs') return this.#eventInput(rest);
+    const event = this.events[0]!;
+    const isPresent = mayHave(event, key);
+    if (isContainer && isPresent) throw unsupported(written);
+    if (isContainer) return this.#absent(constant(null), written, key);
+    if (isPresent && Object.hasOwn(ALIASES, field)) return this.github([ALIASES[field]!]);
+    if (field === 'ref' && /^(?:push|workflow_dispatch)$/.test(event)) return this.github(['ref']);
+    if (field === 'after' && event === 'push') return this.github(['sha']);
+    if (field === 'repository.name')
+      return call('extract', this.github(['repository']), constant('([^/]*)$'));
+    return this.#field(written, key, fieldType(path.at(-1)!));
+  }
+
+  /** Translates a value that only events with the payload key `key` have. */
+  #field(written: string, key: string, type: string): Term {
+    if (mayHave(this.events[0]!, key)) return this.#param(written, type);
+    return this.#absent(this.#param(written, type, true), written, key);
+  }
+
+  #absent(term: Term, written: string, key: string): Term {
+    return withEffect(term, (node, isNeeded) => {
+      if (isNeeded) this.#missing.set(written, key);
+      if (term.isLiteral)
+        this.#notes.info(
+          node,
+          `${quote(written)} is empty, as for the event ${this.events[0]}`,
+          'add a parameter to supply it',
+        );
+    });
+  }
+
+  #param(written: string, type = 'string', isOptional = false): Term {
+    const name = paramName(written);
+    if (this.#declaredInput(name) !== undefined)
+      throw new Untranslatable(
+        `the input ${quote(name)} has the name of its parameter`,
+        'rename the input',
+      );
+    const fallback = isOptional ? undefined : this.#defaultOf(written);
+    const spec = {
+      ...(type === 'string' ? {} : { type }),
+      ...(fallback === undefined ? {} : { default: fallback }),
+      ...(isOptional ? { required: false } : {}),
+      description: `${written} in GitHub Actions`,
+    };
+    const known = type === 'boolean' ? BOOLEAN : type === 'integer' ? SYSTEM : UNKNOWN;
+    const term = {
+      ...reference(`params.${name}`, known),
+      isText: type === 'string' && !isOptional,
+    };
+    return withEffect(term, (node) => {
+      if (this.#params.has(name)) return;
+      this.#params.set(name, spec);
+      const [kind, advice] = isOptional
+        ? [`optional parameter ${name}`, `it is empty, as for the event ${this.events[0]}`]
+        : fallback === undefined
+          ? [`required parameter ${name}`, `pass -p ${name}=VALUE, or give it a default`]
+          : [
+              `parameter ${name}`,
+              `it is ${fallback.startsWith('$') ? 'read from the checkout' : 'the event of a plain run'} unless you pass -p ${name}=VALUE`,
+            ];
+      const tags =
+        written === 'github.ref' && !this.checkoutRef.startsWith(TAG_REF)
+          ? '. On a branch it is never the tag of the commit: for that, check out the tag'
+          : '';
+      this.#notes.info(node, `${quote(written)} became the ${kind}`, advice + tags);
+    });
+  }
+
+  #defaultOf(written: string): string | undefined {
+    if (written === 'github.event_name') return this.events[0];
+    const expression = written === 'github.ref' ? this.checkoutRef : FROM_CHECKOUT[written];
+    return expression && `\${{ ${expression} }}`;
+  }
+
+  variable(name: string): Term {
+    return this.#param(`vars.${name.toUpperCase()}`);
+  }
+
+  secret(written: string): Term {
+    const name = written.toUpperCase();
+    if (!/^[A-Z_]\w*$/.test(name)) throw unsupported(`secrets.${written}`);
+    return withEffect(
+      textReference(`secrets.${name}`, { ...UNKNOWN, origin: 'secret' }),
+      (node) => {
+        this.#notes.info(
+          node,
+          `the secret ${name} is not imported`,
+          `run \`skein secret set ${name}\``,
+        );
+      },
+    );
+  }
+
+  runner(name: string): Term {
+    switch (name) {
+      case 'os':
+        return textReference('env.RUNNER_OS', {
+          values: ['Linux', 'macOS', 'Windows'],
+          origin: 'file',
+        });
+      case 'arch':
+        return textReference('env.RUNNER_ARCH', {
+          values: ['X64', 'ARM64', 'ARM', 'X86'],
+          origin: 'file',
+        });
+      case 'name':
+        return textReference('node.name');
+      case 'temp':
+      case 'tool_cache':
+        return textReference('paths.temp', SYSTEM);
+      case 'environment':
+        return constant('self-hosted');
+      case 'debug':
+        return constant(null);
+      default:
+        throw unsupported(`runner.${name}`);
+    }
+  }
+
+  input(name: string): Term {
+    const found = this.#declaredInput(name);
+    if (found === undefined)
+      return empty(this.#notes, `inputs.${name}`, 'the workflow declares no such input');
+    const [key, declarations] = found;
+    return {
+      ...reference(`params${property(key)}`, either(...declarations.map(knownInput))),
+      isText: declarations.every(
+        (each) => !/^(?:boolean|number)$/.test(textOf(peek(each, 'type')) ?? ''),
+      ),
+    };
+  }
+
+  /** The payload has every input as text. */
+  #eventInput([name, ...rest]: readonly string[]): Term {
+    if (name === undefined || rest.length > 0) throw unsupported('github.event.inputs');
+    const isCalled = peek(this.#root, 'on', 'workflow_call') !== undefined;
+    if (isCalled && !this.events.includes('workflow_dispatch'))
+      throw new Untranslatable(
+        'it reads an input of the calling workflow',
+        'pass the value with `with`',
+      );
+    const term = this.input(name);
+    return term.isLiteral ? term : concatenated([term]);
+  }
+
+  #declaredInput(name: string): readonly [string, readonly InputNode[]] | undefined {
+    const found = ['workflow_dispatch', 'workflow_call'].flatMap((event) => {
+      const inputs = entriesOf(peek(this.#root, 'on', event, 'inputs'));
+      const entry = entryNamed(
+        inputs.map(({ key, value }) => [key, value] as const),
+        name,
+      );
+      return entry === undefined ? [] : [entry];
+    });
+    return found[0] && [found[0][0], found.map(([, value]) => value)];
+  }
+}
+
+function paramName(written: string): string {
+  return written.replaceAll(/\W/g, '_');
+}
+
+function knownInput(input: InputNode): Known {
+  const type = textOf(peek(input, 'type'));
+  const options = textsOf(peek(input, 'options'));
+  const fallback = textOf(peek(input, 'default'));
+  if (type === 'boolean') return BOOLEAN;
+  if (type === 'number') return SYSTEM;
+  if (type === 'choice' && options.length > 0) return { values: options, origin: 'file' };
+  return fallback ? either(UNKNOWN, { values: [fallback], origin: 'file' }) : UNKNOWN;
+}
+
+export function unsupported(written: string): Untranslatable {
+  return new Untranslatable(
+    `a pipeline has no equivalent of ${quote(written)}`,
+    'add a parameter for the value that you need',
+  );
+}
+
+/** Returns null for a name that does not exist, as GitHub does, with a note. */
+export function empty(notes: Notes, written: string, reason: string): Term {
+  return withEffect(constant(null), (node) => {
+    notes.info(node, `${quote(written)} is always empty, because ${reason}`, 'check the name');
+  });
+}

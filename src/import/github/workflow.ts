@@ -1,0 +1,171 @@
+/** Imports a GitHub Actions workflow. Each job becomes a module. */
+import { isModuleName } from '../../pipeline/fields/module/name.ts';
+import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
+import type { InputNode } from '../../pipeline/text/input.ts';
+import { Draft } from '../draft.ts';
+import type { ImportContext } from '../import-context.ts';
+import { harmless, oneLine, type Notes } from '../notes.ts';
+import {
+  at,
+  entriesOf,
+  has,
+  readEntries,
+  textOf,
+  type YamlMap,
+  type YamlValue,
+} from '../yaml-access.ts';
+import { actionTranslator } from './actions/actions.ts';
+import { reportMissingGit } from './actions/checkout.ts';
+import { inlineLocalActions } from './actions/local-actions.ts';
+import { readConcurrency, reportCallConcurrency } from './concurrency.ts';
+import { JobsBehindCalls } from './jobs/behind-calls.ts';
+import { ambiguousSettings } from './jobs/environment.ts';
+import { addJob, PERMISSIONS_NOTE } from './jobs/job.ts';
+import { calledWorkflows, type Requests } from './jobs/workflow-call.ts';
+import { readCallEvent, readEvents, type Events } from './on/events.ts';
+import { readCallOutputs } from './on/outputs.ts';
+import { readSchedule } from './on/schedule.ts';
+import { webhookComments } from './on/webhook.ts';
+import { withPassedSecrets } from './passed-secrets.ts';
+import { githubValue } from './scope.ts';
+import { leaveOut, mapAt, refuse, scalarAt } from './typed-values.ts';
+import { workflowScope } from './workflow-scope.ts';
+
+const EVENT_PARAM = 'github_event_name';
+
+export function isGithubWorkflow(root: InputNode): boolean {
+  const jobs = entriesOf(entriesOf(root).find(({ key }) => key === 'jobs')?.value);
+  return jobs.some(({ value }) => ['steps', 'uses', 'runs-on'].some((key) => has(value, key)));
+}
+
+export function readGithubWorkflow(written: InputNode, reading: ImportContext): Draft {
+  const { notes, project, passedSecrets } = reading;
+  const root = withPassedSecrets(written, passedSecrets);
+  const isCalled = passedSecrets !== undefined;
+  const scope = workflowScope(root, reading);
+  const events = isCalled ? readCallEvent(root, scope) : readEvents(root, scope);
+  const env = scope.env(mapAt(root, 'env', notes));
+  const jobs = readJobs(root, reading);
+  const context = {
+    ...reading,
+    root,
+    jobs,
+    ids: new Map([...jobs.keys()].map((id) => [id.toLowerCase(), id])),
+    translateAction: actionTranslator({ ...reading, root, jobs }),
+    env,
+    gate: events.gate,
+    ambiguousSettings: ambiguousSettings(jobs.values()),
+    behindCalls: new JobsBehindCalls(jobs, reading.sources),
+  };
+  const modules = new Draft();
+  const requests = [...jobs].map(([id, job]) => addJob(scope.job(id, job), context, modules));
+  const { hasSource, gitDepth } = sourceOf(requests);
+  // Without source files, no module has to decline them.
+  if (!hasSource && !isCalled)
+    for (const module of modules.values) if (module instanceof Draft) module.take('source');
+  if (hasSource && !isCalled && gitDepth === undefined)
+    reportMissingGit(root, jobs.values(), notes);
+  if (isCalled) reportCallConcurrency(root, notes);
+  const concurrency = isCalled ? undefined : readConcurrency(root, project, scope);
+  const outputs = readCallOutputs(root, context.ids, scope);
+  // Only the caller knows the value of GITHUB_EVENT_NAME, so it becomes a parameter.
+  if (isCalled) scope.template(root, {}, '${{ github.event_name }}');
+  if (events.needsRef && Object.hasOwn(scope.params(), EVENT_PARAM))
+    githubValue('ref', root, scope);
+  const variables = scope.variables();
+  const params = paramsOf(scope.params() as Record<string, YamlMap>, requests, events);
+  // Scripts must see the same event as conditions would, even if no condition reads it.
+  variables['GITHUB_EVENT_NAME'] =
+    EVENT_PARAM in params ? `\${{ params.${EVENT_PARAM} }}` : events.eventFor('env.GITHUB_REF');
+  const on = events.schedule && readSchedule(events.schedule, unscheduled(params, events), notes);
+  const draft = new Draft()
+    .set('name', nameOf(root, notes))
+    .comment(...webhookComments(events, params, gitDepth))
+    .set('source', hasSource && !isCalled ? sourceKey(gitDepth) : undefined)
+    .set('on', on)
+    .set('concurrency', concurrency)
+    .set('params', { ...events.inputs, ...params })
+    .set('env', { ...variables, ...env })
+    .set('defaults', takeDefaults(modules))
+    .set('outputs', outputs)
+    .set('modules', modules);
+  if ([...jobs.values()].every((job) => has(job, 'uses')))
+    leaveOut(root, 'defaults', 'it does not apply to called workflows', notes);
+  leaveOut(root, 'permissions', PERMISSIONS_NOTE, notes);
+  leaveOut(root, 'run-name', "runs are named after the pipeline's `name`", notes);
+  leaveOut(root, 'description', 'a pipeline has no description', notes);
+  const entries = entriesOf(root).filter(({ key }) => key !== 'jobs');
+  notes.unread({ kind: 'map', span: root.span, entries }, { deprecationMessage: harmless });
+  if (isCalled) calledWorkflows.set(draft, { inputs: events.inputs, params, hasSource, gitDepth });
+  return draft;
+}
+
+function readJobs(root: InputNode, reading: ImportContext): ReadonlyMap<string, InputNode> {
+  return new Map(
+    readEntries(at(root, 'jobs')).flatMap(({ key, value }) => {
+      if (/^[A-Za-z_][\w-]{0,99}$/.test(key) && isModuleName(key) && value.kind === 'map')
+        return [[key, inlineLocalActions(value, reading)] as const];
+      return refuse(value, key, 'a map, named with letters, digits, - and _', reading.notes) ?? [];
+    }),
+  );
+}
+
+function nameOf(root: InputNode, notes: Notes): string | undefined {
+  const name = oneLine(textOf(scalarAt(root, 'name', notes)) ?? '');
+  return name.slice(0, NAME_LENGTH_MAX).toWellFormed() || undefined;
+}
+
+/** Removes the settings that all modules with steps share, and returns them as `defaults`. */
+function takeDefaults(modules: Draft): YamlMap {
+  const all = modules.values.filter(
+    (module): module is Draft => module instanceof Draft && module.get('steps') !== undefined,
+  );
+  const take = (key: string): string | undefined => {
+    const values = new Set(all.map((module) => module.get(key)));
+    const [shared] = values;
+    if (all.length < 2 || values.size > 1 || typeof shared !== 'string') return undefined;
+    for (const module of all) module.take(key);
+    return shared;
+  };
+  const [home, shell] = [take('home'), take('shell')];
+  return { ...(home !== undefined && { home }), ...(shell !== undefined && { run: { shell } }) };
+}
+
+function sourceOf(requests: readonly Requests[]): Omit<Requests, 'params'> {
+  const depths = requests.flatMap(({ gitDepth }) => gitDepth ?? []).toSorted((a, b) => a - b);
+  return {
+    hasSource: requests.some(({ hasSource }) => hasSource),
+    gitDepth: depths.includes(0) ? 0 : depths.at(-1),
+  };
+}
+
+function sourceKey(depth: number | undefined): YamlValue {
+  return depth === undefined ? '.' : { git: true, ...(depth > 0 && { depth }) };
+}
+
+/** Returns the parameters for the values that GitHub sets, here or in a called workflow. */
+function paramsOf(
+  own: Readonly<Record<string, YamlMap>>,
+  requests: readonly Requests[],
+  { eventFor, pathParams }: Events,
+): Record<string, YamlMap> {
+  const params = Object.fromEntries(requests.flatMap((request) => Object.entries(request.params)));
+  Object.assign(params, own);
+  const { [EVENT_PARAM]: event, ...others } = params;
+  // A default can read only the parameters before it.
+  const fallback = eventFor('github_ref' in params ? 'params.github_ref' : undefined);
+  return {
+    ...others,
+    ...(event && { [EVENT_PARAM]: { ...event, default: fallback } }),
+    ...pathParams,
+  };
+}
+
+/** Returns the parameters whose defaults would be wrong in a scheduled run, which has no inputs. */
+function unscheduled(params: Readonly<Record<string, YamlMap>>, { inputs }: Events): string[] {
+  const event = params[EVENT_PARAM];
+  return [
+    ...(event === undefined || event['default'] === 'schedule' ? [] : [EVENT_PARAM]),
+    ...Object.keys(inputs).filter((name) => inputs[name]!['default']),
+  ];
+}

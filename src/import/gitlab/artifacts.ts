@@ -1,0 +1,290 @@
+/** Translates GitLab `artifacts` into a module's outputs and the inputs of later modules. */
+import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
+import type { InputNode } from '../../pipeline/text/input.ts';
+import { quote } from '../../pipeline/text/problems.ts';
+import { Draft } from '../draft.ts';
+import { at, has, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
+import { useAfterFailure, type Kept } from './after-failure.ts';
+import type { Job, ModuleNames } from './jobs.ts';
+import { flattened } from './reader.ts';
+import { discardStep, excludeStep } from './removals.ts';
+import { needOf } from './schedule.ts';
+import type { Variables } from './variables.ts';
+
+const EXPRESSION = /\$\{\{.*?\}\}/g;
+const FILE_EXTENSION =
+  /\.(?:apk|bin|csv|deb|env|exe|gz|html|jar|json|log|pdf|png|rpm|tgz|txt|war|whl|xml|xz|zip)$/;
+
+export interface Artifacts extends Kept {
+  /** The module that runs the script. It is not the job's own if it must succeed after a failure. */
+  readonly module: string;
+  /** The last steps of that module, which remove what is not an artifact. */
+  readonly removals: readonly Draft[];
+  readonly outputs: YamlMap;
+  /** The outputs that later jobs find in their working directory. */
+  readonly files: readonly string[];
+  /** The paths of those that may be one file in a subdirectory. Such a file arrives without it. */
+  readonly nested: ReadonlyMap<string, string>;
+  readonly isKeptOnFailure: boolean;
+}
+
+/**
+ * Returns a path as a template relative to the working directory, or undefined if it is outside.
+ */
+export function relativePath(
+  text: string,
+  node: InputNode,
+  variables: Variables,
+): string | undefined {
+  const path = variables
+    .expand(text, node)
+    .replace(/^(?:\$\{\{ paths\.work \}\}(?:\/|$)|\.\/|\.$)+/, '');
+  if (
+    /^[!~/]|\\|(?:^|\/)\.\.(?:\/|$)|\b(?:paths|run|module|env|secrets)\.[\w-]+[^{]*\}\}/.test(path)
+  )
+    return undefined;
+  return path === '' ? '.' : path;
+}
+
+/** @param receivers The later jobs that receive the artifacts. */
+export function artifactsOf(owner: Job, receivers: readonly Job[], names: ModuleNames): Artifacts {
+  const { node: job, variables } = owner;
+  const isReceived = receivers.length > 0;
+  const { read } = variables;
+  const node = read.map(at(job, 'artifacts'));
+  const outputs: Record<string, YamlMap> = {};
+  const nested = new Map<string, string>();
+  const add = (kind: string, items: readonly InputNode[]): string[] =>
+    items.flatMap((item, index) => {
+      const written = read.text(item);
+      const path = written === undefined ? undefined : relativePath(written, item, variables);
+      const name = `${kind.replaceAll(/\W/g, '_')}${index === 0 ? '' : `-${index + 1}`}`;
+      if (path !== undefined) {
+        const output = asOutput(path);
+        if (kind === 'files' && mayBeNestedFile(path)) nested.set(name, path);
+        if (/(?:^|\/)(?:\?|\[[!^]|\*\*(?![/{}]))/.test(output.replaceAll(EXPRESSION, 'x')))
+          read.notes.info(
+            item,
+            `${quote(path)} may leave out hidden files and directories`,
+            'a run names those that it leaves out; name the directory without a wildcard to keep them',
+          );
+        // A missing artifact is only a warning in GitLab.
+        outputs[name] = { path: withHiddenNames(output), optional: true };
+        return name;
+      }
+      const what = `the artifact ${quote(written ?? '')} is not a fixed path in the project`;
+      read.notes.attention(item, what, 'list it under `outputs`');
+      return [];
+    });
+  const paths = read.flatList(at(node, 'paths')) ?? [];
+  const files = add('files', paths);
+  const reports = read.entries(at(node, 'reports')).map(({ key, value }) => {
+    read.text(at(value, 'coverage_format'));
+    return [key, add(key, itemsOf(at(value, 'path') ?? value).flatMap(flattened))] as const;
+  });
+  if (read.flag(at(node, 'untracked')) === true)
+    read.notes[isReceived ? 'attention' : 'info'](
+      node!,
+      'untracked files are not kept as artifacts',
+      'list them under `outputs`',
+    );
+  const when = read.oneOf(at(node, 'when'), ['on_success', 'on_failure', 'always']) ?? 'on_success';
+  const kept = {
+    when,
+    paths: paths.map(subtreeText),
+    dotenv: new Map(reports).get('dotenv') ?? [],
+  };
+  // A module that always succeeds would never be retried.
+  const isWanted =
+    !has(job, 'retry') && receivers.some((each) => useAfterFailure(each, owner, kept) === 'reads');
+  const discard = isReceived ? discardOf(owner, paths, when, isWanted) : [];
+  const isSplit = isWanted && discard !== undefined;
+  if (isSplit)
+    read.notes.info(
+      node!,
+      `${quote(owner.key)} became two modules, so that later jobs get its artifacts after a failure`,
+      'the first runs the script and succeeds, and the second has its result',
+    );
+  if (when === 'on_failure' && !isSplit)
+    read.notes.info(
+      node!,
+      'the artifacts are also kept after a success',
+      'no module receives them',
+    );
+  return {
+    ...kept,
+    module: isSplit ? names.take(`${owner.module}-script`) : owner.module,
+    removals: [...exclusionOf(owner, at(node, 'exclude'), isReceived), ...(discard ?? [])],
+    outputs,
+    files,
+    nested,
+    isKeptOnFailure: Object.keys(outputs).length > (when === 'on_success' ? files.length : 0),
+  };
+}
+
+function exclusionOf(job: Job, exclude: InputNode | undefined, isReceived: boolean): Draft[] {
+  if (exclude === undefined) return [];
+  const { read } = job.variables;
+  const step = isReceived ? excludeStep(job, pathsOf(job, flattened(exclude))) : undefined;
+  markRead(exclude);
+  if (step?.get('run')) return [step];
+  read.notes[isReceived ? 'attention' : 'info'](
+    exclude,
+    `the artifacts also contain ${quote(subtreeText(exclude))}`,
+    'delete these files in a last step',
+  );
+  return [];
+}
+
+/**
+ * Returns the steps that apply `artifacts:when` in a module that succeeds after its script has failed,
+ * or undefined if the files cannot be removed.
+ */
+function discardOf(
+  job: Job,
+  paths: readonly InputNode[],
+  when: Artifacts['when'],
+  isSplit: boolean,
+): Draft[] | undefined {
+  const hasCodes = job.rules.some(({ allowFailure }) => typeof allowFailure !== 'boolean');
+  const failed = [
+    ...(isSplit ? ["steps.script.outcome == 'failure'"] : []),
+    ...(hasCodes ? ['steps.script.outputs.allowed-failure'] : []),
+  ].join(' || ');
+  if (
+    failed === '' ||
+    paths.length === 0 ||
+    when === 'always' ||
+    (when === 'on_failure' && !isSplit)
+  )
+    return [];
+  const step = discardStep(
+    job,
+    pathsOf(job, paths),
+    when === 'on_success' ? failed : `!(${failed})`,
+  );
+  return step && [step];
+}
+
+function pathsOf({ variables }: Job, items: readonly InputNode[]): (string | undefined)[] {
+  return items.map((item) => relativePath(variables.read.text(item) ?? '/', item, variables));
+}
+
+function isPattern(path: string): boolean {
+  return /[*?[{]/.test(path.replaceAll(EXPRESSION, ''));
+}
+
+function mayBeNestedFile(path: string): boolean {
+  return path.includes('/') && !path.endsWith('/') && !isPattern(path);
+}
+
+/** In GitLab, a pattern also takes the directories that it matches, with all their files. */
+function asOutput(written: string): string {
+  const path = written.replace(/\/$/, '');
+  const directory = path.replace(/(?:^|\/)(?:\*\*\/\*|\*\*?)$/, '');
+  if (!isPattern(directory)) return directory === '' ? '.' : directory;
+  return path.endsWith('**') || FILE_EXTENSION.test(path) ? path : `${path}{,/**{,/.*,/.*/**}}`;
+}
+
+/** In GitLab, wildcards also match hidden files and directories, and `*.env` matches `.env`. */
+function withHiddenNames(pattern: string): string {
+  return pattern.replaceAll(/\$\{\{.*?\}\}|(?<=^|\/)(?:\*\*\/|\*(?![*(])\.?)/g, (part) => {
+    // The search for outputs lets `**` enter every directory that the next name matches.
+    if (part === '**/') return '**/{,.*/**/}';
+    if (part === '*') return '{*,.*}';
+    return part === '*.' ? '{*,.*,}.' : part;
+  });
+}
+
+export interface Received {
+  /** The modules that the inputs come from. */
+  readonly modules: readonly string[];
+  readonly inputs: YamlMap;
+  /** The steps that put the files and variables in place. */
+  readonly steps: readonly Draft[];
+}
+
+interface Input {
+  readonly source: Job;
+  readonly module: string;
+  readonly reference: string;
+  /** See `Artifacts.nested`. */
+  readonly path: string | undefined;
+}
+
+/** Returns what a job receives from the jobs before it. Of the reports, that is only `dotenv`. */
+export function receivedBy(job: Job, sources: readonly (readonly [Job, Artifacts])[]): Received {
+  const inputsOf = (
+    outputs: (artifacts: Artifacts, isSplit: boolean) => readonly string[],
+  ): Input[] =>
+    sources.flatMap(([source, artifacts]) =>
+      outputs(artifacts, artifacts.module !== source.module).map((name) => ({
+        source,
+        module: artifacts.module,
+        reference: `\${{ ${needOf(artifacts.module)}.outputs.${name} }}`,
+        path: artifacts.nested.get(name),
+      })),
+    );
+  const files = inputsOf(({ when, files: all }, isSplit) =>
+    when === 'on_failure' && !isSplit ? [] : all,
+  );
+  const dotenv = inputsOf((artifacts) => artifacts.dotenv);
+  for (const [source, artifacts] of sources) reportLostOnFailure(job, source, artifacts);
+  if (files.length + dotenv.length > FILES_PER_MODULE_MAX) {
+    const what = `${quote(job.key)} receives more than ${FILES_PER_MODULE_MAX} artifacts`;
+    job.variables.read.notes.attention(job.node, what, 'list those that it uses under `inputs`');
+    return { modules: [], inputs: {}, steps: [] };
+  }
+  const groups: Input[][] = [];
+  for (const input of files) {
+    const last = groups.at(-1);
+    if (last !== undefined && (input.path ?? last[0]!.path) === undefined) last.push(input);
+    else groups.push([input]);
+  }
+  const inputs: Record<string, string | string[]> = {};
+  const declare = (variable: string, group: readonly Input[]): string => {
+    inputs[variable] = group.length === 1 ? group[0]!.reference : group.map((one) => one.reference);
+    return variable;
+  };
+  const copies = groups.map((group, index) =>
+    copyCommand(declare(`JOB_ARTIFACTS${index === 0 ? '' : `_${index + 1}`}`, group), group),
+  );
+  const steps: Draft[] = [];
+  if (copies.length > 0)
+    steps.push(new Draft().set('name', 'Extract artifacts').set('run', copies.join('\n')));
+  if (dotenv.length > 0) {
+    const find = `find "\${${declare('JOB_DOTENV', dotenv)}:-/dev/null}" -type f | sort`;
+    const run = `${find} | while read -r file; do tr -d '\\r' < "$file"; echo; done >> "$SKEIN_ENV"`;
+    steps.push(new Draft().set('name', 'Load dotenv reports').set('run', run));
+  }
+  return { modules: [...files, ...dotenv].map(({ module }) => module), inputs, steps };
+}
+
+/** Copies inputs into the working directory. The variable is empty if their job has not run. */
+function copyCommand(variable: string, group: readonly Input[]): string {
+  const [{ source, path }] = group as [Input];
+  const quoted = (text: string): string =>
+    text.replaceAll(/\$\{\{.*?\}\}|[\\"$`]/g, (part) => (part.length === 1 ? `\\${part}` : part));
+  const directory = path && `"./${quoted(path.replace(/\/[^/]*$/, ''))}"`;
+  const copy = (from: string): string =>
+    directory === undefined
+      ? `cp -Rfp "${from}" .`
+      : `mkdir -p ${directory}; cp -Rfp "${from}" ${directory}`;
+  if (group.length === 1 && source.matrix === undefined) {
+    const from = `$${variable}`;
+    return `if [ -d "${from}" ]; then cp -Rfp "${from}/." .; elif [ -f "${from}" ]; then ${copy(from)}; fi`;
+  }
+  const whole =
+    path === undefined ? 'if' : `if [ -d "$from/${quoted(path)}" ]; then cp -Rfp "$from/." .; elif`;
+  return `for from in "\${${variable}:-/dev/null}"/*; do ${whole} [ -d "$from" ]; then ${copy('$from/.')}; fi; done`;
+}
+
+function reportLostOnFailure(job: Job, source: Job, artifacts: Artifacts): void {
+  const use = useAfterFailure(job, source, artifacts);
+  if (use === undefined || artifacts.module !== source.module) return;
+  job.variables.read.notes[use === 'reads' ? 'attention' : 'info'](
+    job.node,
+    `${quote(job.key)} does not receive the artifacts of ${quote(source.key)} if that job fails`,
+    'to pass them on, set `continue-on-error` on the step that may fail',
+  );
+}

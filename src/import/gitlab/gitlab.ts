@@ -1,0 +1,255 @@
+/** Imports GitLab CI files. Each job becomes a module, and the order of the stages becomes `needs`. */
+import { CONDITION_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
+import type { InputMap, InputNode } from '../../pipeline/text/input.ts';
+import { quote } from '../../pipeline/text/problems.ts';
+import { Draft } from '../draft.ts';
+import type { ImportContext } from '../import-context.ts';
+import { oneLine } from '../notes.ts';
+import { at, entriesOf, has, subtreeText } from '../yaml-access.ts';
+import { resultModule } from './after-failure.ts';
+import { artifactsOf, type Artifacts } from './artifacts.ts';
+import { reportSharedSettings } from './environments.ts';
+import { FileTests } from './file-tests.ts';
+import { GitlabFile, isJob } from './file.ts';
+import { bodyOf, jobHints, type Body } from './job.ts';
+import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
+import { all, any, conditionText, isPossible, not, within, type Condition } from './logic.ts';
+import { dependenciesOf } from './needs.ts';
+import { isPredefined, Parameters } from './predefined.ts';
+import { Reader } from './reader.ts';
+import { CANCEL_HINT, whenRule, workflowRules } from './rules.ts';
+import { Schedule, type Start } from './schedule.ts';
+import { triggerKeys, triggerOf, type Parent, type Translated } from './trigger.ts';
+import { conditionalDefinitions, definitionsOf, Variables, type Definition } from './variables.ts';
+
+const USUAL_STAGES = ['build', 'test', 'deploy'];
+
+export function isGitlab(root: InputNode): boolean {
+  const services = entriesOf(root).find(({ key }) => key === 'services')?.value;
+  // A GitLab file may consist of `include` alone. Docker Compose files also have `include`, but
+  // their `services` is a map.
+  if (has(root, 'include') && services?.kind !== 'map') return true;
+  return entriesOf(root).some(
+    (entry) =>
+      isJob(entry) &&
+      ['script', 'extends', 'trigger', 'run'].some((word) => has(entry.value, word)),
+  );
+}
+
+export function readGitlab(root: InputNode, context: ImportContext): Draft {
+  return translate(root, context).draft;
+}
+
+/** What the keys outside the jobs say. */
+interface Globals extends JobsContext {
+  readonly name: string | undefined;
+  /** When `workflow:rules` let the pipeline run. */
+  readonly runs: Condition;
+}
+
+interface Module {
+  readonly job: Job;
+  /** The module that does the job's work. */
+  readonly name: string;
+  readonly start: Start;
+  readonly body: Body;
+}
+
+function translate(root: InputNode, context: ImportContext, parent?: Parent): Translated {
+  const [globals, todo] = context.notes.during(() => globalsOf(root as InputMap, context, parent));
+  const { base, files, names } = globals;
+  const jobs = readJobs(globals);
+  const [runs, more] = context.notes.during(() => whenPipelineRuns(root, jobs, globals));
+  const workflow = runs === true ? undefined : names.take('workflow');
+  const schedule = new Schedule(names, workflow, files.module);
+  const translated = modulesOf(jobs, schedule, globals, context, parent);
+  reportSharedSettings(jobs);
+  const shared = sharedEnv(translated, globals);
+  const modules = new Draft().set(files.module, files.draft());
+  if (workflow !== undefined && jobs.length > 0) {
+    const condition = runs === false ? runs : conditionText(runs);
+    const needs = String(condition).includes('needs.') ? [files.module] : [];
+    modules.set(
+      workflow,
+      schedule.draft({ needs, condition }).set('run', 'echo "the pipeline runs"'),
+    );
+  }
+  for (const module of translated) {
+    for (const [key, wait] of module.start.waits) modules.set(key, wait);
+    const { job, name, body } = module;
+    modules.set(name, draftOf(module, shared));
+    if (name !== job.module) modules.set(job.module, resultModule(name, body.head));
+  }
+  addNeedsChecks(modules, schedule, { ...globals, runs });
+  const usesGit = translated.some(({ body }) => body.usesGit);
+  const draft = new Draft()
+    .set('todo', [...todo, ...more])
+    .set('name', globals.name)
+    .set('params', Object.fromEntries(base.parameters.declared))
+    .set('source', usesGit ? { paths: '.', git: true } : '.')
+    .set('defaults', { home: 'temporary' })
+    .set('env', { ...base.parameters.env(), ...shared })
+    .set('modules', modules);
+  return { draft, parameters: base.parameters.declared, usesGit };
+}
+
+function globalsOf(root: InputMap, context: ImportContext, parent: Parent | undefined): Globals {
+  const { notes } = context;
+  const read = new Reader(notes);
+  const file = new GitlabFile(root, read, context.sources);
+  const parameters = new Parameters(notes, context.project);
+  const base = new Variables(read, parameters);
+  const forwarded = new Map<string, Definition>();
+  if (parent !== undefined) {
+    forwarded.set('CI_PIPELINE_SOURCE', { text: 'parent_pipeline', expand: false, node: root });
+    for (const name of parent.variables)
+      forwarded.set(name, { template: `\${{ ${parameters.declare(name, { required: true })} }}` });
+  } else if (/merge_requests?\b|CI_MERGE_REQUEST_|CI_PIPELINE_SOURCE *[=!]/.test(file.text))
+    parameters.variable('CI_PIPELINE_SOURCE', root, true);
+  const variables = definitionsOf(at(file.globals, 'variables'), read, true);
+  for (const [name, definition] of variables)
+    if ('parameter' in definition && !isPredefined(name)) parameters.globals.add(name);
+  // GitLab asks for the variables that have a description when a pipeline is started by hand.
+  for (const [name, definition] of variables)
+    if ('text' in definition && Object.keys(definition.parameter ?? {}).length > 1)
+      parameters.declare(name, definition.parameter!);
+  const names = new ModuleNames();
+  const isTaken = file.jobs.some(({ key }) => key === 'find-files');
+  const files = new FileTests(names.take(isTaken ? 'find-files-for-rules' : 'find-files'));
+  const workflow = read.map(at(file.globals, 'workflow'));
+  const written = at(workflow, 'rules');
+  const rules =
+    written && workflowRules(written, { variables: base.with(variables, forwarded), files });
+  const runs = rules === undefined || whenRule(rules, () => true);
+  let name = read.text(at(workflow, 'name'));
+  if (name !== undefined && !/^\w[\w .-]{0,99}$/.test(name)) {
+    notes.info(workflow!, `the name ${quote(name)} is left out`, 'set a fixed `name`');
+    name = undefined;
+  }
+  const stages = read
+    .flatList(at(file.globals, 'stages'))
+    ?.flatMap((item) => read.text(item) ?? []);
+  notes.unread(workflow, { auto_cancel: CANCEL_HINT }, 'workflow');
+  notes.unread(at(file.globals, 'variables'), {}, 'variables');
+  return {
+    file,
+    files,
+    names,
+    base,
+    forwarded,
+    name,
+    runs,
+    stages: [
+      '.pre',
+      ...(stages ?? USUAL_STAGES).filter((each) => !/^\.(?:pre|post)$/.test(each)),
+      '.post',
+    ],
+    globals: [variables, conditionalDefinitions(rules ?? [])],
+    hasWorkflowRules: rules !== undefined,
+  };
+}
+
+function modulesOf(
+  jobs: readonly Job[],
+  schedule: Schedule,
+  { base, names }: Globals,
+  context: ImportContext,
+  parent: Parent | undefined,
+): Module[] {
+  const dependencies = dependenciesOf(jobs, base.read);
+  const deliveries = Array.from(dependencies, ([job, { sources }]) =>
+    sources.map((source) => ({ source, job })),
+  );
+  const received = Map.groupBy(deliveries.flat(), ({ source }) => source);
+  const artifacts = new Map<Job, Artifacts>();
+  return Array.from(dependencies, ([job, own]) => {
+    const [module, reasons] = context.notes.during((): Module => {
+      const start = schedule.startOf(job, own);
+      if (has(job.node, 'trigger')) {
+        const body = triggerOf(job, context, parent?.path ?? [], translate);
+        context.notes.unread(triggerKeys(job), jobHints);
+        return { job, name: job.module, start, body };
+      }
+      const kept = artifactsOf(job, received.get(job)?.map((each) => each.job) ?? [], names);
+      artifacts.set(job, kept);
+      if (kept.module !== job.module) schedule.markResultModule(job);
+      const sources = own.sources.flatMap((source) =>
+        artifacts.has(source) ? [[source, artifacts.get(source)!] as const] : [],
+      );
+      const body = bodyOf(job, kept, sources, context.project);
+      context.notes.unread(job.node, jobHints);
+      return { job, name: kept.module, start, body };
+    });
+    job.reasons.push(...reasons);
+    return module;
+  });
+}
+
+/** Returns the global variables that can be written once, in the pipeline's `env`. */
+function sharedEnv(modules: readonly Module[], context: Globals): Record<string, string> {
+  const envs = modules.map(({ body }) => body.env).filter((env) => env !== undefined);
+  const shared = new Map<string, string>();
+  for (const name of [...context.globals, context.forwarded].flatMap((each) => [...each.keys()])) {
+    const values = [...Map.groupBy(envs, (env) => env[name])];
+    const [commonest] = values.toSorted((a, b) => b[1].length - a[1].length)[0] ?? [];
+    const isEverywhere = values.every(([value]) => value !== undefined);
+    if (commonest !== undefined && isEverywhere && !/\b(?:matrix|item|needs)\./.test(commonest))
+      shared.set(name, commonest);
+  }
+  const usual = context.base.parameters.env();
+  for (let size = 0; size !== shared.size;) {
+    size = shared.size;
+    for (const [name, value] of shared)
+      for (const [, other = ''] of value.matchAll(/\{\{ env\.(\w+)/g))
+        if (!shared.has(other) && !Object.hasOwn(usual, other)) shared.delete(name);
+  }
+  return Object.fromEntries(shared);
+}
+
+function draftOf({ job, start, body }: Module, shared: Readonly<Record<string, string>>): Draft {
+  const env = Object.entries(body.env ?? {}).filter(([name, value]) => shared[name] !== value);
+  const readsFiles = env.flatMap(
+    ([, value]) => /\bneeds\.(find-files[\w-]*)\./.exec(value)?.[1] ?? [],
+  );
+  const draft = new Draft()
+    .set('todo', [...new Set(job.reasons)])
+    .set('needs', [...new Set([...start.needs, ...readsFiles, ...body.needs])]);
+  if (job.isUnknown)
+    for (const { key, value } of job.node.entries)
+      if (/^(?:rules|only|except|when)$/.test(key))
+        draft.comment(oneLine(`${key}: ${subtreeText(value).replaceAll('\n', '; ')}`));
+  return draft
+    .set('if', start.condition)
+    .append(body.head)
+    .set('env', Object.fromEntries(env))
+    .append(body.tail);
+}
+
+/** GitLab refuses a pipeline in which a job needs an omitted one. These modules fail such a run. */
+function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Globals): void {
+  for (const [text, isMissing] of schedule.missingNeeds) {
+    const start = schedule.first(isMissing);
+    if (!isPossible(all(runs, isMissing)) || String(start.condition).length > CONDITION_LENGTH_MAX)
+      continue;
+    const run = `echo "${text}, which its rules have left out" >&2; exit 1`;
+    modules.set(names.take(text), schedule.draft(start).set('run', run));
+  }
+}
+
+/** GitLab starts no pipeline that `workflow:rules` reject, or that has jobs only in `.pre` and `.post`. */
+function whenPipelineRuns(root: InputNode, jobs: readonly Job[], globals: Globals): Condition {
+  const { base, stages, runs } = globals;
+  const isEdge = ({ stage }: Job): boolean => stage === 0 || stage === stages.length - 1;
+  const hasJob = (some: readonly Job[]): Condition => any(...some.map((job) => job.isIncluded));
+  const hasEdge = hasJob(jobs.filter(isEdge));
+  const hasOther = hasEdge === false || hasJob(jobs.filter((job) => !isEdge(job)));
+  const mayBeAlone = isPossible(all(runs, hasEdge, not(hasOther)));
+  const condition = within(true, all(runs, !mayBeAlone || hasOther));
+  if (conditionText(condition).length <= CONDITION_LENGTH_MAX) return condition;
+  base.read.notes.attention(
+    at(root, 'workflow') ?? root,
+    'the rules that decide whether the pipeline runs give too long a condition',
+    'write a shorter `if` on the first modules',
+  );
+  return true;
+}
