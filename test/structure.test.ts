@@ -30,9 +30,7 @@ const layers = {
   ],
   'src/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':
-    'text expressions params fields git files python reusable check print compile import'.split(
-      ' ',
-    ),
+    'text expressions params fields git files python reusable check print compile'.split(' '),
 };
 
 function list(pattern: string): string[] {

@@ -24,7 +24,7 @@ scenario('names that differ in case', { size: 1, skip }, async (cluster, step, t
   const env = {
     ...cluster.environmentOf('cli'),
     SKEIN_DATA_DIR: cluster.alive[0]!.dataDir,
-    PYTHONPATH: `${repository}/clients/python/src:${repository}/src/io/executor/drivers/python`,
+    PYTHONPATH: `${repository}/clients/python/src:${repository}/src/executor/drivers/python`,
   };
   const options = { cwd, env, encoding: 'utf8', timeout: 120_000 } as const;
   const skein = (...args: string[]) => spawnSync(process.execPath, [script, ...args], options);
