@@ -17,7 +17,7 @@ import type { StorageTuning, Takeover, Timing } from '../src/runtime/init.ts';
 import type { Proposals } from '../src/runtime/member/proposals.ts';
 import { KNOWN_CELL_FILE } from '../src/runtime/cluster/known-cell.ts';
 import { NodeRuntime } from '../src/runtime/node-runtime.ts';
-import { checkBacklog } from './checkers/backlog.ts';
+import { checkBacklog } from './checkers/scheduling/backlog.ts';
 import { ClockRecord } from './checkers/clocks.ts';
 import { Checkers } from './checkers/index.ts';
 import type { Invariant } from './checkers/checker.ts';

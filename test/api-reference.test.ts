@@ -8,7 +8,7 @@ import test from 'node:test';
 import { z } from 'zod';
 import { clusterEventSchema, logEventSchema, runEventSchema } from '../src/http/views/events.ts';
 import { apiPage, type ApiDocument } from './docs/support/api-page.ts';
-import { testServer } from './io/http/support.ts';
+import { testServer } from './http/support.ts';
 import { FakeNode } from './support/fake-node.ts';
 
 const page = new URL('../docs/reference/api.md', import.meta.url);

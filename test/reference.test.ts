@@ -96,7 +96,7 @@ function commandSection(page: HelpPage, isGroup: boolean): string {
     }))
     .filter(({ rows }) => rows.length > 0)
     .map(({ title, rows }) => tableOf([title, 'Description'], rows));
-  // Blocks of `sh` are executed by test/docs/commands.test.ts. These examples are parsed by test/cli/help.test.ts.
+  // Blocks of `sh` are executed by test/docs/commands.test.ts. These examples are parsed by test/cli/help/help.test.ts.
   const examples = page.examples.map(([purpose, line]) => `# ${purpose}\n$ ${line}`);
   return [
     heading,

@@ -32,7 +32,7 @@ test('a file that sizes tests by tier tags them to run in both', () => {
 });
 
 test('the full tier loads a file if it or one of its helpers has a tag', () => {
-  const files = ['seeds', 'transport-conformance', 'event-heap'];
+  const files = ['seeds', 'ports/transport-conformance', 'kernel/event-heap'];
   assert.deepEqual(
     files.map((name) => mayHaveFullTests(`test/sim/${name}.test.ts`)),
     [true, true, false],

@@ -26,13 +26,13 @@ const LONG = [
   'sim/scenarios',
   'sim/seeds',
   'sim/mutants',
-  'runtime/blobs.',
+  'runtime/blobs/blobs.',
   'bench.',
   'docs/commands',
-  'cli/client',
+  'cli/client/client',
   'docker/image',
   'core/cell/oracle',
-  'sim/faults',
+  'sim/faults/faults',
 ];
 
 const { values, positionals } = parseArgs({

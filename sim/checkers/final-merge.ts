@@ -15,7 +15,7 @@ import { demandResealed } from '../workload/secrets.ts';
 import type { Workload } from '../workload/workload.ts';
 import { LivenessChecker } from './liveness.ts';
 import { demandMajorityProgress } from './merge/majority.ts';
-import { demandRepair } from './repair.ts';
+import { demandRepair } from './files/repair.ts';
 
 /**
  * Time allowed for all merges. In the worst case each node is in a cell of its own, and a cell

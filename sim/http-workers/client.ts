@@ -13,7 +13,7 @@ import type {
   ResultReply,
   WorkerRegistration,
 } from '../../src/runtime/http-workers/api.ts';
-import type { SentResult } from '../checkers/http-workers.ts';
+import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import type { Cluster } from '../cluster.ts';
 import type { SimNode } from '../sim-node.ts';
 import { listOutput, sumOf } from '../workload/behaviour.ts';

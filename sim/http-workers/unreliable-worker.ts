@@ -4,7 +4,7 @@
  */
 import type { SkeinError } from '../../src/errors.ts';
 import type { Claim, Done } from '../../src/runtime/http-workers/api.ts';
-import type { SentResult } from '../checkers/http-workers.ts';
+import type { SentResult } from '../checkers/scheduling/http-workers.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';

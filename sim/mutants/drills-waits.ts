@@ -1,8 +1,8 @@
 /** Drills for approvals and events. */
 import type { Answer } from '../../src/records/automation/wait.ts';
 import { modulesOf, type Stage } from '../runner/stage.ts';
-import { gatedRelease } from '../scenarios/long-approval.ts';
-import { rejectedApart } from '../scenarios/rejected-apart.ts';
+import { gatedRelease } from '../scenarios/automation/long-approval.ts';
+import { rejectedApart } from '../scenarios/automation/rejected-apart.ts';
 import { waitModule } from '../workload/waits.ts';
 import type { Drill } from './drill.ts';
 

@@ -1,8 +1,8 @@
 /** All drills by name. */
 import type { Scenario } from '../scenarios/scenario.ts';
-import { workerFailover } from '../scenarios/worker-failover.ts';
-import { workerLateResult } from '../scenarios/worker-late-result.ts';
-import { workerPollClosed } from '../scenarios/worker-poll-closed.ts';
+import { workerFailover } from '../scenarios/http-workers/worker-failover.ts';
+import { workerLateResult } from '../scenarios/http-workers/worker-late-result.ts';
+import { workerPollClosed } from '../scenarios/http-workers/worker-poll-closed.ts';
 import type { Drill } from './drill.ts';
 import { cellDrills } from './drills-cells.ts';
 import { clockDrills } from './drills-clocks.ts';

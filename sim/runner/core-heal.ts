@@ -7,7 +7,7 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
 import { nodeOfMember } from '../../src/core/lib/ids.ts';
 import type { Config } from '../../src/core/raft/types.ts';
-import type { CellHistory } from '../checkers/logs.ts';
+import type { CellHistory } from '../checkers/consensus/logs.ts';
 import type { Cluster } from '../cluster.ts';
 import { DRIFT_MAX } from '../faults/faults.ts';
 import { bothWays, type Path } from '../faults/partitions.ts';

@@ -5,7 +5,7 @@
 import { isFinal, isRunFinal } from '../../src/core/cell/state/state.ts';
 import { separateClusterPaths } from '../faults/cell-faults.ts';
 import { LivenessChecker } from '../checkers/liveness.ts';
-import { demandRepair } from '../checkers/repair.ts';
+import { demandRepair } from '../checkers/files/repair.ts';
 import { healAndCheckMerge } from '../checkers/final-merge.ts';
 import { Cluster, type Violation } from '../cluster.ts';
 import { FORMATION_MS, isFormed } from './formation.ts';

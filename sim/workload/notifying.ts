@@ -7,7 +7,7 @@ import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import { eventNames, type EventName } from '../../src/records/automation/notifications.ts';
 import { sealText } from '../../src/runtime/secrets/sealed-text.ts';
-import { urlOf } from '../checkers/notifications.ts';
+import { urlOf } from '../checkers/automation/notifications.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { DELIVERED, type Reaction } from '../ports/notifier.ts';

@@ -5,7 +5,7 @@ import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import type { WriteRequest } from '../../src/protocol/messages.ts';
 import { keyIdsInUse } from '../../src/runtime/secrets/sealed-rows.ts';
 import { sealText } from '../../src/runtime/secrets/sealed-text.ts';
-import { secretValueOf } from '../checkers/secrets.ts';
+import { secretValueOf } from '../checkers/automation/secrets.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';

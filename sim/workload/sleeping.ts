@@ -1,7 +1,7 @@
 /** Nodes that suspend themselves when they are idle, and the Wake-on-LAN packets that wake them. */
 import type { ElasticInit } from '../../src/ports/elastic.ts';
 import type { BacklogFacts } from '../../src/records/automation/elastic.ts';
-import { SleepChecker } from '../checkers/sleep.ts';
+import { SleepChecker } from '../checkers/automation/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';

@@ -27,9 +27,9 @@ import {
  * Commands that are not run here, with the reason. pages.test.ts checks that the npm scripts exist.
  */
 const notRun: readonly (readonly [RegExp, string])[] = [
-  [/^npm run package\b|^release\/skein /, 'test/e2e/executable.e2e.ts builds and runs it'],
+  [/^npm run package\b|^release\/skein /, 'test/e2e/releases/executable.e2e.ts builds and runs it'],
   [/^npm ci\b/, 'installs packages; continuous integration runs it'],
-  [/^npm (?:pack|install)\b/, 'test/e2e/install.e2e.ts installs it elsewhere'],
+  [/^npm (?:pack|install)\b/, 'test/e2e/releases/install.e2e.ts installs it elsewhere'],
   [
     /^npm (?:test|run (?:test:full|types|lint|python|knip|build|unit|e2e))\b/,
     'runs this very test, or is a step of npm test',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { skipUnlessBox, testInBox, type BoxEngine } from './support/engine-box.ts';
 
-const CONFORMANCE = '../io/executor/conformance/drivers.test.ts';
+const CONFORMANCE = '../executor/drivers/drivers.test.ts';
 
 /** Starting a container is expensive, so each engine gets the tests that depend on it most. */
 const boxes: readonly (readonly [engine: BoxEngine, file: string, pattern?: string])[] = [

@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { isRehearsalDir, markRehearsal } from '../../src/io/backup/rehearsal.ts';
-import { temporaryFolder } from './executor/harness.ts';
+import { temporaryFolder } from '../executor/harness.ts';
 
 test('a rehearsal inside a data directory does not mark that directory', (t) => {
   const real = temporaryFolder(t);

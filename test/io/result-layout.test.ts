@@ -5,8 +5,8 @@ import type { FilesRef } from '../../src/core/cell/spec/types.ts';
 import { resultEntries } from '../../src/http/server/archive.ts';
 import { finalArtifacts, layOutResults } from '../../src/io/results/layout.ts';
 import type { OutputTree } from '../../src/io/results/result-tree.ts';
-import { module, spec } from '../core/cell/cells.ts';
-import { file, list, over } from '../core/cell/foreach-cells.ts';
+import { module, spec } from '../core/cell/support/cells.ts';
+import { file, list, over } from '../core/cell/support/foreach-cells.ts';
 
 /** Returns the paths in the archive of a run in which each item produced one of these trees. */
 function archived(pattern: string, trees: readonly OutputTree[]): string[] {

@@ -1,6 +1,6 @@
 /**
  * Goal: two versions work in one cluster. `released` has a message of every kind as each released version encoded it
- * (base64), and a data directory of the last one (test/e2e/released.e2e.ts).
+ * (base64), and a data directory of the last one (test/e2e/releases/released.e2e.ts).
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

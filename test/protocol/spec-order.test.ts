@@ -5,9 +5,9 @@ import { fromSections, stateHash, toSections } from '../../src/core/cell/snapsho
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { cellHooks } from '../../src/runtime/member/snapshot-image.ts';
-import { module, TestCell } from '../core/cell/cells.ts';
-import { list, over } from '../core/cell/foreach-cells.ts';
-import { wildSpec } from '../core/cell/random-log.ts';
+import { module, TestCell } from '../core/cell/support/cells.ts';
+import { list, over } from '../core/cell/support/foreach-cells.ts';
+import { wildSpec } from '../core/cell/support/random-log.ts';
 import { spec } from './samples.ts';
 
 /** Keys of all records the other way round, as another maker may have them. */

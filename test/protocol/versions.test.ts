@@ -5,7 +5,7 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { SNAPSHOT_FORMAT, SNAPSHOT_FORMAT_MIN } from '../../src/core/cell/spec/limits.ts';
 import { toSections } from '../../src/core/cell/snapshot/snapshot.ts';
 import { WIRE_VERSION } from '../../src/io/libp2p/limits.ts';
-import { TestCell } from '../core/cell/cells.ts';
+import { TestCell } from '../core/cell/support/cells.ts';
 import { commands, workMessages } from './samples.ts';
 
 const kindsOf = (list: readonly { readonly type: string }[]): number =>

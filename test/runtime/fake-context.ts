@@ -15,7 +15,7 @@ import { Kernel, Process } from '../../sim/kernel/kernel.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import type { Compressor } from '../../src/ports/compressor.ts';
 import type { Disk } from '../../src/ports/disk.ts';
-import { capabilities } from '../core/cell/cells.ts';
+import { capabilities } from '../core/cell/support/cells.ts';
 
 export interface Sent {
   readonly to: NodeId;

@@ -11,7 +11,7 @@ import { isSkeinError, SkeinError } from '../../src/errors.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
-import { module, spec } from '../core/cell/cells.ts';
+import { module, spec } from '../core/cell/support/cells.ts';
 import { within } from './within.ts';
 
 function apiOf(node: SimNode): RuntimeNodeApi {

@@ -15,7 +15,7 @@ import { LogClock } from '../../src/runtime/member/log-clock.ts';
 import { Proposals, PROPOSALS_MAX } from '../../src/runtime/member/proposals.ts';
 import { SpecCache } from '../../src/runtime/worker/spec-cache.ts';
 import { SuspendWatch } from '../../src/runtime/cluster/suspend-watch.ts';
-import { module, spec } from '../core/cell/cells.ts';
+import { module, spec } from '../core/cell/support/cells.ts';
 import { FakeContext } from './fake-context.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);

@@ -3,7 +3,7 @@
  * scenario's own expectations has to report a violation.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
@@ -126,10 +126,13 @@ test('the known failures of other systems and the basic scheduling cases have sc
 });
 
 test('each has a file of its name, each file is in the list, and each can fail', () => {
-  const stories = readdirSync(FOLDER).filter((file) =>
+  const stories = globSync('**/*.ts', { cwd: FOLDER }).filter((file) =>
     readFileSync(new URL(file, FOLDER), 'utf8').includes(': Scenario = {'),
   );
-  assert.deepEqual(stories.toSorted(), scenarios.map(({ name }) => `${name}.ts`).toSorted());
+  assert.deepEqual(
+    stories.map((file) => path.basename(file)).toSorted(),
+    scenarios.map(({ name }) => `${name}.ts`).toSorted(),
+  );
   const known = new Set(mutants.map(({ name }) => name));
   for (const { name, proof } of scenarios) {
     if ('argument' in proof) assert.ok(proof.argument.length > 40, name);

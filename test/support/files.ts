@@ -10,17 +10,23 @@ const TIMED = [
   'test/differential/',
   'test/docker/',
   'test/docs/',
+  'test/executor/',
+  'test/http/',
   'test/io/',
+  'test/proxy/',
   'test/bench.test.ts',
   'test/exported-types.test.ts',
   'test/time-limits.test.ts',
-  'test/pipeline/import/quirks.test.ts',
+  'test/import/quirks.test.ts',
   'test/sim/browser/engines.test.ts',
   'test/sim/html/browser.test.ts',
 ];
 
 /** The end-to-end files of the quick tier. They need no browser, no root and no network. */
-export const QUICK_END_TO_END = ['test/e2e/conditions.e2e.ts', 'test/e2e/two-nodes.group.ts'];
+export const QUICK_END_TO_END = [
+  'test/e2e/runs/conditions.e2e.ts',
+  'test/e2e/files/two-nodes.group.ts',
+];
 
 /** Returns whether a unit test file depends on a real clock. All other files use virtual time or none. */
 export function isTimed(file: string): boolean {
@@ -38,13 +44,13 @@ export function isEndToEnd(file: string): boolean {
  */
 export function endToEndFiles(tier?: Tier): string[] {
   const find = (pattern: string): string[] => globSync(pattern).map(nameOf).sort();
-  const groups = find('test/{e2e,hosts}/*.group.ts');
+  const groups = find('test/{e2e,hosts}/**/*.group.ts');
   const grouped = groups.flatMap((group) =>
     Array.from(readFileSync(group, 'utf8').matchAll(/^import '(.*)';/gm), ([, member = '']) =>
       path.posix.join(path.posix.dirname(group), member),
     ),
   );
-  return [...groups, ...find('test/{e2e,hosts}/*.e2e.ts')]
+  return [...groups, ...find('test/{e2e,hosts}/**/*.e2e.ts')]
     .filter((file) => !grouped.includes(file))
     .filter((file) => tier === undefined || QUICK_END_TO_END.includes(file) === (tier === 'quick'));
 }

@@ -13,7 +13,7 @@ import type { Transport } from '../../src/ports/transport.ts';
 import { Blobs } from '../../src/runtime/blobs/blobs.ts';
 import { Housekeeper, type HousekeeperInit } from '../../src/runtime/blobs/housekeeper.ts';
 import { NodeContext } from '../../src/runtime/context.ts';
-import { capabilities } from '../core/cell/cells.ts';
+import { capabilities } from '../core/cell/support/cells.ts';
 
 export interface TestBlobs {
   readonly store: DirectoryBlobStore;

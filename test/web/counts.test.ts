@@ -10,7 +10,7 @@ import { queueView } from '../../src/runtime/client/views/queue-view.ts';
 import { runTable } from '../../src/runtime/client/views/run-table.ts';
 import { runView } from '../../src/runtime/client/views/views.ts';
 import { RunModel } from '../../src/web/run/run-model.ts';
-import { failed, module, succeeded, TestCell } from '../core/cell/cells.ts';
+import { failed, module, succeeded, TestCell } from '../core/cell/support/cells.ts';
 
 test('all views agree at every stage of a run whose foreach fails fast', () => {
   const cell = new TestCell();

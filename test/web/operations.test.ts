@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { testServer } from '../io/http/support.ts';
+import { testServer } from '../http/support.ts';
 import {
   curlOf,
   matchesSearch,

@@ -11,7 +11,7 @@ import type { CellId, RunId } from '../../../src/core/lib/ids.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
-import type { LogListener, LogTrack } from '../logs.ts';
+import type { LogListener, LogTrack } from '../consensus/logs.ts';
 import { continues, idsOf, newClaims } from '../observed.ts';
 import { positionOf, type Knowledge, type Position } from './knowledge.ts';
 

@@ -10,7 +10,7 @@ import { triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
-import type { LogListener, LogTrack } from '../logs.ts';
+import type { LogListener, LogTrack } from '../consensus/logs.ts';
 import { continues, newClaims } from '../observed.ts';
 import { positionOf, type Knowledge, type Position } from './knowledge.ts';
 

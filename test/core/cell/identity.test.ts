@@ -8,7 +8,7 @@ import test from 'node:test';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
 import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
-import { succeeded, TestCell } from './cells.ts';
+import { succeeded, TestCell } from './support/cells.ts';
 
 const services = {
   db: { run: 'serve ${{ params.n }}', port: 'DB_PORT', timeout: '9s' },

@@ -2,8 +2,8 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { policyMutants } from '../../../src/core/cell/spec/mutants.ts';
-import { followLog } from './follow-log.ts';
-import { steps } from './random-log.ts';
+import { followLog } from './support/follow-log.ts';
+import { steps } from './support/random-log.ts';
 
 for (const [policies, files] of [
   [false, false],

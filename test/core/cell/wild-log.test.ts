@@ -14,9 +14,9 @@ import {
   type ModuleRecord,
 } from '../../../src/core/cell/state/state.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
-import { cellName, hooks, start } from './cells.ts';
-import { Invariants } from './invariants.ts';
-import { RandomLog, steps, type Step } from './random-log.ts';
+import { cellName, hooks, start } from './support/cells.ts';
+import { Invariants } from './support/invariants.ts';
+import { RandomLog, steps, type Step } from './support/random-log.ts';
 
 /** Commands from one restored snapshot to the next. */
 const RESTORED_EVERY = 20;

@@ -15,7 +15,7 @@ const names = [
 ].map(({ name }) => name);
 
 test('every reducer mutant is named by a test', () => {
-  const tests = globSync('test/core/cell/*.test.ts')
+  const tests = globSync('test/core/cell/**/*.test.ts')
     .map((file) => readFileSync(file, 'utf8'))
     .join();
   assert.deepEqual(

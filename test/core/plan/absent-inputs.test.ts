@@ -5,8 +5,8 @@ import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/core/lib/ids.ts';
 import { explain } from '../../../src/core/plan/explain/explain.ts';
 import { INPUTS_RECHECK_MS, LOST_INPUTS_WAIT_MS } from '../../../src/core/plan/limits.ts';
-import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
-import { list, over } from '../cell/foreach-cells.ts';
+import { module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
+import { list, over } from '../cell/support/foreach-cells.ts';
 import { names, PlannedCell } from './planned-cell.ts';
 
 const makes: ModuleSketch = { files: { inputs: [], outputs: [{ name: 'o', pattern: 'o' }] } };

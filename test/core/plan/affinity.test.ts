@@ -6,8 +6,8 @@ import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { ModuleRecord } from '../../../src/core/cell/state/state.ts';
 import { nodeId, type SessionId } from '../../../src/core/lib/ids.ts';
 import { Explainer, type Explanation } from '../../../src/core/plan/explain/explain.ts';
-import { failed, module, spec, succeeded, type ModuleSketch } from '../cell/cells.ts';
-import { list, over, valueOf } from '../cell/foreach-cells.ts';
+import { failed, module, spec, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
+import { list, over, valueOf } from '../cell/support/foreach-cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 
 const WAIT_MS = 10_000;

@@ -4,8 +4,8 @@ import test from 'node:test';
 import { moduleEtaMs, runEtaMs } from '../../../src/core/plan/explain/eta.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
-import { module, succeeded, TestCell } from '../cell/cells.ts';
-import { list, over } from '../cell/foreach-cells.ts';
+import { module, succeeded, TestCell } from '../cell/support/cells.ts';
+import { list, over } from '../cell/support/foreach-cells.ts';
 
 function took(durationMs: number): ReturnType<typeof succeeded> {
   return { ...succeeded(), durationMs };

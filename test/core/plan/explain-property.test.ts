@@ -20,8 +20,8 @@ import {
 } from '../../../src/core/plan/explain/explain.ts';
 import { nodeId } from '../../../src/core/lib/ids.ts';
 import { queueView } from '../../../src/runtime/client/views/queue-view.ts';
-import { cellName, hooks, start } from '../cell/cells.ts';
-import { RandomLog, steps } from '../cell/random-log.ts';
+import { cellName, hooks, start } from '../cell/support/cells.ts';
+import { RandomLog, steps } from '../cell/support/random-log.ts';
 
 /** Reasons of modules that wait for others, of ready ones, and of neither. */
 const kinds: { readonly [phase: string]: readonly ReasonCode[] } = {

@@ -20,7 +20,7 @@ import {
 import type { SessionStatus } from '../../../src/core/plan/explain/nodes.ts';
 import { formatSpan } from '../../../src/core/plan/explain/format.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
-import { TestCell, failed, module, succeeded } from '../cell/cells.ts';
+import { TestCell, failed, module, succeeded } from '../cell/support/cells.ts';
 
 const policy = (more: Partial<ModulePolicy>): { readonly policy: ModulePolicy } => ({
   policy: { priority: 0, limits: [], hedgeFactor: 0, ...more },

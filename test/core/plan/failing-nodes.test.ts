@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { AVOIDED_MS_MAX, AVOIDED_MS_MIN } from '../../../src/core/plan/limits.ts';
-import { failed, module, succeeded } from '../cell/cells.ts';
+import { failed, module, succeeded } from '../cell/support/cells.ts';
 import { PlannedCell } from './planned-cell.ts';
 
 /** What becomes of a module there, and after how many ms. */

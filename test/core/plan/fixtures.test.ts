@@ -10,7 +10,7 @@ import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { importWorkflow } from '../../../src/import/import-recorded.ts';
 import { loadPipeline } from '../../../src/pipeline/load.ts';
-import { module } from '../cell/cells.ts';
+import { module } from '../cell/support/cells.ts';
 
 const folder = new URL('../../../../shared/fixtures/', import.meta.url);
 const skip = existsSync(folder) ? false : 'the folder ../shared/fixtures is not there';

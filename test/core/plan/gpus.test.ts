@@ -6,7 +6,7 @@ import { Explainer } from '../../../src/core/plan/explain/explain.ts';
 import { AGING_STEP_MS } from '../../../src/core/plan/aging.ts';
 import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
 import type { GpuHolder } from '../../../src/records/gpus.ts';
-import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
+import { module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
 function wants(count: number, memory = 0, cpu = 1): ModuleSketch {

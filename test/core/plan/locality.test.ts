@@ -20,7 +20,7 @@ import {
   HOLDER_WAIT_MS_MAX,
   HOLDER_WAITS_MAX,
 } from '../../../src/core/plan/limits.ts';
-import { module, succeeded } from '../cell/cells.ts';
+import { module, succeeded } from '../cell/support/cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 
 const MIB = 1024 * 1024;

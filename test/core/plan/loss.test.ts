@@ -6,7 +6,7 @@ import { nodeId, type Cid, type RunNumber, type SessionId } from '../../../src/c
 import { runToCompletion, Slice } from '../../../src/core/lib/slice.ts';
 import { leadLoss, lossText } from '../../../src/core/plan/explain/loss-text.ts';
 import { workLoss, type WorkLoss } from '../../../src/core/plan/explain/loss.ts';
-import { module, succeeded, type ModuleSketch } from '../cell/cells.ts';
+import { module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { PlannedCell } from './planned-cell.ts';
 
 const makes: ModuleSketch = { files: { inputs: [], outputs: [{ name: 'o', pattern: 'o' }] } };

@@ -5,7 +5,7 @@ import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { STEPS_PER_SLICE } from '../../../src/core/lib/slice.ts';
 import { SEARCH_STEPS_MAX } from '../../../src/core/plan/limits.ts';
 import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
-import { module, spec, succeeded, type ModuleSketch } from '../cell/cells.ts';
+import { module, spec, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
 const MINUTE_MS = 60_000;

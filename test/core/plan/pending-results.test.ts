@@ -6,7 +6,7 @@ import { isRunFinal } from '../../../src/core/cell/state/state.ts';
 import type { ClaimItem, Command, Outcome, ResultItem } from '../../../src/core/cell/spec/types.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
-import { TestCell, failed, module, spec, succeeded } from '../cell/cells.ts';
+import { TestCell, failed, module, spec, succeeded } from '../cell/support/cells.ts';
 
 type Submit = Extract<Command, { type: 'submit' }>;
 

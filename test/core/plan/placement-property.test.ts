@@ -11,7 +11,7 @@ import {
   HOLDER_WAIT_MS_MAX,
   MOVE_MS_MIN,
 } from '../../../src/core/plan/limits.ts';
-import { module, succeeded } from '../cell/cells.ts';
+import { module, succeeded } from '../cell/support/cells.ts';
 import { PlannedCell } from './planned-cell.ts';
 
 const MIB = 1024 * 1024;

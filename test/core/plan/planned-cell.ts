@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';
 import { Planner, type PlannableSession } from '../../../src/core/plan/planner.ts';
-import { TestCell } from '../cell/cells.ts';
+import { TestCell } from '../cell/support/cells.ts';
 
 export function offers(state: CellState, load = 0): PlannableSession[] {
   return [...state.sessions.values()].map((session) => ({

@@ -18,8 +18,8 @@ import {
   start,
   succeeded,
   type ModuleSketch,
-} from '../cell/cells.ts';
-import { RandomLog, steps } from '../cell/random-log.ts';
+} from '../cell/support/cells.ts';
+import { RandomLog, steps } from '../cell/support/random-log.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
 test('longest remaining path first, then the older run, then file order', () => {

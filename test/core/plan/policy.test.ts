@@ -6,7 +6,7 @@ import type { ClaimItem, ModuleSpec, RunPolicy } from '../../../src/core/cell/sp
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import { AGING_STEP_MS } from '../../../src/core/plan/aging.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
-import { module, succeeded } from '../cell/cells.ts';
+import { module, succeeded } from '../cell/support/cells.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
 const many = (

@@ -2,8 +2,8 @@ import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
 import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
-import { module } from '../cell/cells.ts';
-import { graph } from '../cell/random-log.ts';
+import { module } from '../cell/support/cells.ts';
+import { graph } from '../cell/support/random-log.ts';
 
 test('critical path, lower bound and makespan of a small pipeline', () => {
   const modules = [

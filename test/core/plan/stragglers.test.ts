@@ -6,7 +6,7 @@ import { PendingResults } from '../../../src/core/plan/pending-results.ts';
 import { Planner } from '../../../src/core/plan/planner.ts';
 import { Stragglers } from '../../../src/core/plan/stragglers.ts';
 import { Unapplied } from '../../../src/core/plan/unapplied.ts';
-import { failed, module, succeeded, type ModuleSketch } from '../cell/cells.ts';
+import { failed, module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 
 const slow: ModuleSketch = { durationMs: 4_000, policy: { hedgeFactor: 2 } };

@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { SessionId } from '../../../src/core/lib/ids.ts';
 import { ELSEWHERE_WAIT_MS_MAX } from '../../../src/core/plan/limits.ts';
 import { Explainer, type Explanation } from '../../../src/core/plan/explain/explain.ts';
-import { failed, module, succeeded, type ModuleSketch } from '../cell/cells.ts';
+import { failed, module, succeeded, type ModuleSketch } from '../cell/support/cells.ts';
 import { offers, PlannedCell } from './planned-cell.ts';
 
 const patient: ModuleSketch = {

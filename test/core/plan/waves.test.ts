@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { planWaves } from '../../../src/core/plan/preview/waves.ts';
-import { module } from '../cell/cells.ts';
+import { module } from '../cell/support/cells.ts';
 
 test('a wave is 1 + the highest wave of the needs', () => {
   assert.deepEqual(

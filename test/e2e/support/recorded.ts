@@ -1,5 +1,5 @@
 /**
- * A data directory as a released version left it, and what its API said of it. `node test/e2e/released.e2e.ts --record COMMIT`
+ * A data directory as a released version left it, and what its API said of it. `node test/e2e/releases/released.e2e.ts --record COMMIT`
  * makes `test/protocol/released/COMMIT.tar.gz` and `COMMIT.expected.json`, and `COMMIT.json` of all messages.
  */
 import assert from 'node:assert/strict';

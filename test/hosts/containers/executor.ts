@@ -16,7 +16,7 @@ import {
   temporaryFolder,
   until,
   type ExecutionOptions,
-} from '../../io/executor/harness.ts';
+} from '../../executor/harness.ts';
 import { boxEngine, TEST_IMAGE } from '../support/engine-box.ts';
 
 const client = boxEngine === 'docker' ? 'docker' : 'podman';

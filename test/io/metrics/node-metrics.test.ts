@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ReadyTimes } from '../../../src/io/metrics/ready-times.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
-import { testServer, type TestServer } from '../http/support.ts';
+import { testServer, type TestServer } from '../../http/support.ts';
 
 test('a module that needs no other waits since its run was submitted', () => {
   const times = new ReadyTimes();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ReceiverListJson } from '../../../src/http/automation/receivers.ts';
-import { accessCluster, OWNER } from '../http/access-cluster.ts';
+import { accessCluster, OWNER } from '../../http/access-cluster.ts';
 
 test('receivers are validated, replaced and removed, and no reply has their address [full]', async () => {
   const { servers } = accessCluster('receivers', 1);

@@ -10,7 +10,7 @@ import { WebhookReceiver } from '../../../src/io/webhooks/receiver.ts';
 import type { WebhookSettings } from '../../../src/records/automation/webhook.ts';
 import type { FireAnswer, FireRequest, TriggerApi, TriggerView } from '../../../src/runtime/api.ts';
 import { findTriggers } from '../../../src/runtime/triggers/views.ts';
-import { cellName, module, spec, TestCell } from '../../core/cell/cells.ts';
+import { cellName, module, spec, TestCell } from '../../core/cell/support/cells.ts';
 
 /** A receiver in front of one cell, with the trigger `hook`. */
 class Bench {

@@ -20,12 +20,12 @@ import { evaluateOverParams } from '../../../src/pipeline/expressions/expression
 import { withoutValueTypes } from '../../../src/protocol/downgrade.ts';
 import { assignItemOf } from '../../../src/runtime/leader/assigner.ts';
 import { executionOf } from '../../../src/runtime/worker/execution.ts';
-import { Bed } from '../../core/cell/cache-bed.ts';
-import { cellName } from '../../core/cell/cells.ts';
-import { copyOf, goOn, handOver } from '../../core/cell/halves.ts';
+import { Bed } from '../../core/cell/support/cache-bed.ts';
+import { cellName } from '../../core/cell/support/cells.ts';
+import { copyOf, goOn, handOver } from '../../core/cell/support/halves.ts';
 import { folderWith, load } from '../helpers.ts';
 import { withOrigin } from '../../../src/pipeline/compile/origin.ts';
-import { usePath } from '../../io/executor/python/support.ts';
+import { usePath } from '../../executor/drivers/python/support.ts';
 
 const USES = 'uses: "./f.py#f", cache: true';
 const over = (list: string): string => `modules: { m: { ${USES}, foreach: ${list} } }`;

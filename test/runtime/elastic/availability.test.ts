@@ -1,7 +1,7 @@
 /** Tests simulated nodes that are on battery, or that cannot be woken. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { urlOf } from '../../../sim/checkers/notifications.ts';
+import { urlOf } from '../../../sim/checkers/automation/notifications.ts';
 import { modulesOf } from '../../../sim/runner/stage.ts';
 import { send } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';

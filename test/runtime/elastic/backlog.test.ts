@@ -8,7 +8,7 @@ import { MODULES_PER_RUN_MAX } from '../../../src/records/limits.ts';
 import { Scaler } from '../../../src/runtime/elastic/scaler.ts';
 import { LeaderSessions } from '../../../src/runtime/leader/leader-sessions.ts';
 import type { Replica } from '../../../src/runtime/member/replica.ts';
-import { cellName, module, TestCell } from '../../core/cell/cells.ts';
+import { cellName, module, TestCell } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
 /** Runs a leader for 10 s with one waiting module, and two nodes that send this report. */

@@ -5,7 +5,7 @@ import { nodeId, type Cid, type NodeId } from '../../../src/core/lib/ids.ts';
 import { keyOf } from '../../../src/runtime/blobs/inventory-requests.ts';
 import { wait } from '../../../src/runtime/flow.ts';
 import { Repair } from '../../../src/runtime/leader/repair/repair.ts';
-import { module, succeeded, TestCell } from '../../core/cell/cells.ts';
+import { module, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 
 const [server, desk, runner] = [nodeId('server'), nodeId('desk'), nodeId('runner')];

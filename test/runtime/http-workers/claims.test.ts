@@ -15,7 +15,7 @@ import type {
 } from '../../../src/runtime/http-workers/api.ts';
 import { HANDOVER_MS } from '../../../src/runtime/http-workers/limits.ts';
 import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
-import { module, spec } from '../../core/cell/cells.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
 import { within } from '../within.ts';
 import { sumOf } from '../../../sim/workload/behaviour.ts';
 

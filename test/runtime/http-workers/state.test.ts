@@ -6,8 +6,8 @@ import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { mayReturn } from '../../../src/core/cell/worker-claims.ts';
 import { WORKERS_PER_TOKEN_MAX } from '../../../src/records/http-workers.ts';
 import { fullProblem } from '../../../src/runtime/http-workers/desk.ts';
-import { module, spec, TestCell, type ModuleSketch } from '../../core/cell/cells.ts';
-import { copyOf, goOn, handOver, isWhole } from '../../core/cell/halves.ts';
+import { module, spec, TestCell, type ModuleSketch } from '../../core/cell/support/cells.ts';
+import { copyOf, goOn, handOver, isWhole } from '../../core/cell/support/halves.ts';
 
 const action = { type: 'worker', workerType: 't', with: 'null' } as const;
 

@@ -12,7 +12,7 @@ import { listStorage } from '../../../src/runtime/storage/names.ts';
 import { recoverLog, type Recovered } from '../../../src/runtime/storage/recover.ts';
 import { scanSegment } from '../../../src/runtime/storage/scan.ts';
 import { imageReader, SimDisk } from '../../../sim/ports/disk.ts';
-import { capabilities, module, spec } from '../../core/cell/cells.ts';
+import { capabilities, module, spec } from '../../core/cell/support/cells.ts';
 import { FakeContext } from '../fake-context.ts';
 import { noInventory } from '../no-inventory.ts';
 import { noPacks } from '../no-packs.ts';

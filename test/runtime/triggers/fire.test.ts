@@ -8,8 +8,8 @@ import { runProblem } from '../../../src/core/cell/state/admission.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import { groupReason } from '../../../src/core/plan/explain/reasons.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../src/records/automation/trigger-limits.ts';
-import { module, spec, succeeded } from '../../core/cell/cells.ts';
-import { copyOf, goOn, handOver, isWhole } from '../../core/cell/halves.ts';
+import { module, spec, succeeded } from '../../core/cell/support/cells.ts';
+import { copyOf, goOn, handOver, isWhole } from '../../core/cell/support/halves.ts';
 import { cron, MINUTE, Schedules } from './schedules.ts';
 
 const START = '2026-05-01T00:00';

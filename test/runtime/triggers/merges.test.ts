@@ -6,7 +6,7 @@ import { cellId } from '../../../src/core/lib/ids.ts';
 import { nextTime } from '../../../src/core/schedule/cron.ts';
 import { isScheduled } from '../../../src/core/schedule/due.ts';
 import type { TriggerSettings } from '../../../src/records/automation/trigger.ts';
-import { copyOf, goOn, handOver, isWhole, successor } from '../../core/cell/halves.ts';
+import { copyOf, goOn, handOver, isWhole, successor } from '../../core/cell/support/halves.ts';
 import { cron, DAY, HOUR, iso, MINUTE, Schedules } from './schedules.ts';
 
 function copy({ wall, cell }: Schedules): Schedules {

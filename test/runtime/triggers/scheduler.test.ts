@@ -4,8 +4,8 @@ import test from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { cronProblem, nextTimes, timezoneProblem } from '../../../src/core/schedule/cron.ts';
-import { module, spec } from '../../core/cell/cells.ts';
-import { copyOf, goOn, handOver, isWhole } from '../../core/cell/halves.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
+import { copyOf, goOn, handOver, isWhole } from '../../core/cell/support/halves.ts';
 import { cron, DAY, HOUR, iso, MINUTE, Schedules } from './schedules.ts';
 
 test('invalid cron expressions and zones are refused with a reason', () => {

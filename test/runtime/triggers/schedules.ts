@@ -8,7 +8,7 @@ import type { TriggerView } from '../../../src/runtime/api.ts';
 import { Scheduler, type SchedulerInit } from '../../../src/runtime/triggers/scheduler.ts';
 import { encodeDefinition } from '../../../src/runtime/triggers/trigger-api.ts';
 import { findTriggers } from '../../../src/runtime/triggers/views.ts';
-import { module, spec, TestCell } from '../../core/cell/cells.ts';
+import { module, spec, TestCell } from '../../core/cell/support/cells.ts';
 
 export const MINUTE = 60_000;
 export const HOUR = 60 * MINUTE;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { AgeChecker } from '../../../sim/checkers/ages.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
-import { TestCell, module } from '../../core/cell/cells.ts';
+import { TestCell, module } from '../../core/cell/support/cells.ts';
 import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 const DAY_MS = 86_400_000;

@@ -11,7 +11,7 @@ import type {
 } from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { outputOf, VARIES_VARIABLE } from '../../../sim/workload/behaviour.ts';
-import { ClaimChecker } from '../../../sim/checkers/claims.ts';
+import { ClaimChecker } from '../../../sim/checkers/scheduling/claims.ts';
 import { RequestChecker } from '../../../sim/checkers/requests.ts';
 import { StateChecker } from '../../../sim/checkers/state.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';

@@ -6,8 +6,8 @@ import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';
 import type { CellEvent, Command, ModulePhase } from '../../../src/core/cell/spec/types.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
-import { ConditionChecker } from '../../../sim/checkers/conditions.ts';
-import { module, spec } from '../../core/cell/cells.ts';
+import { ConditionChecker } from '../../../sim/checkers/scheduling/conditions.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
 import { CELL, entry, Reports } from './fakes.ts';
 
 const RUN = { run: 1, runId: 'r' as RunId, at: 0 };

@@ -12,8 +12,8 @@ import type {
 import { nodeId, type Cid, type NodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../src/protocol/cid.ts';
 import { encodeTree } from '../../../src/protocol/tree-codec.ts';
-import { CopyChecker } from '../../../sim/checkers/copies.ts';
-import { module, spec, succeeded } from '../../core/cell/cells.ts';
+import { CopyChecker } from '../../../sim/checkers/files/copies.ts';
+import { module, spec, succeeded } from '../../core/cell/support/cells.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
 const blob = (text: string): { cid: Cid; bytes: Uint8Array } => {

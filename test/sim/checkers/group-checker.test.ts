@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { CellEvent, ModulePhase } from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
-import { GroupChecker } from '../../../sim/checkers/groups.ts';
+import { GroupChecker } from '../../../sim/checkers/scheduling/groups.ts';
 import { Ledger, type ExecutionRecord } from '../../../sim/ledger.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 

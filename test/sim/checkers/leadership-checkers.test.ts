@@ -11,12 +11,12 @@ import {
   INFLIGHT_APPENDS_MAX,
 } from '../../../src/core/raft/limits.ts';
 import type { Entry, RaftLoad } from '../../../src/core/raft/types.ts';
-import { LeaseChecker } from '../../../sim/checkers/leases.ts';
+import { LeaseChecker } from '../../../sim/checkers/scheduling/leases.ts';
 import { LimitChecker } from '../../../sim/checkers/limits.ts';
-import { Logs } from '../../../sim/checkers/logs.ts';
-import { QuorumChecker } from '../../../sim/checkers/quorums.ts';
-import { ReadChecker } from '../../../sim/checkers/reads.ts';
-import { StabilityChecker } from '../../../sim/checkers/stability.ts';
+import { Logs } from '../../../sim/checkers/consensus/logs.ts';
+import { QuorumChecker } from '../../../sim/checkers/consensus/quorums.ts';
+import { ReadChecker } from '../../../sim/checkers/consensus/reads.ts';
+import { StabilityChecker } from '../../../sim/checkers/consensus/stability.ts';
 import { TimingChecker } from '../../../sim/checkers/timing.ts';
 import { CELL, config, entry, FakeNode, FakeWorld, member, Reports } from './fakes.ts';
 

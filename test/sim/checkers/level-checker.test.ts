@@ -7,9 +7,9 @@ import { encodeCommand } from '../../../src/protocol/command-codec.ts';
 import { encodeRaft } from '../../../src/protocol/raft-codec.ts';
 import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { encodeWork } from '../../../src/protocol/work-codec.ts';
-import { LevelChecker } from '../../../sim/checkers/levels.ts';
+import { LevelChecker } from '../../../sim/checkers/consensus/levels.ts';
 import type { NodeView } from '../../../sim/checkers/checker.ts';
-import { module, spec } from '../../core/cell/cells.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
 import { raftMessages, workMessages } from '../../protocol/samples.ts';
 import { CELL, config, entry, FakeNode, member, Reports } from './fakes.ts';
 

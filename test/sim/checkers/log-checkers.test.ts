@@ -4,11 +4,11 @@ import test from 'node:test';
 import { createCell, withoutParts } from '../../../src/core/cell/state/state.ts';
 import { cellId } from '../../../src/core/lib/ids.ts';
 import type { Entry, RaftMessage } from '../../../src/core/raft/types.ts';
-import { ElectionChecker } from '../../../sim/checkers/election.ts';
-import { LogChecker } from '../../../sim/checkers/log.ts';
-import { Logs } from '../../../sim/checkers/logs.ts';
-import { MembershipChecker } from '../../../sim/checkers/membership.ts';
-import { SyncChecker } from '../../../sim/checkers/sync.ts';
+import { ElectionChecker } from '../../../sim/checkers/consensus/election.ts';
+import { LogChecker } from '../../../sim/checkers/consensus/log.ts';
+import { Logs } from '../../../sim/checkers/consensus/logs.ts';
+import { MembershipChecker } from '../../../sim/checkers/consensus/membership.ts';
+import { SyncChecker } from '../../../sim/checkers/consensus/sync.ts';
 import { CELL, config, entry, FakeNode, FakeWorld, member, Reports } from './fakes.ts';
 
 const three = config(['a', 'b', 'c']);

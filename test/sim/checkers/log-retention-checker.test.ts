@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { cellId, type RunId } from '../../../src/core/lib/ids.ts';
-import { LogRetentionChecker } from '../../../sim/checkers/log-retention.ts';
+import { LogRetentionChecker } from '../../../sim/checkers/consensus/log-retention.ts';
 import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 function accepted(): { reports: Reports; checker: LogRetentionChecker; a: FakeNode; b: FakeNode } {

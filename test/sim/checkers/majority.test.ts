@@ -4,7 +4,7 @@ import { demandMajorityProgress } from '../../../sim/checkers/merge/majority.ts'
 import { modulesOf } from '../../../sim/runner/stage.ts';
 import { playScenario } from '../../../sim/scenarios/play.ts';
 import type { Scenario } from '../../../sim/scenarios/scenario.ts';
-import { shutMidMerge } from '../../../sim/scenarios/shut-mid-merge.ts';
+import { shutMidMerge } from '../../../sim/scenarios/merges/shut-mid-merge.ts';
 import { startMerge } from '../../../sim/scenarios/two-clusters.ts';
 
 const interrupted: Scenario = {

@@ -13,7 +13,7 @@ import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Command, Outcome, Reply } from '../../../src/core/cell/spec/types.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
 import { cellId, type CellId } from '../../../src/core/lib/ids.ts';
-import { failed, module, succeeded, TestCell } from '../../core/cell/cells.ts';
+import { failed, module, succeeded, TestCell } from '../../core/cell/support/cells.ts';
 import { entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 class Side extends TestCell {

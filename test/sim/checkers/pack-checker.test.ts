@@ -5,9 +5,9 @@ import { PACKS_LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied } from '../../../sim/checkers/checker.ts';
-import { PackChecker } from '../../../sim/checkers/packs.ts';
-import { module, spec, succeeded } from '../../core/cell/cells.ts';
-import { fileOf } from '../../runtime/blob-lab.ts';
+import { PackChecker } from '../../../sim/checkers/files/packs.ts';
+import { module, spec, succeeded } from '../../core/cell/support/cells.ts';
+import { fileOf } from '../../runtime/blobs/blob-lab.ts';
 import { CELL, config, entry, FakeNode, Reports } from './fakes.ts';
 
 const reported: Outcome = { ...succeeded(), values: { text: 'long' }, tail: 'printed' };

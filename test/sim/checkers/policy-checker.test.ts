@@ -10,7 +10,7 @@ import type {
   RunPolicy,
 } from '../../../src/core/cell/spec/types.ts';
 import { fenceOf, nodeId, type RunId } from '../../../src/core/lib/ids.ts';
-import { PolicyChecker } from '../../../sim/checkers/policies.ts';
+import { PolicyChecker } from '../../../sim/checkers/scheduling/policies.ts';
 import { Ledger, type ExecutionRecord } from '../../../sim/ledger.ts';
 import { modulesOf } from '../../../sim/runner/stage.ts';
 import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';

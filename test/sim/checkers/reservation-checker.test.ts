@@ -1,8 +1,8 @@
 /** S33: room that is given back twice, or never. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ReservationChecker } from '../../../sim/checkers/reservations.ts';
-import { TestCell, module } from '../../core/cell/cells.ts';
+import { ReservationChecker } from '../../../sim/checkers/scheduling/reservations.ts';
+import { TestCell, module } from '../../core/cell/support/cells.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
 test('S33: what a session has reserved is neither less nor more than its claims hold', () => {

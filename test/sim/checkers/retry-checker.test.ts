@@ -1,8 +1,8 @@
 /** Goal: S38 speaks when a retry goes back though another node is idle, and only then. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { RetryChecker } from '../../../sim/checkers/retries.ts';
-import { failed, module, TestCell } from '../../core/cell/cells.ts';
+import { RetryChecker } from '../../../sim/checkers/scheduling/retries.ts';
+import { failed, module, TestCell } from '../../core/cell/support/cells.ts';
 import { FakeNode, Reports } from './fakes.ts';
 
 function story(): {

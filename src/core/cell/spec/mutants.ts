@@ -602,7 +602,7 @@ export const triggerMutants = [
   },
 ] as const;
 
-/** Mutants that scripted logs catch without a simulated cluster (test/core/cell/mutation.ts). */
+/** Mutants that scripted logs catch without a simulated cluster (test/core/cell/support/mutation.ts). */
 export const reducerMutants = [
   {
     name: 'corrected-ending-unreported',

@@ -1,0 +1,153 @@
+/**
+ * Compares what the receivers got with what the logs say happened.
+ * - S70: no receiver is told of an outcome that a run, or a trigger's occasion, never had.
+ * - S71: one outcome has one ID for each receiver, whichever leader or cell sends it.
+ * - S72: a delivery is recorded only after the receiver has accepted it.
+ * - S73: a notification that is given up leaves a delivery problem.
+ * - L24: every outcome reaches each subscriber in the end, or is given up.
+ */
+import { parseKey } from '../../../src/core/cell/notifications/outbox.ts';
+import { valueOf } from '../../../src/core/cell/notifications/rows.ts';
+import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
+import type { Command, RunPhase } from '../../../src/core/cell/spec/types.ts';
+import { originsOf } from '../../../src/core/cell/state/lineage.ts';
+import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { Occurrence } from '../../../src/records/automation/notifications.ts';
+import { isAccepted, type Arrival } from '../../ports/notifier.ts';
+import type { Applied, Checker, Report } from '../checker.ts';
+
+/** Returns the address that simulated clients give to the cluster's receiver of this name. */
+export function urlOf(name: string): string {
+  return `https://${name}.test/credential`;
+}
+
+const phases: Partial<Record<Occurrence['event'], RunPhase>> = {
+  failure: 'failed',
+  success: 'succeeded',
+  recovery: 'succeeded',
+};
+
+/**
+ * Returns `RUN PHASE` for the end of a run, `TRIGGER OCCASION unstarted` for a run that could not
+ * start, and undefined for any other event.
+ */
+function outcomeOf({ event, run, unstarted }: Occurrence): string | undefined {
+  if (event === 'failure' && run === undefined && unstarted !== undefined)
+    return `${unstarted.triggerId} ${unstarted.occasion} unstarted`;
+  return phases[event] && `${run?.id} ${phases[event]}`;
+}
+
+export class NotificationChecker implements Checker {
+  readonly #report: Report;
+  readonly #outcomes = new Set<string>();
+  /** The request keys of each run ID. Partitioned cells may give one ID to several runs. */
+  readonly #requests = new Map<string, Set<string>>();
+  /** A message is named `URL RUN PHASE`. These map messages to their IDs, and back. */
+  readonly #ids = new Map<string, Set<string>>();
+  readonly #messages = new Map<string, string>();
+  readonly #accepted = new Set<string>();
+  /** The messages that are owed, each with the row ID of its receiver, or ''. */
+  readonly #expected = new Map<string, string>();
+  readonly #settled = new Set<string>();
+  /** Receivers with a notification that was given up unsent, since the address was unreadable. */
+  readonly #unreadable = new Set<string>();
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  applied({ node, entry, command, reply, events, first, inherited }: Applied): void {
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    for (const run of inherited ?? []) {
+      this.#know(state, run);
+      // A merge can change the outcome of a run that has already ended.
+      this.#outcomes.add(`${run.runId} ${run.phase}`);
+    }
+    // A takeover applies the end of the old log without being observed.
+    if (inherited !== undefined && command?.type !== 'adopt')
+      for (const rows of state.tables.outbox.rows.values())
+        for (const row of rows) this.#outcomes.add(outcomeOf(valueOf('outbox', row).occurrence)!);
+    for (const event of events) {
+      if (event.type !== 'runFinal') continue;
+      this.#outcomes.add(`${event.runId} ${event.phase}`);
+      const run = state.runs.get(event.run);
+      if (run !== undefined) this.#ended(state, run);
+    }
+    const skipped = reply?.type === 'skipped' ? reply.reason : undefined;
+    if (command?.type === 'fire' && (skipped === 'refused' || skipped === 'failed'))
+      this.#outcomes.add(`${command.row} ${command.kind} ${command.occasion} unstarted`);
+    if (command?.type === 'notified') this.#recorded(state, command, entry.index);
+  }
+
+  #know(state: CellState, { number, requestKey }: RunRecord): void {
+    for (const origin of originsOf(state, number)) {
+      const runId = runIdOf(origin.cell, origin.number);
+      this.#requests.set(runId, (this.#requests.get(runId) ?? new Set<string>()).add(requestKey));
+    }
+  }
+
+  #ended(state: CellState, run: RunRecord): void {
+    const { runId, phase, spec } = run;
+    if (spec.notify === undefined && state.tables.receivers.rows.size === 0) return;
+    this.#know(state, run);
+    // Repeated failures of a trigger are deliberately not reported.
+    if (phase === 'cancelled' || (phase === 'failed' && spec.trigger !== undefined)) return;
+    const event = phase === 'failed' ? 'failure' : 'success';
+    for (const { url, on } of spec.notify ?? [])
+      if (on.includes(event)) this.#expected.set(`${url} ${runId} ${phase}`, '');
+    for (const [name, rows] of state.tables.receivers.rows)
+      for (const row of rows) {
+        const { on, pipeline } = valueOf('receivers', row);
+        if (on.includes(event) && (pipeline === '' || pipeline === spec.name))
+          this.#expected.set(`${urlOf(name)} ${runId} ${phase}`, row.id);
+      }
+  }
+
+  #recorded(
+    state: CellState,
+    { key, result }: Extract<Command, { type: 'notified' }>,
+    index: number,
+  ): void {
+    const { receiver, id } = parseKey(key);
+    if (result === 'delivered' && !this.#accepted.has(id))
+      this.#report('S72', `notification ${id} is recorded as delivered, but was never accepted`);
+    if (result !== 'failed') return;
+    if (state.sharedRevision === index && !state.tables.undelivered.rows.has(receiver))
+      this.#report('S73', `notification ${id} was given up without a delivery problem`);
+    const message = this.#messages.get(id);
+    if (message === undefined) this.#unreadable.add(receiver);
+    else this.#settled.add(message);
+  }
+
+  arrived(arrival: Arrival): void {
+    const { url, notification, reaction } = arrival;
+    const { id, event, run } = notification;
+    if (isAccepted(arrival)) this.#accepted.add(id);
+    const outcome = outcomeOf(notification);
+    const message = `${url} ${outcome ?? event}`;
+    if ((this.#messages.get(id) ?? message) !== message)
+      this.#report('S71', `${message} has the same ID as ${this.#messages.get(id)}`);
+    this.#messages.set(id, message);
+    if (outcome === undefined) return;
+    if (!this.#outcomes.has(outcome))
+      this.#report('S70', `${url} was sent "${outcome}", which never happened`);
+    const ids = (this.#ids.get(message) ?? new Set<string>()).add(id);
+    this.#ids.set(message, ids);
+    if (ids.size > (this.#requests.get(run?.id ?? '')?.size ?? 1))
+      this.#report('S71', `${message} was sent with the IDs ${[...ids].join(' and ')}`);
+    if (isAccepted(arrival) || reaction.type === 'refused') this.#settled.add(message);
+  }
+
+  /** @param state The state of the final merged cell, whose outbox is empty. */
+  finish(state: CellState): void {
+    const { tombstones } = state.tables.receivers;
+    for (const [message, receiver] of this.#expected)
+      if (
+        !this.#settled.has(message) &&
+        !tombstones.has(receiver) &&
+        !this.#unreadable.has(receiver)
+      )
+        this.#report('L24', `${message} was neither delivered nor given up`);
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * Checks triggers:
+ * - S60: a scheduled time of one version is one run in all cells, and equal triggers fire it once.
+ * - S61: an effectful module of an occasion is not claimed while another cell may run it, nor after
+ *   it has succeeded, even in a duplicate run.
+ * - S62: no time fires during a pause or from before its schedule, and `overlap` is honoured.
+ * - S63: a removed trigger stays removed.
+ * - S64: a merge keeps the history of both sides.
+ * - S82: a webhook delivery that is withheld starts no run.
+ * - L20: every scheduled time has fired or has a reason in the history.
+ */
+import type { Command } from '../../../src/core/cell/spec/types.ts';
+import { cancelledFor, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
+import {
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../../src/core/cell/state/state.ts';
+import { triggerIdOf } from '../../../src/core/cell/state/trigger-runs.ts';
+import { decodeValue } from '../../../src/core/cell/tables/values.ts';
+import { progressOf } from '../../../src/core/cell/triggers/progress.ts';
+import { triggerRow, triggerValueOf } from '../../../src/core/cell/triggers/rows.ts';
+import type { LogIndex } from '../../../src/core/lib/ids.ts';
+import type { Entry } from '../../../src/core/raft/types.ts';
+import { commandType, decodeCommand } from '../../../src/protocol/command-codec.ts';
+import { TRIGGER_HISTORY_MAX } from '../../../src/records/automation/trigger-limits.ts';
+import type { Occasion } from '../../../src/records/automation/trigger.ts';
+import { WALL_EPOCH_MS } from '../../kernel/machine-clock.ts';
+import { periodOf } from '../../ports/schedule.ts';
+import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
+import type { LogListener, Logs, LogTrack } from '../consensus/logs.ts';
+import type { Confirmations, Success } from '../merge/confirmations.ts';
+import { waitsForAnotherCell } from '../observed.ts';
+
+/** Two clocks that are each this wrong can make the reducer distrust and reset a trigger's progress. */
+const CLOCK_ERROR_MAX_MS = 11 * 3_600_000;
+
+type Fire = Extract<Command, { type: 'fire' }>;
+type Write = Extract<Command, { type: 'trigger' }>;
+
+export class TriggerChecker implements Checker, LogListener {
+  readonly #report: Report;
+  readonly #now: () => number;
+  /** The run of each version and scheduled time. */
+  readonly #runs = new Map<string, string>();
+  /** The trigger that fired each time in each cell, by its name, schedule and run. */
+  readonly #firedBy = new Map<string, string>();
+  readonly #fired: { id: string; kind: string; occasion: string; time: number }[] = [];
+  /** The earliest wall time at which each schedule was written. */
+  readonly #writtenAt = new Map<string, number>();
+  /** The trigger writes in each node's log of each cell, whether committed or not. */
+  readonly #logged = new Map<string, { track: LogTrack; writes: Map<LogIndex, Write> }>();
+  /** The period of each trigger, or undefined once an edit or a resume may have passed over times. */
+  readonly #periods = new Map<string, number | undefined>();
+  readonly #effects = new Map<string, Success[]>();
+  readonly #confirmations: Confirmations;
+  readonly #removed = new Set<string>();
+  #isClockWrong = false;
+
+  /** @param now Returns the virtual time. */
+  constructor(report: Report, logs: Logs, now: () => number, confirmations: Confirmations) {
+    this.#confirmations = confirmations;
+    this.#report = report;
+    this.#now = now;
+    logs.listen(this);
+  }
+
+  appended(node: NodeView, { cell }: ReplicaView, track: LogTrack, entry: Entry): void {
+    const { index, kind, data } = entry;
+    const key = `${node.id} ${cell}`;
+    // A snapshot starts a new track, and discards any uncommitted entries.
+    if (this.#logged.get(key)?.track !== track) this.#logged.set(key, { track, writes: new Map() });
+    const { writes } = this.#logged.get(key)!;
+    if (kind === 'command' && commandType(data) === 'trigger')
+      writes.set(index, decodeCommand(data) as Write);
+    else writes.delete(index);
+  }
+
+  applied({ node, cell, entry, command, reply, events, first, inherited }: Applied): void {
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    if (inherited !== undefined && command?.type !== 'adopt') this.#tookOver(node, state);
+    if (command === undefined) return;
+    if (command.type === 'trigger' || command.type === 'fire') this.#noteClock(command.wall);
+    if (command.type === 'trigger' && reply?.type === 'ok') this.#written(state, command);
+    if (command.type === 'fire' && reply?.type === 'run' && !reply.duplicate)
+      this.#started(state, command, state.runs.get(reply.run)!);
+    for (const event of events) {
+      if (event.type !== 'module') continue;
+      const module = state.runs.get(event.run)?.modules[event.module];
+      if (module?.run.spec.trigger === undefined) continue;
+      if (event.phase === 'claimed' && command.type === 'claimBatch') this.#claimed(state, module);
+      if (event.phase !== 'succeeded' || waitsForAnotherCell(state)) continue;
+      const success = { cell, index: entry.index, at: this.#now() };
+      this.#effects.set(workOf(module), [...(this.#effects.get(workOf(module)) ?? []), success]);
+    }
+  }
+
+  /** Notes the schedules that a takeover has committed, because no replica applies their entries. */
+  #tookOver(node: NodeView, { lineage, writes }: CellState): void {
+    const { id, last } = lineage.former.at(-1)!;
+    for (const [index, command] of this.#logged.get(`${node.id} ${id}`)?.writes ?? []) {
+      const isAccepted = index <= last && writes.get(command.write ?? '')?.type === 'ok';
+      if (isAccepted && command.action === 'put') this.#noteSchedule(command);
+    }
+  }
+
+  #noteClock(wall: number): void {
+    this.#isClockWrong ||= Math.abs(wall - WALL_EPOCH_MS - this.#now()) > CLOCK_ERROR_MAX_MS;
+  }
+
+  #noteSchedule({ value, wall }: Write): void {
+    const text = JSON.stringify(decodeValue('triggers', value)!.on.schedule);
+    if (wall >= (this.#writtenAt.get(text) ?? Infinity)) return;
+    this.#writtenAt.set(text, wall);
+    this.#noteClock(wall);
+  }
+
+  #written(state: CellState, command: Write): void {
+    const { action, name, row, value } = command;
+    if (action === 'remove') this.#removed.add(row);
+    if (action === 'resume') this.#periods.set(row, undefined);
+    if (action !== 'put') return;
+    this.#noteSchedule(command);
+    const { schedule } = decodeValue('triggers', value)!.on;
+    const id = row || state.tables.triggers.rows.get(name)?.[0]?.id;
+    if (id !== undefined && schedule.length > 0 && name === 'steady')
+      this.#periods.set(id, this.#periods.has(id) ? undefined : periodOf(schedule));
+  }
+
+  #started(state: CellState, command: Fire, run: RunRecord): void {
+    const { name, row: id, version, kind, occasion } = command;
+    const { time } = run.spec.trigger!;
+    const { on, spec } = triggerValueOf(triggerRow(state, name, id)!.versions[0]);
+    const what = `${kind} ${occasion} of trigger ${name}`;
+    this.#fired.push({ id, kind, occasion, time });
+    if (command.withheld !== undefined)
+      this.#report('S82', `${what} fired although it was withheld (${command.withheld.reason})`);
+    if (kind !== 'manual' && state.tables.triggerPauses.rows.has(id))
+      this.#report('S62', `${what} fired during a pause`);
+    const skips = on.overlap === 'skip' || (on.overlap === 'default' && kind === 'schedule');
+    const others = othersOf(state, run);
+    if (
+      skips
+        ? others.some((other) => !belongsToSource(state, other))
+        : on.overlap === 'replace' && others.some((other) => cancelledFor(other) === undefined)
+    )
+      this.#report('S62', `${what} overlaps run ${others[0]!.runId}`);
+    if (kind !== 'schedule') return;
+    const schedule = JSON.stringify(on.schedule);
+    if (time <= (this.#writtenAt.get(schedule) ?? 0) && !this.#isClockWrong)
+      this.#report('S62', `${what} is from before its schedule was written`);
+    const runId = remembered(this.#runs, `${id} ${version} ${time}`, run.runId);
+    if (runId !== run.runId) this.#report('S60', `${what} is both run ${runId} and ${run.runId}`);
+    const other = remembered(
+      this.#firedBy,
+      `${state.cellId} ${name} ${time} ${schedule}${spec}`,
+      id,
+    );
+    if (other !== id) this.#report('S60', `${what} was fired by both ${other} and ${id}`);
+  }
+
+  #claimed(state: CellState, module: ModuleRecord): void {
+    const { run } = module;
+    const { kind, queued } = run.spec.trigger!;
+    // A run that shares its trigger with another cell may have started there first.
+    const isFirstClaim =
+      run.startedAt === state.now && run.modules.every(({ attempt }) => attempt <= 1);
+    const ahead = othersOf(state, run).find(
+      (other) =>
+        other.number < run.number &&
+        !state.held.has(other.number) &&
+        !belongsToSource(state, other),
+    );
+    if (queued && isFirstClaim && ahead !== undefined)
+      this.#report('S62', `run ${run.runId} started before run ${ahead.runId} had ended`);
+    if (!specOf(module).effectful || kind === 'manual') return;
+    if (waitsForAnotherCell(state))
+      this.#report('S61', `${workOf(module)} was claimed although another cell may run it`);
+    const successes = this.#effects.get(workOf(module)) ?? [];
+    if (successes.some((one) => !this.#confirmations.excusesRepeat(state.cellId || undefined, one)))
+      this.#report('S61', `${workOf(module)} was claimed after it had succeeded`);
+  }
+
+  /** @param state The state of the final merged cell. */
+  finish(state: CellState): void {
+    for (const [name, rows] of state.tables.triggers.rows)
+      for (const { id } of rows) {
+        if (this.#removed.has(id)) this.#report('S63', `trigger ${name} is back after its removal`);
+        const { history } = progressOf(state, id);
+        const complete = completeAfter(history);
+        for (const fired of this.#fired) {
+          if (fired.id !== id || fired.time <= complete) continue;
+          const isListed = (entry: Occasion): boolean =>
+            entry.outcome === 'fired' && entry.kind === fired.kind && entry.id === fired.occasion;
+          if (!history.some(isListed))
+            this.#report(
+              'S64',
+              `the history of trigger ${name} lacks ${fired.kind} ${fired.occasion}`,
+            );
+        }
+        const periodMs = this.#periods.get(id);
+        if (periodMs !== undefined && !this.#isClockWrong)
+          this.#demandAllTimes(name, history, periodMs);
+      }
+  }
+
+  #demandAllTimes(name: string, history: readonly Occasion[], periodMs: number): void {
+    const entries = history
+      .filter(({ kind }) => kind === 'schedule')
+      .toSorted((a, b) => a.since - b.since);
+    const complete = completeAfter(history);
+    let covered = entries[0]?.time ?? 0;
+    for (const { since, time } of entries) {
+      if (since > covered + periodMs && since - periodMs > complete)
+        this.#report(
+          'L20',
+          `time ${since - periodMs} of trigger ${name} neither fired nor has a reason`,
+        );
+      covered = Math.max(covered, time);
+    }
+  }
+}
+
+function remembered(map: Map<string, string>, key: string, value: string): string {
+  if (!map.has(key)) map.set(key, value);
+  return map.get(key)!;
+}
+
+/** Returns the time after which the history has dropped no entry. */
+function completeAfter(history: readonly Occasion[]): number {
+  const parts = Map.groupBy(history, ({ outcome }) => outcome === 'fired').values();
+  return Math.max(0, ...Array.from(parts, (part) => part[TRIGGER_HISTORY_MAX - 1]?.time ?? 0));
+}
+
+function workOf(module: ModuleRecord): string {
+  return `${moduleName(module)} of ${module.run.requestKey}`;
+}
+
+/** Returns the other unfinished runs of the same trigger. */
+function othersOf({ runs }: CellState, run: RunRecord): RunRecord[] {
+  return [...runs.values()].filter(
+    (other) => other !== run && !isRunFinal(other.phase) && triggerIdOf(other) === triggerIdOf(run),
+  );
+}
+
+/** Whether a run was sent by a merge source that has not closed, and so is not this cell's yet. */
+function belongsToSource({ lineage }: CellState, { number }: RunRecord): boolean {
+  return [...lineage.divergedCells.values()].some(
+    ({ yields, over, imports }) => yields && !over && imports?.runs.has(number) === true,
+  );
+}

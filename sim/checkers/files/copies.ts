@@ -1,0 +1,231 @@
+/**
+ * Checks file replication (S24):
+ * - When a result is committed, its outputs are on the required number of synced disks. The checker
+ *   derives that number independently from the submitted spec.
+ * - Every node that the log names as a holder has the files.
+ * - Before a run succeeds, a holder is confirmed for all files reused from earlier results.
+ * - No module starts without its input files and code.
+ */
+import type { CellState } from '../../../src/core/cell/state/state.ts';
+import type {
+  CellEvent,
+  FilesRef,
+  ModuleSpec,
+  ResultItem,
+  RunSpec,
+} from '../../../src/core/cell/spec/types.ts';
+import { beginsAs } from '../../../src/core/cell/spec/sentences.ts';
+import type { CellId, Cid, NodeId } from '../../../src/core/lib/ids.ts';
+import { decodeTree } from '../../../src/protocol/tree-codec.ts';
+import type { BlobDisk } from '../../ports/blob-store.ts';
+import { isCorruptBlob } from '../../workload/files.ts';
+import type { Ledger } from '../../ledger.ts';
+import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+
+export class CopyChecker implements Checker {
+  readonly #report: Report;
+  readonly #nodeOf: (id: NodeId) => NodeView | undefined;
+  /** Submitted specs by cell and run, kept here because a finished run drops its spec. */
+  readonly #specs = new Map<string, RunSpec>();
+  /** Counts of committed results with files, and of results rejected for having too few copies. */
+  committed = 0;
+  sentBack = 0;
+  /**
+   * Total number of nodes that committed results listed as unable to store a copy of their files.
+   */
+  unable = 0;
+  /**
+   * Modules that reuse files of an earlier result and have no confirmed holder yet, by cell and
+   * run.
+   */
+  readonly #unseen = new Map<string, Set<number>>();
+  /** Number of modules that reused the files of an earlier result. */
+  takenOver = 0;
+  /** Number of modules that were rebuilt. */
+  invalidated = 0;
+
+  constructor(report: Report, nodeOf: (id: NodeId) => NodeView | undefined, ledger?: Ledger) {
+    this.#report = report;
+    this.#nodeOf = nodeOf;
+    if (ledger !== undefined)
+      ledger.onMissingInput = ({ name, runId, node }, { cid, what }) =>
+        report('S24', `${name} of run ${runId} started on ${node} without ${what} (${cid})`);
+  }
+
+  applied({ node, cell, command, reply, events, first, inherited }: Applied): void {
+    const state = node.replica?.state;
+    if (!first || state === undefined) return;
+    if (inherited !== undefined) {
+      for (const { number, spec, summary, unconfirmed } of inherited) {
+        if (!summary) this.#specs.set(`${cell} ${number}`, spec);
+        this.#unseen.set(`${cell} ${number}`, new Set(unconfirmed));
+      }
+      return;
+    }
+    for (const event of events) {
+      const spec = event.type === 'runSubmitted' ? state.runs.get(event.run)?.spec : undefined;
+      if (event.type === 'runSubmitted' && spec !== undefined)
+        this.#specs.set(`${cell} ${event.run}`, spec);
+      if (event.type === 'module') this.#tookOver(state, cell, event);
+      if (
+        event.type === 'module' &&
+        command?.type === 'invalidate' &&
+        (event.phase === 'ready' || event.phase === 'waiting') &&
+        beginsAs(event.note, 'rebuilding')
+      )
+        this.invalidated += 1;
+    }
+    if (command?.type === 'results' && reply?.type === 'results') {
+      for (const [position, item] of command.items.entries()) {
+        if (reply.verdicts[position] === 'needCopies') this.sentBack += 1;
+        const spec = this.#specs.get(`${cell} ${item.run}`);
+        if (reply.verdicts[position] === 'accepted' && item.outcome.ok && spec !== undefined)
+          this.#committed(
+            state,
+            spec,
+            item,
+            state.runs.get(item.run)?.modules[item.module]?.template ?? item.module,
+          );
+      }
+    }
+    if (command?.type === 'holders') {
+      for (const { run, module, generation, node: holder, on } of command.items) {
+        const record = state.runs.get(run)?.modules[module];
+        if (!on || record?.generation !== generation || record.outcome?.files === undefined)
+          continue;
+        this.#holds(
+          holder,
+          Object.values(record.outcome.files),
+          `module ${module} of run ${run}`,
+          true,
+        );
+        this.#unseen.get(`${cell} ${run}`)?.delete(module);
+      }
+    }
+    for (const event of events) {
+      if (event.type !== 'runFinal') continue;
+      const key = `${cell} ${event.run}`;
+      const [module] = this.#unseen.get(key) ?? [];
+      if (event.phase === 'succeeded' && module !== undefined)
+        this.#report(
+          'S24',
+          `run ${event.run} succeeded, but no node confirmed that it has the files that module ${module} reused`,
+        );
+      this.#unseen.delete(key);
+      this.#specs.delete(key);
+    }
+  }
+
+  /**
+   * Tracks reused files. Effectful modules are exempt: their results are reused even if the files
+   * are lost.
+   */
+  #tookOver(
+    state: CellState,
+    cell: CellId,
+    { run, module, phase }: Extract<CellEvent, { type: 'module' }>,
+  ): void {
+    const key = `${cell} ${run}`;
+    const unseen = this.#unseen.get(key) ?? new Set();
+    unseen.delete(module);
+    const record = state.runs.get(run)?.modules[module];
+    if (
+      phase !== 'succeeded' ||
+      record === undefined ||
+      record.reusedFrom === 0 ||
+      record.outcome?.files === undefined
+    )
+      return;
+    if (this.#specs.get(key)?.modules[record.template]?.effectful !== false) return;
+    this.takenOver += 1;
+    this.#unseen.set(key, unseen.add(module));
+  }
+
+  #committed(
+    state: CellState,
+    spec: RunSpec,
+    { run, module, outcome, holders = [], unable = [] }: ResultItem,
+    template: number,
+  ): void {
+    const wanted = copiesOf(spec, template);
+    if (wanted === 0 || outcome.files === undefined) return;
+    this.committed += 1;
+    this.unable += unable.length;
+    const name = `module ${module} of run ${run}`;
+    const present = [...new Set(holders)].filter((holder) => state.sessionOfNode.has(holder));
+    const able = [...state.sessions.values()].filter(
+      ({ nodeId }) => present.includes(nodeId) || !unable.includes(nodeId),
+    ).length;
+    if (present.length < Math.min(wanted, able))
+      this.#report(
+        'S24',
+        `${name} was recorded with ${present.length} copies of its outputs although ${Math.min(wanted, able)} were possible`,
+      );
+    // The first holder is the node that ran the module.
+    for (const [position, holder] of holders.entries())
+      this.#holds(holder, Object.values(outcome.files), name, position > 0);
+  }
+
+  /**
+   * Reports a violation if `holder` lacks any of these files.
+   * @param isCopy Whether the holder stores a copy for another node. Such copies may expire.
+   */
+  #holds(holder: NodeId, refs: readonly FilesRef[], name: string, isCopy: boolean): void {
+    const shelf = this.#nodeOf(holder)?.blobs;
+    const lacking =
+      shelf === undefined
+        ? refs.map(({ cid }) => cid)
+        : refs
+            .flatMap((ref) => lackingOf(shelf, ref))
+            .filter((cid) => !isCopy || !shelf.expired.has(cid));
+    if (lacking.length > 0)
+      this.#report(
+        'S24',
+        `${name}: ${holder} is recorded as a holder but does not have ${lacking[0]}`,
+      );
+  }
+}
+
+/**
+ * Returns the missing blobs of a file or tree. A blob that an injected fault damaged counts as
+ * present, because the node is not to blame.
+ */
+function lackingOf(shelf: BlobDisk, { cid, kind }: FilesRef): Cid[] {
+  if (shelf.harmed.has(cid)) return [];
+  if (isMissing(shelf, cid)) return [cid];
+  const files =
+    kind === 'tree' ? decodeTree(shelf.whole.get(cid)!.bytes).map((file) => file.cid) : [];
+  return files.filter((file) => !hasDurably(shelf, file));
+}
+
+/** Whether the blob would survive a power loss now, or an injected fault has damaged it. */
+export function hasDurably(shelf: BlobDisk, cid: Cid): boolean {
+  return shelf.harmed.has(cid) || !isMissing(shelf, cid);
+}
+
+/** Whether the blob would be missing or corrupt after a power loss now. */
+function isMissing(shelf: BlobDisk, cid: Cid): boolean {
+  const whole = shelf.whole.get(cid);
+  return whole === undefined || whole.loose === true || isCorruptBlob(shelf, cid);
+}
+
+/**
+ * Returns the required number of copies: two for final artifacts and for outputs of effectful
+ * modules, otherwise one.
+ */
+function copiesOf({ modules }: RunSpec, index: number): number {
+  const { files, effectful } = modules[index]!;
+  const outputs = files?.outputs ?? [];
+  if (outputs.length === 0) return 0;
+  const isInput = (other: ModuleSpec, name: string): boolean =>
+    other.files?.inputs.some(
+      (input) => !('param' in input) && input.module === index && input.output === name,
+    ) === true;
+  const isList = ({ foreach }: ModuleSpec, name: string): boolean =>
+    foreach?.source.type === 'files' &&
+    foreach.source.module === index &&
+    foreach.source.output === name;
+  const isTaken = (name: string): boolean =>
+    modules.some((other) => isInput(other, name) || isList(other, name));
+  return effectful || !outputs.every(({ name }) => isTaken(name)) ? 2 : 1;
+}

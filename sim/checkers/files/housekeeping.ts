@@ -1,0 +1,128 @@
+/**
+ * Checks blob garbage collection. S32: a sweep never deletes a blob that is pinned or that a live
+ * run references. A sweep cannot see runs and copies recorded while it queries the cell, so a blob
+ * counts as needed only if it is needed both when the sweep starts and when it is deleted. L11:
+ * unneeded blobs are eventually deleted.
+ */
+import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
+import { bundleBlobs } from '../../../src/core/cell/spec/files.ts';
+import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
+import type { FilesRef } from '../../../src/core/cell/spec/types.ts';
+import type { CellId, Cid } from '../../../src/core/lib/ids.ts';
+import { isSkeinError } from '../../../src/errors.ts';
+import { decodeTree } from '../../../src/protocol/tree-codec.ts';
+import type { BlobDisk } from '../../ports/blob-store.ts';
+import { isCorruptBlob } from '../../workload/files.ts';
+import type { Applied, Checker, NodeView, Report } from '../checker.ts';
+
+type Needed = ReadonlyMap<Cid, readonly string[]>;
+
+export class HousekeepingChecker implements Checker {
+  readonly #report: Report;
+  /**
+   * The newest state of each cell, taken from whichever replica was first to apply the cell's
+   * latest entry.
+   */
+  readonly #newest = new Map<CellId, CellState>();
+  /** For each node, the blobs needed when its last sweep started and the runs that needed them. */
+  readonly #needed = new Map<NodeView, Needed>();
+  sweeps = 0;
+  /** Number of intact blobs that were deleted. */
+  removed = 0;
+
+  constructor(report: Report) {
+    this.#report = report;
+  }
+
+  applied({ node, cell, first }: Applied): void {
+    if (first && node.replica !== undefined) this.#newest.set(cell, node.replica.state);
+  }
+
+  sweeping(node: NodeView): void {
+    this.sweeps += 1;
+    this.#needed.set(node, this.#neededOn(node.blobs));
+  }
+
+  removing(node: NodeView, cid: Cid): void {
+    const { blobs } = node;
+    if (blobs.harmed.has(cid) || isCorruptBlob(blobs, cid)) return;
+    this.removed += 1;
+    if (pinnedOn(blobs).has(cid))
+      this.#report('S32', `${node.name} deleted the pinned blob ${cid}`);
+    // A cell does not know the runs of other cells, so this check applies only if there is one
+    // cell.
+    const before = this.#needed.get(node)?.get(cid);
+    if (this.#newest.size > 1 || before === undefined) return;
+    const run = this.#neededOn(blobs)
+      .get(cid)
+      ?.find((each) => before.includes(each));
+    if (run !== undefined)
+      this.#report('S32', `${node.name} deleted the blob ${cid}, which run ${run} needs`);
+  }
+
+  /**
+   * L11: reports blobs that should have been deleted.
+   * @param since Wall time in ms. A blob may remain if it was used after this time, or if its run
+   * ended after this time.
+   */
+  demandSwept({ name, blobs }: NodeView, since: number): void {
+    const young = this.#neededOn(blobs, since);
+    const pinned = pinnedOn(blobs);
+    for (const [cid, { usedAt }] of blobs.whole) {
+      if (usedAt < since && !pinned.has(cid) && !young.has(cid))
+        this.#report('L11', `${name} still stores the blob ${cid}, which expired long ago`);
+    }
+  }
+
+  /**
+   * Returns the blobs that live runs need, each with the IDs of those runs.
+   * @param since Runs that ended at or after this wall time also count as live.
+   */
+  #neededOn(shelf: BlobDisk, since = Infinity): Needed {
+    const needed = new Map<Cid, string[]>();
+    const add = (cid: Cid, run: string): void =>
+      void needed.set(cid, [...(needed.get(cid) ?? []), run]);
+    for (const state of this.#newest.values()) {
+      for (const run of state.runs.values()) {
+        // A finished run still needs its result packs.
+        for (const cid of packsOf(run.modules).keys()) add(cid, run.runId);
+        if (isRunFinal(run.phase) && run.finishedAt < since) continue;
+        for (const { cid, kind } of refsOf(run)) {
+          add(cid, run.runId);
+          if (kind === 'tree') for (const file of listedIn(shelf, cid)) add(file, run.runId);
+        }
+      }
+    }
+    return needed;
+  }
+}
+
+/** Returns the pinned blobs, including the files of pinned trees. */
+function pinnedOn(shelf: BlobDisk): ReadonlySet<Cid> {
+  const pinned = new Set(shelf.pins);
+  for (const cid of shelf.pins) for (const file of listedIn(shelf, cid)) pinned.add(file);
+  return pinned;
+}
+
+/** Returns the files of a tree, or an empty list if the blob is not a tree. */
+function listedIn(shelf: BlobDisk, cid: Cid): Cid[] {
+  const list = isCorruptBlob(shelf, cid) ? undefined : shelf.whole.get(cid);
+  if (list === undefined) return [];
+  try {
+    return decodeTree(list.bytes).map((file) => file.cid);
+  } catch (error) {
+    if (isSkeinError(error, 'BLOB_INVALID')) return [];
+    throw error;
+  }
+}
+
+function* refsOf({ spec, modules }: RunRecord): Generator<Pick<FilesRef, 'cid' | 'kind'>> {
+  yield* bundleBlobs(spec.bundles).values();
+  for (const { outcome, checkpoint, executions } of modules) {
+    yield* Object.values(outcome?.files ?? {});
+    if (checkpoint !== null) yield checkpoint.files;
+    for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
+      for (const each of [log, ...(log?.services ?? []).map((service) => service.log)])
+        for (const blob of [each, each?.index]) if (blob) yield { cid: blob.cid, kind: 'file' };
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * L13: soon after the last fault, every file of a retained run is on two disks, provided that a
+ * healthy node still has it. This covers artifacts, module logs, result packs and submitted files.
+ */
+import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
+import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
+import type { CellState } from '../../../src/core/cell/state/state.ts';
+import type { Cid } from '../../../src/core/lib/ids.ts';
+import { decodeTree } from '../../../src/protocol/tree-codec.ts';
+import { INVENTORY_LEVEL } from '../../../src/protocol/blob-codec.ts';
+import type { Cluster } from '../../cluster.ts';
+import type { Core } from '../../runner/core-heal.ts';
+import { isCorruptBlob } from '../../workload/files.ts';
+import type { SimNode } from '../../sim-node.ts';
+
+/**
+ * Time allowed for repair: the grace period after a loss, the longest delay between two copy
+ * rounds, and a few failed fetches.
+ */
+const REPAIRED_MS = 120_000;
+const STEP_MS = 500;
+
+interface Retained {
+  readonly cid: Cid;
+  readonly kind: string;
+  readonly owner: string;
+}
+
+/** Runs the cluster until every retained file has two copies, or reports one that does not. */
+export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broken'>): void {
+  // With a short retention, files expire before the repair deadline.
+  if (cluster.violation !== undefined || cluster.init.blobRetentionMs !== undefined) return;
+  if (core.nodes.length < 2) return;
+  const slow = [...core.broken].filter(([, how]) => how === 'slow').map(([node]) => node);
+  const alive = [...core.nodes, ...slow];
+  let problem = '';
+  const isRepaired = (): boolean => {
+    const state = cluster.leader(alive)?.replica?.state;
+    // Repair starts only after all members are upgraded, and some seeds end before that.
+    if (state !== undefined && state.level < INVENTORY_LEVEL) return true;
+    problem = state === undefined ? 'there is no leader' : singleCopyIn(state, core.nodes, alive);
+    return problem === '';
+  };
+  if (!cluster.runUntil(isRepaired, REPAIRED_MS, STEP_MS) && cluster.violation === undefined)
+    cluster.report('L13', `${REPAIRED_MS} ms after all runs ended, ${problem}`);
+}
+
+/** @returns a description of the first file with only one copy, or ''. */
+function singleCopyIn(
+  state: CellState,
+  healthy: readonly SimNode[],
+  alive: readonly SimNode[],
+): string {
+  for (const { cid, kind, owner } of retainedIn(state))
+    for (const source of healthy) {
+      if (!isSound(source, cid)) continue;
+      const listed = kind === 'tree' ? decodeTree(source.blobs.whole.get(cid)!.bytes) : [];
+      const cids = [cid, ...listed.map((file) => file.cid)];
+      if (!cids.every((one) => isSound(source, one))) continue;
+      if (!alive.some((other) => other !== source && cids.every((one) => countsAsCopy(other, one))))
+        return `only ${source.name} has the ${kind} ${cid} of ${owner}`;
+      break;
+    }
+  return '';
+}
+
+function isSound({ blobs }: SimNode, cid: Cid): boolean {
+  return blobs.whole.has(cid) && !isCorruptBlob(blobs, cid);
+}
+
+/**
+ * Whether the node counts as having a copy of the blob. A copy that a fault deleted or corrupted
+ * still counts until the node detects the damage.
+ */
+function countsAsCopy(node: SimNode, cid: Cid): boolean {
+  if (isSound(node, cid) && node.blobs.whole.get(cid)!.loose !== true) return true;
+  return node.blobs.harmed.has(cid) && node.runtime?.blobs.get(cid) !== undefined;
+}
+
+function* retainedIn({ runs }: CellState): Generator<Retained> {
+  for (const { spec, modules, shortId } of runs.values()) {
+    for (const { cid, kind } of submittedBlobs(spec)) yield { cid, kind, owner: `run ${shortId}` };
+    for (const cid of packsOf(modules).keys()) yield { cid, kind: 'pack', owner: `run ${shortId}` };
+    for (const { index, outcome, executions, checkpoint } of modules) {
+      const owner = `module ${index} of run ${shortId}`;
+      for (const { cid, kind } of Object.values(outcome?.files ?? {})) yield { cid, kind, owner };
+      if (checkpoint !== null) yield { ...checkpoint.files, owner };
+      for (const log of [outcome?.log, ...executions.map((execution) => execution.log)])
+        for (const each of [log, ...(log?.services ?? []).map((service) => service.log)])
+          for (const blob of [each, each?.index])
+            if (blob) yield { cid: blob.cid, kind: 'log', owner };
+    }
+  }
+}

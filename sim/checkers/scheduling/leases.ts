@@ -1,0 +1,85 @@
+/**
+ * S25: the planner leases of two leaders of one cell do not overlap. The lease is only an
+ * optimisation (the log decides), so an overlap causes rejected claims but no inconsistency.
+ * Overlaps are counted instead of reported when an assumption of the lease is broken:
+ *
+ * - Clocks drift more than the lease allows, or a machine was suspended (`clocks.ts`).
+ * - The fast path was used: voters drop a leader whose process they found dead.
+ * - A voter started within the last election timeout and does not remember its previous leader.
+ */
+import type { NodeId, Term } from '../../../src/core/lib/ids.ts';
+import type { RaftEnvelope } from '../../../src/protocol/raft-codec.ts';
+import type { Checker, NodeView, Report } from '../checker.ts';
+import type { Conditions } from '../clocks.ts';
+
+export class LeaseChecker implements Checker {
+  readonly #report: Report;
+  readonly #conditions: Conditions;
+  /** The nodes that consider themselves leader. */
+  readonly #leaders = new Map<NodeId, NodeView>();
+  /**
+   * Election campaigns that started because the leader's process was found dead, as "cell node
+   * term" strings.
+   */
+  readonly #lostLeader = new Set<string>();
+  /** When the current process of each node was first seen. */
+  readonly #boots = new Map<NodeId, { readonly boot: number; readonly at: number }>();
+  readonly #judged = new Set<string>();
+  /** Number of overlaps tolerated because an assumption of the lease was broken. */
+  excused = 0;
+
+  constructor(report: Report, conditions: Conditions) {
+    this.#report = report;
+    this.#conditions = conditions;
+  }
+
+  raftSent(node: NodeView, { cell, message }: RaftEnvelope): void {
+    if (message.type === 'preVote' && message.lostLeader)
+      this.#lostLeader.add(`${cell} ${node.id} ${message.term}`);
+  }
+
+  stepped(node: NodeView): void {
+    if (this.#boots.get(node.id)?.boot !== node.boot)
+      this.#boots.set(node.id, { boot: node.boot, at: this.#conditions.now() });
+    if (node.replica?.raft.role !== 'leader') {
+      this.#leaders.delete(node.id);
+      return;
+    }
+    this.#leaders.set(node.id, node);
+    if (this.#leaders.size > 1)
+      for (const other of this.#leaders.values()) if (other !== node) this.#compare(node, other);
+  }
+
+  #compare(a: NodeView, b: NodeView): void {
+    const [one, two] = [a.replica, b.replica];
+    if (
+      one === undefined ||
+      two === undefined ||
+      one.cell !== two.cell ||
+      one.raft.role !== 'leader' ||
+      two.raft.role !== 'leader'
+    )
+      return;
+    if (!one.mayPlan() || !two.mayPlan()) return;
+    const [older, newer] = one.raft.term < two.raft.term ? [a, b] : [b, a];
+    const terms = [one.raft.term, two.raft.term].sort((x, y) => x - y) as [Term, Term];
+    const key = `${one.cell} ${terms.join()}`;
+    if (this.#judged.has(key)) return;
+    this.#judged.add(key);
+    if (this.#isExcused(newer, terms[1])) this.excused += 1;
+    else
+      this.#report(
+        'S25',
+        `${older.name} (term ${terms[0]}) and ${newer.name} (term ${terms[1]}) hold the planner lease at the same time`,
+      );
+  }
+
+  #isExcused(newer: NodeView, term: Term): boolean {
+    const { electionMs, clocks } = this.#conditions;
+    const now = this.#conditions.now();
+    const since = now - 2 * electionMs;
+    if (this.#lostLeader.has(`${newer.replica?.cell ?? ''} ${newer.id} ${term}`)) return true;
+    if ([...this.#boots.values()].some(({ at }) => at >= since)) return true;
+    return !clocks.hold([...this.#boots.keys()], since, now, 0);
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * A node that an operator confirmed to be off is switched on again. Skein starts on it before its
+ * network is up.
+ */
+import { modulesOf } from '../../runner/stage.ts';
+import type { Scenario } from '../scenario.ts';
+
+export const lateNetwork: Scenario = {
+  name: 'late-network',
+  description:
+    'a node that was confirmed off starts before its network is up, and restarts no effectful module',
+  proof: { mutants: ['no-look-around'], invariants: ['S20'] },
+  scenery: { nodes: 2, takeover: 'two' },
+  play(scene) {
+    const first = scene.newLeader();
+    const [second] = scene.others(first);
+    const modules = modulesOf(8, { kind: 'ok', durationMs: 15_000 }, { effectful: true });
+    const key = scene.submit(modules, { node: first });
+    scene.run(1000);
+    scene.crash(first, 'power');
+    scene.demandTakeover(second!);
+    scene.run(2000);
+    const replica = second!.replica!;
+    replica.propose({ type: 'vouch', now: replica.stamp(), node: first.id, by: 'who has looked' });
+    scene.run(8000);
+    scene.isolate(first);
+    scene.boot(first);
+    scene.run(10_000);
+    scene.healAll();
+    scene.demandSuccess(key, 120_000);
+  },
+};

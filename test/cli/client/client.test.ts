@@ -1,0 +1,313 @@
+/**
+ * Tests the client against nodes that refuse requests or disappear, and against servers that are
+ * not nodes.
+ */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
+import test, { type TestContext } from 'node:test';
+import { Client, isOutcomeUnknown } from '../../../src/cli/client/client.ts';
+import type { Endpoint } from '../../../src/cli/client/endpoints.ts';
+import { isSkeinError } from '../../../src/errors.ts';
+
+async function serve(t: TestContext, listener: RequestListener): Promise<Endpoint> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.after(() => {
+    server.close();
+    server.closeAllConnections();
+  });
+  const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  return { shown: url.href, url };
+}
+
+const dead: Endpoint = { shown: 'dead', socketPath: '/nonexistent/node.sock' };
+const problem =
+  (code: string, status: number): RequestListener =>
+  (_request, response) =>
+    void response
+      .writeHead(status, { 'content-type': 'application/problem+json' })
+      .end(JSON.stringify({ code, detail: `${code} here`, status }));
+const ok: RequestListener = (_request, response) => void response.end('{"fine":true}');
+
+test('the next endpoint is asked when one is dead, and the one that answered is asked first from then on', async (t) => {
+  let asked = 0;
+  const broken = await serve(t, (request) => {
+    asked++;
+    request.socket.destroy();
+  });
+  const fine = await serve(t, ok);
+  const client = new Client({ endpoints: () => [dead, broken, fine], retryForMs: 0 });
+  assert.deepEqual(await client.get('/x'), { fine: true });
+  assert.deepEqual(await client.post('/x', { body: { a: 1 } }), { fine: true });
+  assert.equal(asked, 1);
+});
+
+test('a node that takes the connection and drops it is starting: it is asked again', async (t) => {
+  let left = 2;
+  const starting = await serve(t, (request, response) =>
+    left-- > 0 ? void request.socket.destroy() : ok(request, response),
+  );
+  assert.deepEqual(await new Client({ endpoints: () => [starting] }).get('/x'), { fine: true });
+  left = Infinity;
+  await assert.rejects(
+    new Client({ endpoints: () => [starting], retryForMs: 10 }).get('/x'),
+    /connection closed, the node may be starting or stopping/,
+  );
+});
+
+test('"no leader now" is asked again until there is one, or patience ends', async (t) => {
+  let left = 2;
+  const electing = await serve(t, (request, response) =>
+    left-- > 0 ? problem('NO_LEADER', 503)(request, response) : ok(request, response),
+  );
+  assert.deepEqual(await new Client({ endpoints: () => [electing] }).get('/x'), { fine: true });
+  const never = await serve(t, problem('NO_QUORUM', 503));
+  await assert.rejects(
+    new Client({ endpoints: () => [never], retryForMs: 10 }).get('/x'),
+    (error) => isSkeinError(error, 'NO_QUORUM') && error.message === 'NO_QUORUM here',
+  );
+});
+
+test('a write waits for the word of a node that looks for a leader, longer than a read', async (t) => {
+  const slow = await serve(
+    t,
+    (request, response) => void setTimeout(() => problem('NO_QUORUM', 503)(request, response), 100),
+  );
+  const client = new Client({ endpoints: () => [slow], requestMs: 20, retryForMs: 0 });
+  await assert.rejects(client.get('/x'), (error) => isSkeinError(error, 'API_UNREACHABLE'));
+  await assert.rejects(client.post('/x'), (error) => isSkeinError(error, 'NO_QUORUM'));
+});
+
+test('refusals are final: asked once', async (t) => {
+  let asked = 0;
+  const refusing = await serve(t, (request, response) => {
+    asked++;
+    problem('RUN_FINAL', 409)(request, response);
+  });
+  await assert.rejects(new Client({ endpoints: () => [refusing] }).post('/x'), (error) =>
+    isSkeinError(error, 'RUN_FINAL'),
+  );
+  assert.equal(asked, 1);
+});
+
+test('what is no node is said to be none', async (t) => {
+  const answers: [RequestListener, RegExp][] = [
+    [
+      (_request, response) => void response.end('<html>hello'),
+      /not a Skein node: its response is not JSON \("<html>hello"\)/,
+    ],
+    [(_request, response) => void response.writeHead(404).end('<html>'), /not JSON/],
+    [
+      (_request, response) => void response.writeHead(500).end('{"detail":"boom"}'),
+      /status 500: boom/,
+    ],
+    [(_request, response) => void response.writeHead(500).end('null'), /status 500/],
+    [(_request, response) => void response.writeHead(400).end('{"code":"toString"}'), /status 400/],
+  ];
+  for (const [listener, message] of answers) {
+    const endpoint = await serve(t, listener);
+    await assert.rejects(
+      new Client({ endpoints: () => [endpoint] }).get('/x'),
+      (error) => isSkeinError(error, 'API_UNREACHABLE') && message.test(error.message),
+    );
+  }
+});
+
+test('a node that does not answer in time is passed over', async (t) => {
+  const hanging = await serve(t, () => undefined);
+  const fine = await serve(t, ok);
+  assert.deepEqual(
+    await new Client({ endpoints: () => [hanging, fine], requestMs: 30 }).get('/x'),
+    { fine: true },
+  );
+  await assert.rejects(
+    new Client({ endpoints: () => [hanging], requestMs: 30 }).get('/x'),
+    /the request timed out/,
+  );
+});
+
+test('a token goes to TCP endpoints', async (t) => {
+  const seen: unknown[] = [];
+  const endpoint = await serve(t, (request, response) => {
+    seen.push(request.headers.authorization);
+    ok(request, response);
+  });
+  await new Client({ endpoints: () => [{ ...endpoint, token: 'abc' }] }).get('/x');
+  await new Client({ endpoints: () => [endpoint] }).get('/x');
+  assert.deepEqual(seen, ['Bearer abc', undefined]);
+});
+
+test('a file whose connection breaks is the fault of the network, and said so [full]', async (t) => {
+  const breaking = await serve(t, (_request, response) => {
+    response.writeHead(200, { 'content-length': '1000000' }).write('half');
+    setImmediate(() => response.destroy());
+  });
+  const content = await new Client({ endpoints: () => [breaking], reconnectMs: 1000 }).download(
+    '/x',
+  );
+  await assert.rejects(
+    content.toArray(),
+    (error) =>
+      isSkeinError(error, 'API_UNREACHABLE') &&
+      error.message.startsWith('The connection broke during a download'),
+  );
+});
+
+test('a stream that had nothing to say for long is looked for as long as any other', async (t) => {
+  let left = 0;
+  const quiet = await serve(t, (request, response) => {
+    if (left++ === 1) return void request.socket.destroy();
+    response.writeHead(200, { 'content-type': 'text/event-stream' });
+    if (left === 1) setTimeout(() => response.end(), 1200);
+    else response.end('event: final\ndata: c\n\n');
+  });
+  const client = new Client({ endpoints: () => [quiet], reconnectMs: 1000 });
+  const data: string[] = [];
+  for await (const event of client.events('/events', 0, new AbortController().signal))
+    data.push(event.data);
+  assert.deepEqual([data, left], [['c'], 3]);
+});
+
+test('an event stream that breaks goes on elsewhere after the last id', async (t) => {
+  const asked: unknown[] = [];
+  const answer =
+    (text: string, breaks: boolean): RequestListener =>
+    (request, response) => {
+      asked.push(request.headers['last-event-id']);
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write(text);
+      if (breaks) setImmediate(() => response.destroy());
+      else response.end();
+    };
+  const first = await serve(
+    t,
+    answer('id: 1\nevent: module\ndata: a\n\nid: 2\nevent: module\ndata: half', true),
+  );
+  const second = await serve(
+    t,
+    answer('id: 2\nevent: module\ndata: b\n\nevent: final\ndata: c\n\n', false),
+  );
+  let calls = 0;
+  const client = new Client({ endpoints: () => (calls++ === 0 ? [first] : [dead, second]) });
+  const data: string[] = [];
+  for await (const event of client.events('/events', 0, new AbortController().signal))
+    data.push(event.data);
+  assert.deepEqual(data, ['a', 'b', 'c']);
+  assert.deepEqual(asked, ['0', '1']);
+});
+
+test('an event stream gives up when no node is found in time', async () => {
+  const client = new Client({ endpoints: () => [dead], reconnectMs: 10 });
+  await assert.rejects(
+    async () => {
+      for await (const event of client.events('/events', 0, new AbortController().signal))
+        assert.fail(event.data);
+    },
+    (error) => isSkeinError(error, 'API_UNREACHABLE'),
+  );
+});
+
+test('a file is not given up because its reader is slow, though it is when the node says nothing more [full]', async (t) => {
+  const bytes = Buffer.alloc(8 * 1024 * 1024, 'x');
+  const node = await serve(t, (_request, response) => void response.writeHead(200).end(bytes));
+  const client = new Client({ endpoints: () => [node], requestMs: 1000 });
+  const slow = await client.download('/x');
+  let read = 0;
+  for await (const piece of slow as AsyncIterable<Buffer>) {
+    if (read === 0) await new Promise((resolve) => setTimeout(resolve, 2500));
+    read += piece.length;
+  }
+  assert.equal(read, bytes.length);
+  const silent = await serve(
+    t,
+    (_request, response) => void response.writeHead(200, { 'content-length': '10' }).write('half'),
+  );
+  await assert.rejects(
+    new Client({ endpoints: () => [silent], requestMs: 1000, reconnectMs: 1500 })
+      .download('/x')
+      .then((file) => file.toArray()),
+    /The connection broke during a download \(the request timed out\)/,
+  );
+});
+
+test('whoever has nothing to send yet is waited for; a node that takes nothing, or says nothing at the end, is not', async (t) => {
+  const echo = await serve(t, (request, response) => {
+    let length = 0;
+    request
+      .on('data', (chunk: Buffer) => (length += chunk.length))
+      .on('end', () => response.end(JSON.stringify({ length })));
+  });
+  async function* slowly(): AsyncGenerator<Buffer> {
+    yield Buffer.from('one');
+    await new Promise((resolve) => setTimeout(resolve, 1500));
+    yield Buffer.from('two');
+  }
+  const upload = (node: Endpoint, bytes: Readable): Promise<unknown> =>
+    new Client({ endpoints: () => [node], writeMs: 500 }).upload('/x', bytes);
+  assert.deepEqual(await upload(echo, Readable.from(slowly())), { length: 6 });
+  const deaf = await serve(t, (request) => void request.pause());
+  const mute = await serve(t, (request) => void request.resume());
+  for (const node of [deaf, mute])
+    await assert.rejects(
+      upload(node, Readable.from([Buffer.alloc(32 * 1024 * 1024)])),
+      /The connection broke during an upload \(the request timed out\)/,
+    );
+  await assert.rejects(upload(mute, Readable.from(slowly())), /the request timed out/);
+});
+
+test('a request is repeated after a 429 only if the node marks it as retryable', async (t) => {
+  const refusals = [{ retryable: true }, {}];
+  const busy = await serve(t, (_request, response) => {
+    const detail = `${refusals.length} left`;
+    response
+      .writeHead(429)
+      .end(JSON.stringify({ code: 'LIMIT_EXCEEDED', detail, ...refusals.shift() }));
+  });
+  await assert.rejects(new Client({ endpoints: () => [busy], retryForMs: 0 }).post('/x'), /1 left/);
+});
+
+test('a blob is not removed from a second node when the answer of the first is lost', async (t) => {
+  const broken = await serve(t, (request) => void request.socket.destroy());
+  let asked = 0;
+  const second = await serve(t, (request, response) => {
+    asked++;
+    ok(request, response);
+  });
+  await assert.rejects(new Client({ endpoints: () => [broken, second] }).remove('/x'));
+  assert.equal(asked, 0);
+  await new Client({ endpoints: () => [dead, second] }).remove('/x');
+  assert.equal(asked, 1);
+});
+
+test('a write goes to the fallback only if the command has reached no other node', async (t) => {
+  const received: unknown[] = [];
+  const local = await serve(t, (request, response) => {
+    received.push(request.url);
+    ok(request, response);
+  });
+  let named = await serve(t, (request) => void request.socket.destroy());
+  const newClient = (): Client =>
+    new Client({ endpoints: () => [named, { ...local, isFallback: true }], retryForMs: 0 });
+  await assert.rejects(newClient().post('/maybe-delivered'), /may be in another cluster/);
+  named = await serve(t, problem('UNAUTHORIZED', 401));
+  const begun = newClient();
+  await assert.rejects(begun.get('/refused'), /UNAUTHORIZED here/);
+  named = dead;
+  await begun.get('/read');
+  await assert.rejects(begun.post('/later'), /may be in another cluster/);
+  await newClient().post('/first');
+  assert.deepEqual(received, ['/read', '/first']);
+});
+
+test('a write that a node did not record is in doubt only if another node may have it', async (t) => {
+  const body = JSON.stringify({ code: 'NO_QUORUM', detail: 'waiting', unrecorded: true });
+  const waiting = await serve(t, (_request, response) => void response.writeHead(503).end(body));
+  const broken = await serve(t, (request) => void request.socket.destroy());
+  const isInDoubt = (...endpoints: Endpoint[]): Promise<unknown> =>
+    new Client({ endpoints: () => endpoints, retryForMs: 0 }).post('/x').catch(isOutcomeUnknown);
+  assert.equal(await isInDoubt(dead, waiting), false);
+  assert.equal(await isInDoubt(broken, waiting), true);
+  assert.equal(await isInDoubt(await serve(t, problem('NO_QUORUM', 503))), true);
+});

@@ -1,0 +1,75 @@
+/** The command line keeps one request key for the retries of a write, and prints partition warnings. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { withAdvice } from '../../../src/cli/client/write.ts';
+import { unknownOutcomeHint } from '../../../src/error-hints.ts';
+import { SkeinError } from '../../../src/errors.ts';
+import type { WriteOptions } from '../../../src/runtime/api.ts';
+import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
+import { TestBed } from '../harness.ts';
+
+const commands = [
+  ['pause', 'runs pause RUN', true],
+  ['resume', 'runs resume RUN', true],
+  ['cancel', 'cancel RUN', true],
+  ['remove', 'runs rm RUN', false],
+  ['pauseQueue', 'queue pause', true],
+  ['resumeQueue', 'queue resume', true],
+  ['drain', 'node drain node1', true],
+  ['drain', 'node undrain node1', true],
+  ['vouch', 'node vouch node1', false],
+  ['recoverCluster', 'cluster recover', false],
+  ['recoverCluster', 'cluster recover --vouch', false],
+] as const;
+
+test('each write has its own key, keeps it for a retry, and warns during a partition', async (t) => {
+  const bed = new TestBed(t);
+  const api = Object.assign(new FakeNode(), {
+    partitionWarning: () => ({ nodes: [], message: 'far is unreachable' }),
+  });
+  await bed.serve(api);
+  const { runId } = await api.submit(fakeSpec());
+  const used = new Set<string | undefined>([undefined]);
+  for (const [method, command, warns] of commands) {
+    const keys: (string | undefined)[] = [];
+    const original = (api[method] as (...values: unknown[]) => unknown).bind(api);
+    Object.assign(api, {
+      [method]: (...values: unknown[]) => {
+        keys.push((values.at(-1) as WriteOptions).requestKey);
+        if (keys.length === 1) throw new SkeinError('NO_LEADER', 'no leader');
+        return original(...values);
+      },
+    });
+    const { code, stderr } = await bed.run(command.replace('RUN', runId).split(' '));
+    assert.deepEqual([code, stderr], [0, warns ? 'warning: far is unreachable\n' : ''], command);
+    assert.deepEqual(keys, [keys[0], keys[0]], command);
+    assert.ok(!used.has(keys[0]), command);
+    used.add(keys[0]);
+    Object.assign(api, { [method]: original });
+  }
+});
+
+test('only an error with an unknown outcome gets the advice to repeat the write', () => {
+  const hint = (error: SkeinError): unknown =>
+    (withAdvice(error, 'Repeat.') as SkeinError).data['hint'];
+  assert.equal(
+    hint(new SkeinError('NO_LEADER', '')),
+    'The request may have been recorded. Repeat.',
+  );
+  assert.match(
+    String(hint(new SkeinError('API_UNREACHABLE', '', { mayBeDelivered: true }))),
+    /Repeat\.$/,
+  );
+  assert.equal(hint(new SkeinError('API_UNREACHABLE', '')), undefined);
+  assert.equal(hint(new SkeinError('RUN_FINAL', '')), undefined);
+});
+
+test("a node's own remedy for a missing quorum replaces the usual one", () => {
+  const shown = (hint: string): unknown =>
+    (withAdvice(new SkeinError('NO_QUORUM', '', { hint }), 'Repeat.') as SkeinError).data['hint'];
+  assert.equal(shown('Use the key.'), 'Use the key. The request may have been recorded. Repeat.');
+  assert.equal(
+    shown(unknownOutcomeHint('NO_QUORUM', 'Send the header.')),
+    unknownOutcomeHint('NO_QUORUM', 'Repeat.'),
+  );
+});

@@ -1,0 +1,223 @@
+/** Runs `skein trigger` against one real node. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import { Client } from '../../../../src/cli/client/client.ts';
+import { SkeinError } from '../../../../src/errors.ts';
+import type { TriggerJson } from '../../../../src/http/automation/trigger-views.ts';
+import type { AuditJson } from '../../../../src/http/routes/access.ts';
+import type { AcceptedJson, RunJson } from '../../../../src/http/views/runs.ts';
+import { startNode } from '../../../docs/support/cluster-of-one.ts';
+import { checkout, commit, git, skip } from '../../../pipeline/git/checkout.ts';
+import { TestBed } from '../../harness.ts';
+
+const REPORT = `
+on:
+  schedule: [{ cron: "0 3 29 2 *", timezone: Asia/Tokyo }]
+source: note.txt
+params:
+  word: { default: plain }
+  data: { type: file }
+modules:
+  show:
+    inputs: { DATA: "\${{ params.data }}" }
+    run: echo "\${{ params.word }} $(cat note.txt "$DATA") [\${{ trigger.name }} \${{ trigger.kind }}]"
+  cached:
+    cache: true
+    run: echo "time=\${{ trigger.time }}."
+  steps:
+    if: trigger.kind == 'manual'
+    steps:
+      - { if: trigger.name == 'report', run: "echo step of \${{ trigger['name'] }}" }
+`;
+
+test('skein trigger [full]', async (t) => {
+  const bed = new TestBed(t);
+  const { httpPort } = await startNode(t, bed.env);
+  const write = (name: string, text: string): void => writeFileSync(join(bed.home, name), text);
+  const skein = async (command: string, expected = 0): Promise<string> => {
+    const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
+    assert.equal(code, expected, `${command}: ${stdout}${stderr}`);
+    return stdout + stderr;
+  };
+  const json = async <T>(command: string): Promise<T> =>
+    JSON.parse((await bed.run([...command.split(' '), '-o', 'json'])).stdout) as T;
+  const lastRun = async (): Promise<string> =>
+    (await skein('runs list --limit 1 -o name')).split('\n')[0]!;
+  write('report.yaml', REPORT);
+  write('note.txt', 'old-');
+  write('a.txt', 'A');
+  write('b.txt', 'B');
+
+  await t.test('`skein run` ignores `on`, and `trigger.*` is empty', async () => {
+    const output = await skein('run report.yaml -p data=a.txt --logs');
+    assert.match(output, /plain old-A \[ \]/);
+    assert.match(output, /time=\./);
+    assert.doesNotMatch(output, /step of/);
+    assert.match(await skein('schedule list'), /^No triggers/);
+  });
+
+  await t.test('a trigger keeps its files and parameters until it is added again', async () => {
+    assert.match(await skein('trigger add report.yaml', 2), /`data` is missing/);
+    const add = 'trigger add report.yaml -p data=a.txt -p word=kept';
+    assert.match(await skein(add), /^Added the trigger report\. Its next run is at \d{4}-0[23]-/);
+    assert.match(await skein(add), /^The trigger report is unchanged/);
+    write('note.txt', 'new-');
+    const output = await skein('trigger run report --logs');
+    assert.match(output, /kept old-A \[report manual\]/);
+    assert.match(output, /step of report/);
+    const { trigger } = await json<RunJson>(`runs view ${await lastRun()}`);
+    assert.ok(output.includes(`time=${trigger!.time!.slice(0, 19)}Z.`), output);
+    assert.match(await skein(`runs view ${await lastRun()}`), /^trigger: report \(manual, /m);
+    assert.match(await skein(add), /^Updated the trigger report/);
+    assert.match(await skein('trigger run report --logs -p data=b.txt'), /kept new-B \[report/);
+    const { next, history, params } = await json<TriggerJson>('trigger view report');
+    assert.equal(next.length, 5);
+    for (const time of next) assert.match(time, /-02-28T18:00:00/);
+    assert.deepEqual(
+      history.map(({ outcome }) => outcome),
+      ['fired', 'fired'],
+    );
+    assert.equal(params['word'], 'kept');
+  });
+
+  await t.test('a rerun keeps the values of `trigger.*`', async () => {
+    const run = await lastRun();
+    const { trigger } = await json<RunJson>(`runs view ${run}`);
+    for (const again of [
+      `runs rerun ${run}`,
+      `runs rerun ${run} -p word=other`,
+      `run report.yaml --resume ${run} --rerun show`,
+    ]) {
+      assert.match(await skein(`${again} --logs`), /\[report manual\]/, again);
+      const time = await skein(`logs ${await lastRun()} cached`);
+      assert.ok(time.includes(trigger!.time!.slice(0, 19)), `${again}: ${time}`);
+    }
+  });
+
+  await t.test('a repeated run can be repeated again, and keeps its variables', async () => {
+    const modules = 'modules: { a: { run: \'echo "[$SKEIN_TRIGGER ${{ trigger.name }}]"\' } }';
+    write('again.yaml', `params: { n: { default: x } }\n${modules}`);
+    await skein('trigger add again.yaml');
+    await skein('trigger run again');
+    const resume = 'run again.yaml --rerun a --resume';
+    for (const again of [resume, resume, 'runs rerun -p n=y', 'runs rerun -p n=z'])
+      assert.match(await skein(`${again} ${await lastRun()} --logs`), /\[again again\]/, again);
+    await skein('trigger rm again');
+  });
+
+  await t.test(
+    'resuming the run of a push fetches its branch',
+    { skip, timeout: 60_000 },
+    async () => {
+      const url = checkout(bed.home, 'remote', { side: 'on-main' });
+      git(url, 'checkout', '-qb', 'topic');
+      commit(url, { side: 'on-topic' });
+      git(url, 'checkout', '-q', 'main');
+      const on = { webhook: { provider: 'gitlab', secret: 'HOOK' } };
+      const modules = { a: { run: 'cat side' } };
+      write('push.yaml', JSON.stringify({ on, source: { git: url }, modules }));
+      await bed.run(['secret', 'set', 'HOOK'], { stdin: 'hook-token' });
+      await skein('trigger add push.yaml');
+      const after = git(url, 'rev-parse', 'topic');
+      const reply = await fetch(`http://127.0.0.1:${httpPort}/hooks/push`, {
+        method: 'POST',
+        headers: { 'x-gitlab-token': 'hook-token' },
+        body: JSON.stringify({ object_kind: 'push', ref: 'refs/heads/topic', after }),
+      });
+      assert.equal(reply.status, 202, await reply.text());
+      let run: RunJson;
+      do run = await json<RunJson>(`runs view ${await lastRun()}`);
+      while (run.name !== 'push' || run.finishedAt === null);
+      assert.match(await skein(`run push.yaml --resume ${run.runId} --rerun a --logs`), /on-topic/);
+      await skein('trigger rm push');
+    },
+  );
+
+  await t.test('a parameter that each file supplies has no registered value', async () => {
+    const files = `on: { files: { path: ${JSON.stringify(join(bed.home, 'inbox'))}, param: data } }\nsource:`;
+    write('inbox.yaml', REPORT.replace(/on:.*?source:/s, files));
+    assert.match(await skein('trigger add inbox.yaml'), /It waits for: files in /);
+    assert.match(await skein('trigger run inbox', 2), /`data` is missing/);
+    assert.match(await skein('trigger run inbox -p data=b.txt --logs'), /plain new-B \[inbox/);
+    await skein('trigger rm inbox');
+  });
+
+  await t.test('a missing secret is refused when the trigger is added', async () => {
+    const module = 'modules: { a: { run: "true" } }';
+    for (const text of [
+      'modules: { a: { run: "true", env: { A: "${{ secrets.ABSENT }}" } } }',
+      `on: { webhook: { provider: github, secret: ABSENT } }\n${module}`,
+      `source: { git: "http://127.0.0.1/none.git", secret: ABSENT }\n${module}`,
+    ]) {
+      write('secret.yaml', text);
+      assert.match(await skein('trigger add secret.yaml', 2), /secret.* ABSENT/);
+    }
+    assert.equal(await skein('trigger list -o name'), 'report\n');
+  });
+
+  await t.test('removing a secret names the triggers that use it', async () => {
+    const module = 'modules: { a: { run: "true" } }';
+    const users = {
+      env: 'modules: { a: { run: "true", env: { A: "${{ secrets.USED }}" } } }',
+      git: `source: { git: "http://127.0.0.1/none.git", secret: USED }\n${module}`,
+      hook: `on: { webhook: { provider: github, secret: USED } }\n${module}`,
+      told: `notify: [{ url: "\${{ secrets.USED }}", format: json }]\n${module}`,
+    };
+    await bed.run(['secret', 'set', 'USED'], { stdin: 'used-token' });
+    for (const [name, text] of Object.entries(users)) {
+      write(`${name}.yaml`, text);
+      await skein(`trigger add ${name}.yaml`);
+    }
+    assert.match(await skein('secret rm USED'), /triggers use USED, .*: env, git, hook, told$/m);
+    for (const name of Object.keys(users)) await skein(`trigger rm ${name}`);
+  });
+
+  await t.test('a skipped run is refused with its reason, and writes can be repeated', async () => {
+    const slow = 'name: Slow job\non: { overlap: skip }\nmodules: { a: { run: sleep 600 } }';
+    write('slow.yaml', slow);
+    assert.match(await skein('trigger add slow.yaml', 2), /--name slow-job/);
+    assert.match(await skein('trigger add slow.yaml --name slow'), /Only `skein trigger run slow`/);
+    const once = 'trigger run slow -d --request-key once';
+    const { runId } = await json<AcceptedJson>(once);
+    assert.equal((await json<AcceptedJson>(once)).runId, runId);
+    assert.match(await skein('trigger run slow', 2), /started no run: run \w+ had not finished/);
+    await skein('trigger pause slow --reason repairs');
+    const view = await skein('trigger view slow');
+    assert.match(view, /^State: +paused by .*: repairs$/m);
+    assert.match(
+      view,
+      /manual +- +skipped: run \w+ had not finished\n.*manual +\w+ +(running|queued)/,
+    );
+    assert.match(await skein('trigger list'), /^slow +manual +paused .* skipped \(overlap\)$/m);
+    assert.equal(await skein('trigger view slow --pipeline'), `${slow}\n`);
+    await skein('trigger resume slow');
+    for (const _ of ['first', 'repeated']) await skein('trigger rm slow --request-key gone');
+    assert.match(await skein('trigger view slow', 2), /there is no trigger "slow"/);
+    await skein(`runs cancel ${runId}`);
+    const { entries } = await json<AuditJson>('audit --action triggers');
+    assert.deepEqual(
+      entries.filter(({ target }) => target === 'slow').map(({ action }) => action),
+      ['triggers.remove', 'triggers.resume', 'triggers.pause', 'triggers.add'],
+    );
+  });
+});
+
+test('an older node gets a trigger without the fields that it does not know [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const post = t.mock.method(Client.prototype, 'post');
+  post.mock.mockImplementationOnce(() =>
+    Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "legacyName"')),
+  );
+  writeFileSync(join(bed.home, 'part.yaml'), 'modules: { one: { run: echo } }');
+  writeFileSync(
+    join(bed.home, 'all.yaml'),
+    'modules: { a: { uses: ./part.yaml, foreach: [{ to: { os: bsd } }, { to: { os: mac } }] } }',
+  );
+  const { code, stderr } = await bed.run(['trigger', 'add', 'all.yaml'], { now: Date.now });
+  assert.equal(code, 0, stderr);
+  const sent = post.mock.calls.map((call) => JSON.stringify(call.arguments).includes('legacyName'));
+  assert.deepEqual(sent, [true, false]);
+});

@@ -1,0 +1,97 @@
+/** What `skein exec` and `--local` do before they need a node. test/e2e/cli/exec.e2e.ts has the rest. */
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import { planRun } from '../../../../src/cli/commands/exec/compile.ts';
+import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX } from '../../../../src/cli/limits.ts';
+import { fourModulesYaml, TestBed } from '../../harness.ts';
+
+test('exec refuses bad input with exit code 125', async (t) => {
+  const bed = new TestBed(t);
+  mkdirSync(join(bed.home, 'directory'));
+  writeFileSync(join(bed.home, 'back\\slash'), '');
+  const cases: readonly (readonly [string, RegExp, string?])[] = [
+    ['', /missing required argument/],
+    ['--nonsense true', /unknown option/],
+    ['-- --local true', /"--local" is not the name of a program/],
+    ['--local --api http://127.0.0.1:1 true', /cannot be used with/],
+    ['--memory lots true', /OPTION_INVALID: --memory must be a size \(/],
+    ['--cpu many true', /OPTION_INVALID: --cpu /],
+    ['--env UNSET true', /UNSET is not set here/],
+    ['--secret A=hunter2 true', /only the name of a secret\n$/],
+    ['--in missing true', /--in missing cannot be read/],
+    [`--in ${join(bed.home, 'directory')} true`, /absolute path.*\nhint: Write directory,/],
+    ['--out {}.gz gzip {}', /without placeholders/, 'a'],
+    ['cp {} out/{/.}.bak', /\{\/\.\} is not a placeholder/, 'a'],
+    ['--stdin cat {}', /both the items/],
+    ['--shell echo \\{}', /does not expand variables/, 'a'],
+    [`echo ${'x'.repeat(70_000)}`, /longer than 65536 bytes/],
+    ['du {}', /"directory" is a directory/, 'directory'],
+    ['cat {}', /not valid on every platform/, 'back\\slash'],
+    ['echo {}', /add -0/, 'a\0b'],
+    ['echo {}', /Item 2 is longer/, `a\n${'x'.repeat(EXEC_ITEM_BYTES_MAX + 1)}`],
+    ['echo {}', /more than 50000 items/, 'a\n'.repeat(EXEC_ITEMS_MAX + 1)],
+  ];
+  for (const [words, message, stdin = ''] of cases) {
+    const { code, stdout, stderr } = await bed.run(`exec ${words}`.trim().split(' '), { stdin });
+    assert.deepEqual([code, stdout], [125, ''], stderr);
+    assert.match(stderr, message);
+  }
+});
+
+test('without items, exec runs nothing', async (t) => {
+  const { code, stdout, stderr } = await new TestBed(t).run(['exec', 'rm', '{}'], { stdin: '\n' });
+  assert.deepEqual([code, stdout], [0, '']);
+  assert.match(stderr, /no items, so nothing was run/);
+});
+
+test('a list that is too long for one foreach keeps every item and their order', async () => {
+  const items = Array.from({ length: 10_002 }, (_, at) => ({ argument: String(at) }));
+  const { batches, tasks } = await planRun(
+    {
+      words: ['echo', '{}'],
+      isShell: false,
+      env: new Map(),
+      directory: 'files',
+      directories: [],
+      hasStdin: false,
+      capturesStdout: true,
+    },
+    { root: '/', files: [], folders: [], outputs: [], directories: [], items },
+    {},
+  );
+  const byModule = new Map(
+    batches.flatMap(({ name, items: own }) => own.map((item, at) => [`${name}[${at}]`, item])),
+  );
+  assert.deepEqual(
+    batches.map((batch) => batch.items.length),
+    [10_000, 2],
+  );
+  assert.deepEqual(
+    tasks.map(({ module }) => byModule.get(module)),
+    items,
+  );
+});
+
+test('without a node, run and exec suggest --local', async (t) => {
+  const bed = new TestBed(t);
+  writeFileSync(join(bed.home, 'pipeline.yaml'), fourModulesYaml);
+  for (const [expected, ...words] of [
+    [3, 'run', 'pipeline.yaml'],
+    [125, 'exec', 'python3', '--version'],
+  ] as const) {
+    const { code, stderr } = await bed.run(words);
+    assert.equal(code, expected);
+    assert.match(stderr, /API_UNREACHABLE.*\nhint: .*add --local/);
+  }
+  for (const option of ['--detach', '--keep-failed', '--resume=latest'])
+    assert.match((await bed.run(['run', '.', '--local', option])).stderr, /cannot be used with/);
+});
+
+test('exec warns before it stores the output of a command that has a secret', async (t) => {
+  const bed = new TestBed(t);
+  const warning = /secrets are not masked in redirected standard output/;
+  assert.match((await bed.run(['exec', '--secret', 'TOKEN', 'env'])).stderr, warning);
+  assert.doesNotMatch((await bed.run(['exec', 'env'])).stderr, warning);
+});

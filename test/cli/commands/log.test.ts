@@ -1,0 +1,253 @@
+/**
+ * Tests that `log check` reports what is readable in a damaged log, and that `log recover` restores
+ * it without deleting anything.
+ */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
+import { encodeValue } from '../../../src/core/cell/tables/values.ts';
+import { encodeStoredRun } from '../../../src/core/cell/triggers/stored-run.ts';
+import { memberId, nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
+import { acquireDataDir } from '../../../src/io/data-dir/data-dir.ts';
+import { loadNodeKey } from '../../../src/io/key/node-key.ts';
+import { checkLog } from '../../../src/io/log-directory/check-log.ts';
+import { segmentFile } from '../../../src/runtime/storage/names.ts';
+import { decodeSnapshot, snapshotSlices } from '../../../src/runtime/storage/snapshot-file.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
+import {
+  acceptedRuns,
+  filesOf,
+  flipped,
+  framesOf,
+  joinedBy,
+  visitedBy,
+  withCommand,
+  without,
+  type Image,
+} from '../../runtime/storage/accepted-runs.ts';
+import { TestBed } from '../harness.ts';
+
+class Machine {
+  readonly bed: TestBed;
+  readonly dataDir: string;
+  readonly nodeId: NodeId;
+
+  private constructor(bed: TestBed, dataDir: string, nodeId: NodeId) {
+    this.bed = bed;
+    this.dataDir = dataDir;
+    this.nodeId = nodeId;
+  }
+
+  static async make(t: TestContext): Promise<Machine> {
+    const bed = new TestBed(t);
+    const dataDir = join(bed.home, 'data', 'skein', '0');
+    mkdirSync(dataDir, { recursive: true });
+    return new Machine(bed, dataDir, (await loadNodeKey(dataDir)).nodeId);
+  }
+
+  accepted(count: number, more: Partial<ModuleSpec> = {}): Image {
+    return acceptedRuns(count, Infinity, this.nodeId, more);
+  }
+
+  store(image: Image, name = 'log'): void {
+    const folder = join(this.dataDir, name);
+    mkdirSync(folder, { recursive: true });
+    for (const [file, bytes] of image) writeFileSync(join(folder, file), bytes);
+  }
+
+  stored(name: string): Image {
+    const folder = join(this.dataDir, name);
+    return new Map(
+      readdirSync(folder).map((file) => [file, Uint8Array.from(readFileSync(join(folder, file)))]),
+    );
+  }
+
+  get aside(): readonly string[] {
+    return readdirSync(this.dataDir).filter((name) => name.startsWith('log-set-aside-'));
+  }
+
+  /** The IDs of the runs in the log that the node would use at its next start. */
+  ids(name = 'log'): string[] {
+    const checked = checkLog(join(this.dataDir, name), this.nodeId);
+    return [...checked.salvaged.state.runs.values()].map(({ runId }) => runId);
+  }
+}
+
+function damaged(image: Image): Image {
+  const [segment] = filesOf(image).segments as [string];
+  const frames = framesOf(image, segment);
+  return flipped(image, segment, frames[Math.floor(frames.length / 2)]! + 40);
+}
+
+test('a damaged log is shown, and its node starts with what can be read after a yes', async (t) => {
+  const machine = await Machine.make(t);
+  const image = damaged(machine.accepted(20));
+  machine.store(image);
+  const ids = machine.ids();
+  assert.equal(ids.length, 19);
+  const shown = await machine.bed.run(['log', 'check']);
+  assert.equal(shown.code, 1);
+  assert.match(shown.stdout, /damaged \(log-0+1, byte \d+: .*\n.*19 readable, 19 of them active/);
+  const data = JSON.parse((await machine.bed.run(['log', 'check', '-o', 'json'])).stdout);
+  assert.deepEqual([data.state, data.runs, data.lost.entries], ['damaged', 19, 1]);
+
+  const unasked = await machine.bed.run(['log', 'recover']);
+  assert.equal(unasked.code, 2);
+  const refused = await machine.bed.run(['log', 'recover'], { tty: true, stdin: 'n\n' });
+  assert.match(refused.stdout, /Nothing was changed/);
+  assert.deepEqual(machine.stored('log'), image);
+  assert.deepEqual(machine.aside, []);
+
+  const done = await machine.bed.run(['log', 'recover'], { tty: true, stdin: 'y\n' });
+  assert.equal(done.code, 0, done.stderr);
+  assert.equal(checkLog(join(machine.dataDir, 'log'), machine.nodeId).inspected.type, 'whole');
+  assert.deepEqual(machine.ids(), ids, 'the runs have the ids that they had');
+  assert.deepEqual(machine.stored(machine.aside[0]!), image, 'the damaged log is kept as it was');
+  assert.match((await machine.bed.run(['log', 'recover', '--yes'])).stdout, /The log is intact/);
+});
+
+test('a log that was set aside is put back, and the present one is set aside', async (t) => {
+  const machine = await Machine.make(t);
+  const [earlier, present] = [machine.accepted(5), machine.accepted(3)];
+  machine.store(earlier, 'log-set-aside-2026-01-01T00-00-00');
+  machine.store(present);
+  const folder = join(machine.dataDir, 'log-set-aside-2026-01-01T00-00-00');
+  const done = await machine.bed.run(['log', 'recover', folder, '--yes']);
+  assert.equal(done.code, 0, done.stderr);
+  assert.match(done.stdout, /The current log, with 3 runs, will be set aside/);
+  assert.deepEqual(machine.stored('log'), earlier);
+  assert.deepEqual(
+    machine.aside.map((name) => machine.stored(name)),
+    [present],
+  );
+});
+
+test('where others may have the log, they are named; by force it becomes a cluster of its own', async (t) => {
+  for (const as of ['voters', 'standbys'] as const) {
+    const machine = await Machine.make(t);
+    const image = damaged(joinedBy(machine.accepted(20), 'branta', as));
+    machine.store(image);
+    const before = machine.ids();
+    const refused = await machine.bed.run(['log', 'recover', '--yes']);
+    assert.equal(refused.code, 6);
+    assert.match(refused.stderr, /branta may have an intact copy of the log/);
+    assert.deepEqual(machine.stored('log'), image);
+    const forced = await machine.bed.run(['log', 'recover', '--yes', '--force']);
+    assert.equal(forced.code, 0, forced.stderr);
+    const after = machine.ids();
+    assert.equal(after.length, 19);
+    assert.ok(
+      after.every((id) => !before.includes(id)),
+      'what others have is never mixed with it',
+    );
+  }
+});
+
+test('who has copies is known from a snapshot whose runs are damaged, and open when nothing says it', async (t) => {
+  const places = [
+    {
+      at: (bytes: Uint8Array) => bytes.length - 20,
+      refused: /branta may have an intact copy of the log/,
+    },
+    { at: () => 12, refused: /other nodes may have an intact copy of the log/ },
+  ];
+  for (const { at, refused } of places) {
+    const machine = await Machine.make(t);
+    const image = new Map(acceptedRuns(30, 5, machine.nodeId));
+    const { segments, snapshots } = filesOf(image);
+    assert.notEqual(segments[0], segmentFile(1));
+    for (const file of snapshots) {
+      const { meta, sections } = decodeSnapshot(image.get(file)!);
+      const voters = [...meta.config.voters, memberId(nodeId('branta'), '1')];
+      const joined = { meta: { ...meta, config: { ...meta.config, voters } }, sections };
+      const bytes = Buffer.concat(Array.from(snapshotSlices(joined), (part) => part.slice()));
+      bytes[at(bytes)]! ^= 4;
+      image.set(file, bytes);
+    }
+    machine.store(image);
+    const before = machine.ids();
+    const asked = await machine.bed.run(['log', 'recover', '--yes']);
+    assert.match(asked.stderr, refused);
+    const forced = await machine.bed.run(['log', 'recover', '--yes', '--force']);
+    assert.equal(forced.code, 0, forced.stderr);
+    assert.ok(machine.ids().every((id) => !before.includes(id)));
+  }
+});
+
+test('a member whose joining is among what is lost may have a copy', async (t) => {
+  const machine = await Machine.make(t);
+  const image = damaged(visitedBy(machine.accepted(20), 'branta'));
+  machine.store(image);
+  const asked = await machine.bed.run(['log', 'recover', '--yes']);
+  assert.match(asked.stderr, /branta may have an intact copy of the log/);
+});
+
+test('a whole log of several voters gets its lost identity back', async (t) => {
+  const machine = await Machine.make(t);
+  const image = joinedBy(machine.accepted(4), 'branta', 'voters');
+  machine.store(without(image, 'identity'));
+  const done = await machine.bed.run(['log', 'recover', '--yes']);
+  assert.equal(done.code, 0, done.stderr);
+  assert.deepEqual(machine.stored('log'), image);
+});
+
+test('effectful modules that may have been executed wait for their owner', async (t) => {
+  const machine = await Machine.make(t);
+  machine.store(damaged(machine.accepted(4, { effectful: true })));
+  const done = await machine.bed.run(['log', 'recover', '--yes']);
+  assert.equal(done.stdout.match(/skein runs resume \w+/g)?.length, 3);
+  const { salvaged } = checkLog(join(machine.dataDir, 'log'), machine.nodeId);
+  assert.ok([...salvaged.state.runs.values()].every(({ phase }) => phase === 'paused'));
+});
+
+test('a recovery names the webhooks whose redeliveries can repeat an effect', async (t) => {
+  const machine = await Machine.make(t);
+  const now = 1_700_000_000_500;
+  const webhook = {
+    provider: 'github',
+    secret: 'HOOK',
+    events: [],
+    branches: [],
+    tags: [],
+    payload: '',
+    params: {},
+    runsMax: 1,
+    fetches: false,
+  } as const;
+  let image = withCommand(machine.accepted(20), { type: 'level', now, level: 5 });
+  for (const name of ['build', 'deploy']) {
+    const value = encodeValue('triggers', {
+      on: { schedule: [], overlap: 'default', catchUpMs: 0, webhook },
+      spec: encodeStoredRun(spec([module(name, [], { effectful: name === 'deploy' })])),
+      by: '',
+      placeholders: [],
+    });
+    image = withCommand(image, {
+      type: 'trigger',
+      now,
+      wall: now,
+      action: 'put',
+      name,
+      row: '',
+      value,
+    });
+  }
+  machine.store(damaged(image));
+  const { stdout } = await machine.bed.run(['log', 'recover', '--yes']);
+  assert.deepEqual(stdout.match(/\w+(?= cannot recognise webhook deliveries)/g), ['deploy']);
+});
+
+test('the log of a node that runs is left alone, and so is one without any run', async (t) => {
+  const machine = await Machine.make(t);
+  const image = damaged(machine.accepted(2));
+  machine.store(image);
+  const held = await acquireDataDir({ dataDir: machine.dataDir, env: machine.bed.env });
+  const locked = await machine.bed.run(['log', 'recover', '--yes']);
+  held.release();
+  assert.equal(locked.code, 6);
+  assert.match(locked.stderr, /is running/);
+  assert.deepEqual(machine.stored('log'), image);
+  assert.equal((await machine.bed.run(['log', 'check', machine.bed.home])).code, 2);
+});

@@ -1,0 +1,97 @@
+/** The definitions that `skein service install` writes. test/hosts/systemd.e2e.ts runs them. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import { baseEnvironment } from '../../../../src/executor/shared/environment.ts';
+import { launchdAgent } from '../../../../src/io/service/launchd-agent.ts';
+import { TestBed } from '../../harness.ts';
+import { launchd } from '../../../../src/io/service/launchd.ts';
+import { stablePath } from '../../../../src/io/service/stable-path.ts';
+
+const skip = process.platform === 'linux' ? false : 'prints a systemd unit only on Linux';
+const noPython = spawnSync('python3', ['--version']).status === 0 ? false : 'needs python3';
+
+test('install --print records PATH and options, and writes nothing', { skip }, async (t) => {
+  const bed = new TestBed(t);
+  const env = { PATH: '/opt/my tools:.:/bin:/bin', SKEIN_NAME: 'anser', OTHER: 'private' };
+  const args = ['service', 'install', '--print', '--data-dir', '/srv/100% "$new"'];
+  const { code, stdout } = await bed.run(args, { env });
+  assert.equal(code, 0);
+  assert.ok(stdout.includes(String.raw` up --data-dir "/srv/100%% \"$$new\""`), stdout);
+  assert.match(stdout, /^Environment="PATH=\/opt\/my tools:\/bin"$/m);
+  assert.match(stdout, /^Environment=SKEIN_NAME=anser$/m);
+  assert.doesNotMatch(stdout, /private/);
+  assert.deepEqual(readdirSync(bed.home), []);
+});
+
+test('install refuses secrets and invalid options in the environment', { skip }, async (t) => {
+  const bed = new TestBed(t);
+  const secret = 'a-secret-of-sufficient-length';
+  for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_FENCE_COMMAND', 'SKEIN_SLOTS']) {
+    const result = await bed.run(['service', 'install', '--print'], { env: { [name]: secret } });
+    assert.deepEqual([result.code, result.stdout], [2, '']);
+    assert.match(result.stderr, new RegExp(name));
+    if (name !== 'SKEIN_SLOTS') assert.ok(!result.stderr.includes(secret));
+  }
+});
+
+test("Python's plistlib reads the launchd agent", { skip: noPython }, () => {
+  const command = ['/Applications/R&D <1>/skein', 'up', '--data-dir', '/tmp/100% "é"'];
+  const environment = { PATH: '/opt/a&b:/bin' };
+  const script =
+    'import json,plistlib,sys; print(json.dumps(plistlib.loads(sys.stdin.buffer.read())))';
+  const input = launchdAgent({ command, environment }, '/tmp/skein.log');
+  const { stdout, stderr } = spawnSync('python3', ['-c', script], { input, encoding: 'utf8' });
+  assert.equal(stderr, '');
+  const agent = JSON.parse(stdout) as Record<string, unknown>;
+  assert.deepEqual(agent['ProgramArguments'], command);
+  assert.deepEqual(agent['EnvironmentVariables'], environment);
+  assert.deepEqual(agent['KeepAlive'], { SuccessfulExit: false });
+});
+
+test('modules do not inherit the socket of the service manager', () => {
+  assert.deepEqual(baseEnvironment({ NOTIFY_SOCKET: '/run/notify' }), {
+    CI: 'true',
+    PYTHONUNBUFFERED: '1',
+  });
+});
+
+test('install copies proxies without credentials, and names what it drops', { skip }, async (t) => {
+  const env = {
+    http_proxy: 'http://gate.test:3128',
+    HTTPS_PROXY: 'http://me:hush@gate.test',
+    CUDA_VISIBLE_DEVICES: '',
+    DOCKER_HOST: 'hush',
+  };
+  const { stdout, stderr } = await new TestBed(t).run(['service', 'install', '--print'], { env });
+  assert.match(stdout, /^Environment=http_proxy=http:\/\/gate\.test:3128$[^]*^EnvironmentFile=/m);
+  assert.match(stderr, /does not get .*CUDA_VISIBLE_DEVICES, DOCKER_HOST/);
+  assert.doesNotMatch(stdout + stderr, /hush/);
+});
+
+const noUnix = process.platform === 'win32' && 'needs file modes and symbolic links';
+
+test('a launchd agent with credentials is private', { skip: noUnix }, (t) => {
+  const manager = launchd({ HOME: new TestBed(t).home });
+  const definition = {
+    command: ['skein'],
+    environment: {},
+    secrets: { https_proxy: 'me:hush@gate' },
+  };
+  manager.save(definition);
+  assert.match(readFileSync(manager.file, 'utf8'), /me:hush@gate/);
+  assert.equal(statSync(manager.file).mode & 0o777, 0o600);
+  assert.doesNotMatch(manager.render(definition), /hush/);
+});
+
+test("Homebrew's link replaces a versioned path if it leads there", { skip: noUnix }, (t) => {
+  const { home } = new TestBed(t);
+  const binOf = (version: string): string => join(home, 'Cellar/node@24', version, 'bin');
+  for (const dir of [binOf('24.1.0'), binOf('24.2.0_1'), join(home, 'opt')])
+    mkdirSync(dir, { recursive: true });
+  symlinkSync('../Cellar/node@24/24.2.0_1', join(home, 'opt/node@24'));
+  assert.equal(stablePath(binOf('24.2.0_1')), join(home, 'opt/node@24/bin'));
+  assert.equal(stablePath(binOf('24.1.0')), binOf('24.1.0'));
+});

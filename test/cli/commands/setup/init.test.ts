@@ -1,0 +1,43 @@
+/** `skein init` writes valid pipelines and never overwrites. test/e2e/cli/init.e2e.ts runs them. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import { templates } from '../../../../src/pipeline/templates.ts';
+import { TestBed } from '../../harness.ts';
+
+test('every template is valid without warnings', async (t) => {
+  const bed = new TestBed(t);
+  for (const name of Object.keys(templates)) {
+    const { stdout } = await bed.run(['init', name, '--dir', `my ${name}`]);
+    assert.ok(stdout.includes(` run 'my ${name}/pipeline.yaml' `), stdout);
+    const { code, stderr } = await bed.run(['pipeline', 'validate', `my ${name}`]);
+    assert.deepEqual([code, stderr], [0, ''], name);
+  }
+});
+
+test('an existing file or symlink is left alone', async (t) => {
+  const bed = new TestBed(t);
+  const file = join(bed.home, 'pipeline.yaml');
+  symlinkSync('elsewhere', file);
+  assert.equal((await bed.run(['init'])).code, 2);
+  assert.ok(!existsSync(join(bed.home, 'elsewhere')));
+  writeFileSync(file, 'mine');
+  const { code, stderr } = await bed.run(['init', 'ci']);
+  assert.equal(code, 2);
+  assert.match(stderr, /pipeline\.yaml already exists[^]*--dir/);
+  assert.equal(readFileSync(file, 'utf8'), 'mine');
+});
+
+test('an unknown template and an unusable directory are usage errors', async (t) => {
+  const bed = new TestBed(t);
+  writeFileSync(join(bed.home, 'file'), '');
+  for (const [argv, message] of [
+    [['init', 'video'], /transcode, sweep, ci/],
+    [['init', '--dir', 'file'], /Cannot write file\/pipeline\.yaml/],
+  ] as const) {
+    const { code, stderr } = await bed.run(argv);
+    assert.equal(code, 2);
+    assert.match(stderr, message);
+  }
+});

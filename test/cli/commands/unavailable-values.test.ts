@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { ReadOptions, RunView } from '../../../src/runtime/api.ts';
+import { requireValues } from '../../../src/core/cell/state/packs/unavailable.ts';
+import { SkeinError } from '../../../src/errors.ts';
+import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
+import { TestBed } from '../harness.ts';
+
+class NodeWithoutValues extends FakeNode {
+  override async run(run: string, options: ReadOptions = {}): Promise<RunView> {
+    const view = await super.run(run);
+    const moduleList = view.moduleList.with(0, { ...view.moduleList[0]!, valuesUnavailable: true });
+    if (options.partial !== true) requireValues(moduleList);
+    return { ...view, moduleList };
+  }
+}
+
+test('commands show a run whose values are unavailable, and name what is missing', async (t) => {
+  const cli = new TestBed(t);
+  const { api } = await cli.serve(new NodeWithoutValues());
+  const { runId } = await api.submit(fakeSpec({ fit: [], report: ['fit'] }));
+  for (const command of ['runs view', 'runs view --strong', 'module list']) {
+    const { code, stdout, stderr } = await cli.run([...command.split(' '), runId]);
+    assert.equal(code, 1, command);
+    assert.match(stdout, /report/);
+    assert.match(stderr, /^The output values of fit are unavailable/);
+  }
+  assert.equal((await cli.run(['logs', runId])).code, 0);
+});
+
+/** Its run finishes after the first read, and only then lacks values. */
+class NodeLosingValues extends NodeWithoutValues {
+  override async run(run: string, options: ReadOptions = {}): Promise<RunView> {
+    const view = await FakeNode.prototype.run.call(this, run);
+    if (view.phase === 'succeeded') return super.run(run, options);
+    setImmediate(() => this.play(run));
+    return view;
+  }
+}
+
+for (const command of ['wait', 'watch'])
+  test(`runs ${command} fails if the final run that it prints lacks values`, async (t) => {
+    const cli = new TestBed(t);
+    const { api } = await cli.serve(new NodeLosingValues());
+    const { runId } = await api.submit(fakeSpec({ fit: [] }));
+    const { code, stdout, stderr } = await cli.run(['runs', command, runId, '-o', 'json']);
+    assert.match(stdout, /valuesUnavailable/);
+    assert.match(stderr, /The output values of fit are unavailable/);
+    assert.equal(code, 1);
+  });
+
+test('removes a run through a node that has no space to fetch its values', async (t) => {
+  const cli = new TestBed(t);
+  const { api } = await cli.serve();
+  const { runId } = await api.submit(fakeSpec({ fit: [] }));
+  api.finish(runId, 'succeeded');
+  t.mock.method(api, 'run', () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'no space')));
+  const { stdout, stderr } = await cli.run(['runs', 'rm', 'latest']);
+  assert.match(stdout, /^run \w+ \S+ was removed\n$/, stderr);
+});

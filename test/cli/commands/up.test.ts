@@ -1,0 +1,216 @@
+/** Tests the output of `skein up` and its handling of signals, with a fake node. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { SkeinError } from '../../../src/errors.ts';
+import type { NodeExit, RunningNode, StopMode } from '../../../src/io/running-node.ts';
+import type { NodeOptions } from '../../../src/options.ts';
+import { FakeNode } from '../../support/fake-node.ts';
+import { TestBed, parseLines } from '../harness.ts';
+import { sharedBlobs } from '../../support/node-blobs.ts';
+
+const secret = 'c2VjcmV0LWtleS1vZi10aGUtY2x1c3Rlcg';
+
+function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
+  const exit = Promise.withResolvers<NodeExit>();
+  const stops: StopMode[] = [];
+  const given: NodeOptions[] = [];
+  const api = new FakeNode();
+  const text = 'node dist/node.js --bootstrap /ip4/192.168.1.5/tcp/9000';
+  const node: RunningNode = {
+    api,
+    blobs: sharedBlobs(),
+    nodeId: api.cluster.node.nodeId,
+    name: 'box-NodeAA',
+    clusterName: 'skein',
+    addresses: ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.5/tcp/9000'],
+    joinLines: [isNewKey ? { text, textWithKey: `SKEIN_KEY=${secret} ${text}` } : { text }],
+    httpUrl: 'http://127.0.0.1:8080',
+    httpAccess: 'anyone with the token in /config/http.token',
+    ...(isNewKey ? { newHttpToken: 'new-token-of-http' } : {}),
+    socketPath: '/data/0/node.sock',
+    dataDir: '/data/0',
+    stop: (mode) => {
+      stops.push(mode);
+      if (mode === 'now') exit.resolve({ code: 0 });
+      return exit.promise.then(() => undefined);
+    },
+    exited: exit.promise,
+    ...overrides,
+  };
+  const startNode = async (options: NodeOptions): Promise<RunningNode> => {
+    given.push(options);
+    return node;
+  };
+  return { startNode, stops, given, exit };
+}
+
+test('on a terminal: the banner has the address of the web UI and points to `skein invite`', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, exit } = fakeStart(true);
+  const running = bed.start([], { startNode, tty: true, env: { NO_COLOR: '1' } });
+  await running.saw(/add a node/);
+  exit.resolve({ code: 0 });
+  const { code, stdout } = await running.done;
+  assert.equal(code, 0);
+  assert.match(stdout, /^skein \d+\.\d+\.\d+\n/);
+  assert.equal(
+    stdout.slice(stdout.indexOf('\n') + 1).replace(/\d\d:\d\d:00\.000 INFO/, '12:01:00.000 INFO'),
+    [
+      '  Node     box-NodeAA',
+      '  Cluster  skein',
+      '  Data     /data/0',
+      '  Address  /ip4/192.168.1.5/tcp/9000',
+      '  Web UI   http://127.0.0.1:8080',
+      '  Access   anyone with the token in /config/http.token',
+      '  Token    new-token-of-http (newly generated)',
+      '',
+      'To add a node, run `node dist/node.js invite` in another terminal.',
+      '',
+      '12:01:00.000 INFO  box-NodeAA has stopped',
+      '',
+    ].join('\n'),
+  );
+});
+
+test('a key that was there before is not shown', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, exit } = fakeStart(false);
+  const running = bed.start(['up', '--log-format', 'pretty'], {
+    startNode,
+    env: { SKEIN_KEY: secret },
+  });
+  await running.saw(/add a node/);
+  exit.resolve({ code: 0 });
+  const { stdout } = await running.done;
+  assert.equal(stdout.includes(secret), false);
+});
+
+test('the banner has the best address, and warns if it is a loopback address', async (t) => {
+  const bed = new TestBed(t);
+  const banner = async (addresses: readonly string[], ...flags: string[]): Promise<string> => {
+    const joinLines = addresses.map((address) => ({ text: `skein --bootstrap ${address}` }));
+    const { startNode, exit } = fakeStart(false, { joinLines });
+    exit.resolve({ code: 0 });
+    return (await bed.run(['--log-format', 'pretty', ...flags], { startNode })).stdout;
+  };
+  const several = await banner(['10.0.0.2:9000', '127.0.0.1:9000']);
+  assert.match(several, /Address {2}10\.0\.0\.2:9000\n/);
+  assert.match(await banner(['127.0.0.1:9000']), /only a loopback address/);
+  assert.match(await banner(['10.0.0.2:9000'], '--data-dir', '/d'), /invite --data-dir \/d`/);
+  assert.doesNotMatch(several, /NodeAAAA/);
+  assert.match(await banner([], '--log-level', 'debug'), /DEBUG box-NodeAA has started/);
+});
+
+test('not on a terminal: JSON lines, never with a key', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, exit, given } = fakeStart(true);
+  const running = bed.start(
+    [
+      '--name',
+      'box',
+      '--bootstrap',
+      'other:9001',
+      '--bootstrap',
+      '10.0.0.1',
+      '--no-mdns',
+      '--label',
+      'gpu',
+      '--label',
+      'disk=ssd',
+      '--http-host',
+      '0.0.0.0',
+    ],
+    { startNode, env: { SKEIN_SLTOS: '3' } },
+  );
+  await running.saw(/node-started/);
+  exit.resolve({ code: 0 });
+  const { stdout } = await running.done;
+  assert.match(stdout, /"noted":\{"option-suspect":1,"node-started":1\}/);
+  const lines = parseLines(stdout) as unknown as Record<string, unknown>[];
+  const started = lines.find((line) => line['event'] === 'node-started');
+  assert.deepEqual(started?.['join'], ['node dist/node.js --bootstrap /ip4/192.168.1.5/tcp/9000']);
+  assert.equal(stdout.includes(secret), false);
+  const warnings = lines
+    .filter((line) => line['level'] === 'warn')
+    .map((line) => String(line['msg']));
+  assert.match(warnings[0] ?? '', /SKEIN_SLTOS is not known; did you mean SKEIN_SLOTS\?/);
+  assert.equal(started?.['httpAccess'], 'anyone with the token in /config/http.token');
+  assert.equal(stdout.includes('new-token-of-http'), false);
+  const [options] = given;
+  assert.deepEqual(
+    [options?.name, options?.bootstrap, options?.mdns, options?.vote, options?.labels],
+    [
+      'box',
+      ['/dns/other/tcp/9001', '/ip4/10.0.0.1/tcp/9000'],
+      false,
+      true,
+      { gpu: '', disk: 'ssd' },
+    ],
+  );
+});
+
+test('the first signal drains, the second leaves at once', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, stops } = fakeStart(false);
+  const running = bed.start([], { startNode });
+  await running.saw(/node-started/);
+  running.signal('SIGTERM');
+  await running.saw(/SIGTERM: draining/);
+  assert.deepEqual(stops, ['drain']);
+  running.signal('SIGINT');
+  const { code } = await running.done;
+  assert.deepEqual(stops, ['drain', 'now']);
+  assert.equal(code, 0);
+});
+
+test('a closed terminal drains, however often that is said; a node that was started to outlive it goes on', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, stops, exit } = fakeStart(false);
+  const running = bed.start([], { startNode });
+  await running.saw(/node-started/);
+  for (let time = 0; time < 3; time++) running.signal('SIGHUP');
+  await running.saw(/terminal was closed \(SIGHUP\): draining/);
+  assert.deepEqual(stops, ['drain']);
+  exit.resolve({ code: 0 });
+  assert.equal((await running.done).code, 0);
+  const other = fakeStart(false);
+  const outliving = bed.start([], { startNode: other.startNode, ignoresHangup: true });
+  await outliving.saw(/node-started/);
+  outliving.signal('SIGHUP');
+  assert.deepEqual(other.stops, []);
+  outliving.signal('SIGTERM');
+  assert.deepEqual(other.stops, ['drain']);
+  other.exit.resolve({ code: 0 });
+  await outliving.done;
+});
+
+test('a signal during the start is obeyed once the node is up', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, stops, exit } = fakeStart(false);
+  const gate = Promise.withResolvers<void>();
+  const running = bed.start([], {
+    startNode: (options) => gate.promise.then(() => startNode(options)),
+  });
+  await new Promise(setImmediate);
+  running.signal('SIGINT');
+  gate.resolve();
+  await running.saw(/node-started/);
+  assert.deepEqual(stops, ['drain']);
+  exit.resolve({ code: 0 });
+  await running.done;
+});
+
+test('a node that ends by itself, or cannot start, says why and by its exit code', async (t) => {
+  const bed = new TestBed(t);
+  const { startNode, exit } = fakeStart(false);
+  const running = bed.start([], { startNode });
+  await running.saw(/node-started/);
+  exit.resolve({ code: 1, error: new SkeinError('DISK_FAILED', 'no space left') });
+  const ended = await running.done;
+  assert.equal(ended.code, 70);
+  assert.match(ended.stderr, /error DISK_FAILED: no space left\nhint: /);
+  const locked = await bed.run([], {
+    startNode: () => Promise.reject(new SkeinError('DATA_DIR_LOCKED', 'in use')),
+  });
+  assert.equal(locked.code, 6);
+});

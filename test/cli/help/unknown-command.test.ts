@@ -1,0 +1,49 @@
+/** Unknown commands exit with 2 and suggest the nearest command, with or without `--help`. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import { fullName } from '../../../src/cli/help/help-page.ts';
+import { commandTree, TestBed } from '../harness.ts';
+
+test('every group rejects an unknown subcommand, however help is requested', async (t) => {
+  const bed = new TestBed(t);
+  const groups = commandTree().filter(
+    (command) => command.commands.length > 0 && command.registeredArguments.length === 0,
+  );
+  for (const words of groups.map((group) => fullName(group).split(' ').slice(1)))
+    for (const argv of [
+      [...words, 'nonsense'],
+      [...words, 'nonsense', '--help'],
+      [...words, '-h', 'nonsense'],
+      ['help', ...words, 'nonsense'],
+    ]) {
+      const { code, stdout, stderr } = await bed.run(argv);
+      assert.deepEqual([code, stdout], [2, ''], argv.join(' '));
+      assert.match(stderr, /unknown command 'nonsense'/);
+    }
+});
+
+test('the nearest command is suggested', async (t) => {
+  const bed = new TestBed(t);
+  writeFileSync(join(bed.home, 'build.yaml'), '');
+  for (const [commandLine, meant] of [
+    ['stauts --help', 'status'],
+    ['run list', '`skein runs list`'],
+    ['run view latest --help', '`skein runs view`'],
+    ['validate', '`skein pipeline validate`'],
+    ['build.yaml', '`skein run build.yaml`'],
+    ['pipe', 'pipeline'],
+  ] as const) {
+    const { code, stderr } = await bed.run(commandLine.split(' '));
+    assert.equal(code, 2, commandLine);
+    assert.ok(stderr.includes(`(did you mean ${meant}?)`), stderr);
+  }
+});
+
+test('aliases, help and a file with the name of a command are accepted', async (t) => {
+  const bed = new TestBed(t);
+  writeFileSync(join(bed.home, 'list'), '');
+  for (const commandLine of ['runs ls --help', 'help runs', 'runs help list', 'run list --help'])
+    assert.equal((await bed.run(commandLine.split(' '))).code, 0, commandLine);
+});

@@ -1,0 +1,309 @@
+/** From level 5 on, a cache key covers what one item can observe, and nothing else. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import * as fc from 'fast-check';
+import { reusable } from '../../../../src/core/cell/lookups/lookups.ts';
+import {
+  unhashedModuleFields,
+  unhashedRunFields,
+  visibleParams,
+} from '../../../../src/core/cell/cache/scope.ts';
+import { SOURCE_VARIABLE } from '../../../../src/core/cell/spec/source.ts';
+import type { Json, ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { specOf } from '../../../../src/core/cell/state/accessors.ts';
+import {
+  itemSource,
+  valuesForItem,
+  valuesOfNeed,
+} from '../../../../src/core/cell/state/foreach.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
+import { explainCache } from '../../../../src/core/plan/explain/cache.ts';
+import { moduleTemplate } from '../../../../src/records/module.ts';
+import { runRest } from '../../../../src/records/run.ts';
+import type { StructShape, UnionShape } from '../../../../src/records/shape.ts';
+import { byTier } from '../../../support/tiers.ts';
+import { module, spec, type ModuleSketch } from '../support/cells.ts';
+import { cids, list, over, valueOf } from '../support/foreach-cells.ts';
+import { PARAMS_FILE, PIPELINE_FILE } from '../../../../src/core/cell/cache/released/scope.ts';
+import { Bed, cached, command, hints, tree } from '../support/cache-bed.ts';
+
+test('every field of a module and a run is either hashed or listed as irrelevant', () => {
+  // A new field is hashed by default. Add it here after deciding that it can affect a result.
+  const hashed =
+    'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome variableSecrets strictCache'.split(
+      ' ',
+    );
+  assert.deepEqual(
+    Object.keys(moduleTemplate.fields).toSorted(),
+    [...hashed, ...unhashedModuleFields].toSorted(),
+  );
+  assert.deepEqual(Object.keys(runRest.fields).toSorted(), unhashedRunFields.toSorted());
+});
+
+test('a hashed field makes another key, and the explanation names it', () => {
+  const output = { name: 'o', pattern: 'o' };
+  const files = { o: { kind: 'file', cid: cids[0]!, name: 'o', size: 1, count: 1 } } as const;
+  const base = { files: { inputs: [], outputs: [output] } };
+  const table: readonly (readonly [ModuleSketch, Partial<RunSpec>, string])[] = [
+    [command('other'), {}, 'the command or function changed'],
+    [{ env: { SKEIN_EXPR_1: '1' } }, {}, 'the command or function changed'],
+    [{ env: { A: '1' } }, {}, 'environment variable A was added'],
+    [{}, { env: { A: '1' } }, 'environment variable A was added'],
+    [{}, { params: { a: 1 } }, 'parameter a was added'],
+    [{ files: { inputs: [], outputs: [{ ...output, pattern: '*' }] } }, {}, '`outputs` changed'],
+    [{ checkpoint: { folder: 'state', everyMs: 1000 } }, {}, '`checkpoint` was added'],
+  ];
+  for (const [sketch, more, change] of table) {
+    const bed = new Bed();
+    const run = (own: ModuleSketch, rest = {}): string[] =>
+      bed.run([cached('a', [], { ...base, ...own })], rest, () => ({ files }));
+    run({});
+    assert.deepEqual(bed.explain(0), ['first']);
+    const reply = bed.cell.apply({
+      type: 'submit',
+      requestKey: 'second',
+      spec: { ...spec([cached('a', [], { ...base, ...sketch })]), ...more },
+    });
+    assert.ok(reply.type === 'run');
+    bed.last = reply.run;
+    assert.deepEqual(reusable(bed.cell.state, [bed.cell.module(reply.run, 0)]), [], change);
+    assert.deepEqual(bed.explain(0), ['changed', change]);
+  }
+});
+
+test('the sources of a `foreach` have no field that the key overlooks', () => {
+  // An item's value or file, `base`, `indexes` and `types` are hashed. The others select or name it.
+  const known =
+    'base fields indexes loose matrix module names noted output param requires types values written';
+  const { variants } = (moduleTemplate.fields.foreach.shape as StructShape).fields[
+    'source'
+  ] as UnionShape;
+  const fields = Object.values(variants).flatMap((variant) => Object.keys(variant.fields));
+  assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
+});
+
+test('at level 5, a parameter that decides a list counts if the module refers to it, or may have read the parameters file', () => {
+  const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
+  const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
+  const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
+    [{}, PARAMS_FILE, false],
+    [{}, 0, true],
+    [uses('params.other'), PARAMS_FILE, false],
+    [uses('params.Rate'), PARAMS_FILE, true],
+    [uses("params['rate']"), PARAMS_FILE, true],
+    [uses('toJSON(params)'), PARAMS_FILE, true],
+    [command('cp "$SKEIN_PARAMS_FILE" .'), PARAMS_FILE, true],
+    [hints({ reads: ['params'] }), PARAMS_FILE, true],
+    [hints({ listParams: [] }), PARAMS_FILE, true],
+    [{ action: code, ...hints({ listParams: [] }) }, 0, true],
+    [{ action: code }, 0, true],
+    [{ action: code, ...hints({ reads: ['params'] }) }, 0, true],
+    [{ action: code, ...hints({}) }, 0, false],
+  ];
+  for (const [sketch, unread, runsAgain] of table) {
+    const bed = new Bed(5);
+    const run = (rate: number): string[] =>
+      bed.run(
+        [cached('a', [], { ...(sketch.action !== code && hints({})), ...sketch })],
+        { params: { rate, other: 0 } },
+        () => ({ unread }),
+      );
+    run(1);
+    assert.deepEqual(run(2), runsAgain ? ['a'] : [], JSON.stringify(sketch));
+    assert.deepEqual(bed.explain(0), runsAgain ? ['changed', 'parameter rate changed'] : ['hit']);
+  }
+});
+
+test('a module that read an empty parameters file depends on a parameter that is added', () => {
+  const bed = new Bed();
+  bed.run([cached('a')]);
+  assert.deepEqual(bed.run([cached('a')], { params: { rate: 1 } }), ['a']);
+});
+
+test('at level 5, the pipeline file counts as a source file only if the module may have read it', () => {
+  const table = [
+    ['sh train.sh', PIPELINE_FILE, 'same', []],
+    ['sh train.sh', PIPELINE_FILE, 'other', ['source files changed']],
+    ['sh train.sh', 0, 'same', ['source file p.yaml changed']],
+    ['wc -c p.yaml', PIPELINE_FILE, 'same', ['source file p.yaml changed']],
+    ['docker run -v "$PWD":/src:ro lint', PIPELINE_FILE, 'same', ['source file p.yaml changed']],
+  ] as const;
+  const files = { inputs: [{ variable: SOURCE_VARIABLE, param: 'source/' }], outputs: [] };
+  for (const [text, unread, digest, changes] of table) {
+    const bed = new Bed(5);
+    const run = (cid: string, sourceDigest: string): string[] => {
+      const own = { ...command(text), files, ...hints({ pipelineFile: 'p.yaml', sourceDigest }) };
+      return bed.run([cached('a', [], own)], { params: { 'source/': tree(cid) } }, () => ({
+        unread,
+      }));
+    };
+    run(cids[0]!, 'same');
+    assert.equal(run(cids[1]!, digest).length, changes.length, text);
+    assert.deepEqual(bed.explain(0).slice(1), changes);
+  }
+});
+
+test("an item's index and its module's name count only where they are used", () => {
+  const table: readonly (readonly [ModuleSketch, number, number])[] = [
+    [{ env: { A: "${{ item.value }} ${{ item['os'] }}" } }, 1, 0],
+    [{ env: { A: '${{ item.INDEX }}' } }, 3, 0],
+    [{ env: { A: "${{ item['index'] }}" } }, 3, 0],
+    [{ env: { A: '${{ item[env.FIELD] }}' } }, 3, 0],
+    [command('echo $SKEIN_ITEM_INDEX'), 3, 0],
+    [hints({ reads: ['index'] }), 3, 0],
+    [command('echo $SKEIN_MODULE'), 3, 3],
+  ];
+  for (const [sketch, moved, renamed] of table) {
+    const bed = new Bed();
+    const run = (name: string, ...values: Json[]): number =>
+      bed.run([cached(name, [], { ...command('x'), ...over(list(...values)), ...sketch })]).length;
+    run('a', 'b', 'c');
+    assert.equal(run('a', 'a', 'b', 'c'), moved, JSON.stringify(sketch));
+    assert.equal(run('other', 'a', 'b', 'c'), renamed, JSON.stringify(sketch));
+  }
+});
+
+/** A pipeline over a file parameter. Each number stands for the digest of one file. */
+function overFiles(files: readonly number[]): [ModuleSpec[], Partial<RunSpec>] {
+  const itemDigests = files.map((file) => String(file).padStart(32, '0')).join('');
+  const names = files.map((file) => `f${Math.floor(file / 10)}`).join('\n');
+  const each = { ...over({ type: 'param', param: 'clips', names }), ...hints({ itemDigests }) };
+  const clips = tree(cids[files.length % 2]!, files.length);
+  return [[cached('a', [], each)], { params: { clips } }];
+}
+
+test('each file of a parameter has its own key, and an item does not see the rest of the list', () => {
+  const bed = new Bed();
+  bed.run(...overFiles([20, 30, 40]));
+  assert.deepEqual(bed.run(...overFiles([10, 20, 31, 40])), ['a[0]', 'a[2]']);
+  assert.deepEqual(
+    [0, 1, 2, 3].map((index) => bed.explain(index)),
+    [['new-item'], ['new-item'], ['hit'], ['changed', "the item's file changed"]],
+  );
+  const [modules, more] = overFiles([1]);
+  assert.deepEqual(visibleParams({ ...spec(modules), ...more }, 0), {});
+});
+
+test('looking up an item takes the same time in a long list as in a short one', () => {
+  const perItem = (count: number): number => {
+    const bed = new Bed();
+    bed.run(...overFiles([0]));
+    const [modules, more] = overFiles(Array.from({ length: count }, (_, at) => at));
+    const whole = { ...spec(modules), ...more };
+    const reply = bed.cell.apply({ type: 'submit', requestKey: 'long', spec: whole });
+    assert.ok(reply.type === 'run');
+    const before = process.cpuUsage();
+    const { state } = bed.cell;
+    assert.equal(reusable(state, state.runs.get(reply.run)!.modules).length, 1);
+    return process.cpuUsage(before).user / count;
+  };
+  // Work that is linear for each item would make the ratio 20.
+  assert.ok(perItem(10_000) < 8 * Math.max(perItem(500), 20));
+});
+
+test('results of earlier levels still hit, unless their key missed something that is used', () => {
+  const bed = new Bed(4);
+  const named = (name: string): ModuleSpec => cached(name, [], command('echo $SKEIN_MODULE'));
+  const modules = [cached('a', [], over(list(1, 2))), cached('b', [0]), named('c')];
+  bed.run(modules, { params: { rate: 1 } });
+  assert.ok([...bed.cell.state.cache.keys()].every((key) => key.length === 32));
+  assert.deepEqual(bed.run([named('d')], { params: { rate: 1 } }), [], 'as level 4 did');
+  bed.cell.apply({ type: 'level', level: 5 });
+  assert.deepEqual(bed.run([named('e')], { params: { rate: 1 } }), ['e']);
+  assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
+  // The reused results outlive the run that had the legacy keys.
+  bed.cell.apply({ type: 'retire', runs: [...bed.cell.state.runs.keys()].slice(0, -1) });
+  assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
+});
+
+test('the explanation tells apart caching that is off, an evicted result and a new one', () => {
+  const bed = new Bed(5);
+  bed.run([module('a')]);
+  assert.deepEqual(bed.explain(0), ['off']);
+  // A finished run keeps 256 KiB of values, which is 65 of these.
+  const values = { a: 'x'.repeat(4000) };
+  const wide = [cached('a', [], over(list(...Array.from({ length: 66 }, (_, at) => at))))];
+  bed.run(wide, {}, () => ({ values }));
+  assert.deepEqual(bed.explain(1), ['first']);
+  assert.deepEqual(bed.run(wide), ['a[65]']);
+  assert.deepEqual(bed.explain(66), ['evicted']);
+});
+
+test('at level 5, a module runs if and only if no execution has observed the same [both]', () => {
+  const round = fc.record({
+    values: fc.uniqueArray(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 }),
+    tool: fc.integer({ min: 0, max: 1 }),
+    unused: fc.integer({ min: 0, max: 1 }),
+  });
+  const habits = fc.record({ index: fc.boolean(), count: fc.boolean(), file: fc.boolean() });
+  const property = fc.property(habits, fc.array(round, { maxLength: 6 }), (uses, rounds) => {
+    const env = {
+      ...(uses.index && { INDEX: '${{ item.index }}' }),
+      ...(uses.count && { COUNT: '${{ needs.plan.outputs.count }}' }),
+    };
+    const modules = [
+      module('plan'),
+      module('tool'),
+      cached('first', [0, 1], { ...over(valueOf(0)), env, ...hints({}) }),
+      cached('second', [0, 2], { ...over(valueOf(2, 'made')), ...hints({}) }),
+      cached('gather', [3], hints({})),
+    ];
+    const bed = new Bed(5);
+    const seen = new Set<string>();
+    for (const { values, tool, unused } of rounds) {
+      // The slow oracle: each result spells out everything that its execution looked at.
+      const first = values.map(
+        (value, at) =>
+          `first ${value} ${tool} ${uses.index && at} ${uses.count && values.length} ${uses.file && unused}`,
+      );
+      const second = first.map((made) => `second (${made})`);
+      const all = [...first, ...second, `gather (${second.join()})`];
+      const executed: string[] = [];
+      bed.run(modules, { params: { unused } }, (record) => {
+        const { name } = specOf(record);
+        if (name === 'plan') return { values: { list: values, count: values.length } };
+        if (name === 'tool') return { values: { tool } };
+        const source = record.item === -1 ? undefined : itemSource(record);
+        const item = source?.type === 'value' ? JSON.stringify(source.value) : '';
+        const made =
+          name === 'first'
+            ? first[record.item]!
+            : name === 'second'
+              ? `second (${JSON.parse(item) as string})`
+              : `gather (${(valuesOfNeed(record.run, 3)['made'] as string[]).join()})`;
+        if (name === 'second') assert.deepEqual(valuesForItem(record, 2), {});
+        executed.push(made);
+        return { values: { made }, unread: name === 'first' && uses.file ? 0 : PARAMS_FILE };
+      });
+      assert.deepEqual(executed.toSorted(), all.filter((made) => !seen.has(made)).toSorted());
+      assert.equal(bed.cell.module(bed.last, 4).outcome?.values['made'], all.at(-1));
+      for (const made of all) seen.add(made);
+    }
+  });
+  fc.assert(property, { numRuns: byTier(40, 600), seed: 1 });
+});
+
+test('a result that a resumed run took over is neither cached nor compared with', () => {
+  const bed = new Bed();
+  const [before, after] = [{ env: { A: '1' } }, { env: { A: '2' } }];
+  bed.run([cached('a')], before);
+  const { runId } = bed.cell.state.runs.get(bed.last)!;
+  const resumes = { run: runId, modules: [{ module: 0, earlier: 0, forced: false }] };
+  assert.deepEqual(bed.run([cached('a')], { ...after, resumes }), []);
+  assert.deepEqual(bed.run([cached('a')], after), ['a']);
+  assert.deepEqual(bed.explain(0), ['changed', 'environment variable A changed']);
+});
+
+test('a changed command is explained with the git facts that differ', () => {
+  const bed = new Bed();
+  for (const branch of ['main', 'topic'])
+    bed.run([cached('a', [], command(`echo ${branch}`))], {
+      git: { branch, tag: '', commit: 'abc', dirty: false },
+    });
+  const record = bed.cell.module(bed.last, 0);
+  const { changes } = runToCompletion((slice) => explainCache(bed.cell.state, record, slice))!;
+  assert.deepEqual(
+    changes.map(({ text }) => text),
+    ['the command or function changed (it may use `git.branch`, which changed)'],
+  );
+});

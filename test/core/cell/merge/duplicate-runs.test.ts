@@ -1,0 +1,166 @@
+/** Duplicate runs under the released rules, which cancel one of them during the merge. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { findRun } from '../../../../src/core/cell/state/accessors.ts';
+import { TABLES_LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
+import { cellId, type SessionId } from '../../../../src/core/lib/ids.ts';
+import { cellName, failed, module, succeeded, TestCell } from '../support/cells.ts';
+import { copyOf, goOn, handOver, isWhole } from '../support/halves.ts';
+
+const key = 'k';
+const mail = [module('mail', [], { effectful: true })];
+
+const [lateName, strangerName] = ['12345678', 'abcdefab'].map((part) => cellId(part.repeat(4)));
+
+function stranger(): TestCell {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level: TABLES_LEVEL });
+  goOn(cell, [], { name: strangerName! });
+  return cell;
+}
+
+/** Ids of the runs that live, and that of the run which the key leads to. */
+function living({ state }: TestCell): [string[], string | undefined] {
+  const live = [...state.runs.values()].filter(({ phase }) => phase !== 'cancelled');
+  return [live.map(({ runId }) => runId), state.requests.get(key)?.runId];
+}
+
+/** Each has made a run of the request. */
+function twoParts(level = TABLES_LEVEL, modules = mail): [TestCell, TestCell] {
+  const first = new TestCell();
+  first.apply({ type: 'level', level });
+  first.open('a');
+  const second = copyOf(first);
+  goOn(second, ['a']);
+  for (const cell of [first, second]) cell.submit(modules, key);
+  return [first, second];
+}
+
+/** Merges two cells in both directions at once, so that each cancels the other's run. */
+function disagree(first: TestCell, second: TestCell): void {
+  const before = copyOf(second);
+  handOver(first.state, second);
+  handOver(before.state, first);
+}
+
+function cutOffFrom(cell: TestCell): TestCell {
+  const late = copyOf(cell);
+  goOn(late, ['a'], { name: lateName!, agreed: late.index });
+  return late;
+}
+
+/** `late` still has the run that `merged` has cancelled and removed. */
+function threeParts(level = TABLES_LEVEL): { late: TestCell; merged: TestCell; twinId: string } {
+  const [first, merged] = twoParts(level);
+  const twinId = living(first)[1]!;
+  const late = cutOffFrom(first);
+  handOver(first.state, merged);
+  const twin = findRun(merged.state, twinId)!;
+  assert.equal(twin.phase, 'cancelled');
+  merged.apply({ type: 'remove', run: twin.number });
+  isWhole(merged);
+  return { late, merged, twinId };
+}
+
+test('a part that still has the twin ends it when it hears that it is gone', () => {
+  const { late, merged, twinId } = threeParts();
+  handOver(merged.state, late);
+  assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
+  assert.deepEqual(living(late), living(merged));
+  isWhole(late);
+});
+
+test('that word is passed on by a cell that never had the twin', () => {
+  const { late, merged, twinId } = threeParts();
+  const between = stranger();
+  handOver(merged.state, between);
+  isWhole(between);
+  handOver(between.state, late);
+  assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
+});
+
+test('a twin that was removed does not come back', () => {
+  const { late, merged, twinId } = threeParts();
+  handOver(late.state, merged);
+  assert.equal(findRun(merged.state, twinId), undefined);
+  isWhole(merged);
+});
+
+test('a cell with members of level 3 keeps the keys that those keep', () => {
+  assert.deepEqual([...threeParts(3).merged.state.requests.keys()], [key]);
+});
+
+test('a twin that comes first does not end the run that it was cancelled for', () => {
+  const [first, merged] = twoParts();
+  handOver(first.state, merged);
+  const next = stranger();
+  // As a cell moves: what has ended goes first.
+  const [live, twin] = [...merged.state.runs.values()];
+  handOver(
+    { ...merged.state, runs: new Map([twin!, live!].map((run) => [run.number, run])) },
+    next,
+  );
+  assert.deepEqual(living(next), [[live!.runId], live!.runId]);
+  isWhole(next);
+});
+
+test('two parts that have each cancelled the run of the other one keep one of them', () => {
+  for (const isRemoved of [false, true]) {
+    const [first, second] = twoParts();
+    disagree(first, second);
+    if (isRemoved)
+      for (const cell of [first, second])
+        cell.apply({ type: 'remove', run: [...cell.state.finished.keys()][0]! });
+    const own = living(first);
+    handOver(second.state, first);
+    assert.deepEqual(living(first), own);
+    isWhole(first);
+  }
+});
+
+test('cells that disagree keep one run even if the request key points to a failed one', () => {
+  const modules = [module('build')];
+  const [first, second] = twoParts(TABLES_LEVEL, modules);
+  disagree(first, second);
+  const third = stranger();
+  third.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  const session = third.open('c');
+  const number = third.submit(modules, key);
+  third.result(number, 0, third.claim(number, 0, session), failed());
+  handOver(first.state, third);
+  handOver(second.state, third);
+  assert.deepEqual(
+    [...third.state.runs.values()].map(({ phase }) => phase),
+    ['failed', 'queued', 'cancelled'],
+  );
+});
+
+test('a twin whose success takes the place of its failure is not forgotten', () => {
+  const [first, merged] = twoParts();
+  const late = cutOffFrom(first);
+  const [{ number, runId }] = [...first.state.runs.values()] as [RunRecord];
+  const [session] = [...first.state.sessions.keys()] as [SessionId];
+  late.apply({ type: 'rival', cell: cellName, to: 'over' });
+  late.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  first.result(number, 0, first.claim(number, 0, session), failed());
+  late.result(number, 0, late.claim(number, 0, session), succeeded());
+  handOver(first.state, merged);
+  handOver(late.state, merged);
+  const next = stranger();
+  handOver(merged.state, next);
+  assert.equal(findRun(next.state, runId)?.phase, 'succeeded');
+});
+
+test('a cell of level 3 that goes on with a twin passes it on', () => {
+  const [first, merged] = twoParts(3);
+  // A cell of a later level waits until its merge target has been upgraded.
+  merged.apply({ type: 'level', level: 4 });
+  const late = cutOffFrom(first);
+  handOver(first.state, merged);
+  merged.apply({ type: 'remove', run: [...merged.state.finished.keys()][0]! });
+  handOver(merged.state, late);
+  const next = stranger();
+  handOver(late.state, next);
+  assert.deepEqual(living(next), living(first));
+});

@@ -1,0 +1,441 @@
+/** Tests the fate of a shared run for chosen histories, in every order and grouping of merges. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.ts';
+import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { fullSpecOf } from '../../../../src/core/cell/rules/reopen.ts';
+import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
+import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
+import { awaitsCondition } from '../../../../src/core/cell/state/waves.ts';
+import { cellId, nodeId, type Cid } from '../../../../src/core/lib/ids.ts';
+import { cellName, failed, module, succeeded, TestCell } from '../support/cells.ts';
+import { copyOf, goOn, handOver } from '../support/halves.ts';
+import { testRule, type ReducerMutant } from '../support/mutation.ts';
+
+const FILE = {
+  cid: `bafkrei${'a'.repeat(52)}` as Cid,
+  kind: 'file',
+  name: 'out',
+  size: 1,
+  count: 1,
+} as const;
+
+const runOf = ({ state }: TestCell): RunRecord => [...state.runs.values()][0]!;
+const newestOf = ({ state }: TestCell): RunRecord => [...state.runs.values()].at(-1)!;
+
+const firstOutputOf = ({ modules }: RunRecord): string =>
+  JSON.stringify(modules[0]!.outcome?.values['list'] ?? null);
+
+/**
+ * @param steps Each is `VERB MODULE LENGTH ITEM`, where the last two describe the list that a success
+ * returns. A module that depends on the first one also returns its input.
+ */
+function play(cell: TestCell, steps: string): TestCell {
+  for (const step of steps.split(', ').filter(Boolean)) {
+    const [verb, position, length = 1, item = 0] = step.split(' ');
+    const [record, at] = [newestOf(cell), Number(position)];
+    const run = record.number;
+    const requestKey = `${record.requestKey}+`;
+    cell.now += 60_000;
+    if (verb === 'cancel') cell.apply({ type: 'cancel', run, reason: '' });
+    else if (verb === 'remove') cell.apply({ type: 'remove', run, write: requestKey });
+    else if (verb === 'rerun')
+      cell.apply({ type: 'rerun', run, requestKey, failedOnly: true, modules: [] });
+    else if (verb === 'submit' || verb === 'resume') {
+      const link = verb === 'resume' && { resumes: { run: record.runId, modules: [] } };
+      cell.apply({
+        type: 'submit',
+        requestKey,
+        spec: { ...fullSpecOf(cell.state, record)!, ...link },
+      });
+    } else if (verb === 'evict') Object.assign(record, { source: null });
+    else if (verb === 'true' || verb === 'false') {
+      const decision = { under: Number(verb === 'true'), items: new Uint8Array(), problem: '' };
+      const inputsHash = inputsHashOf(cell.state, run, at);
+      cell.apply({ type: 'decide', items: [{ run, module: at, inputsHash, ...decision }] });
+    } else {
+      const { session, fence, generation, template } = record.modules[at]!;
+      const claim =
+        session === 0 ? cell.claim(run, at, [...cell.state.sessions.keys()][0]!) : fence;
+      assert.notEqual(claim, 0, step);
+      const values =
+        length === 'none' ? {} : { list: Array<number>(Number(length)).fill(Number(item)) };
+      const input = record.spec.modules[template]!.needs.includes(0) && {
+        input: firstOutputOf(record),
+      };
+      const outcome = verb === 'fail' ? failed() : succeeded({ ...values, ...input });
+      const files = record.spec.modules[at]?.files && { files: { out: FILE } };
+      if (verb !== 'start')
+        cell.result(
+          run,
+          at,
+          claim,
+          { ...outcome, ...files },
+          { generation, holders: [nodeId('a')] },
+        );
+    }
+  }
+  return cell;
+}
+
+function merge(target: TestCell, source: TestCell): TestCell {
+  const cell = copyOf(target);
+  handOver(source.state, cell);
+  assert.equal(runOf(cell).runId, runOf(target).runId);
+  return cell;
+}
+
+/** Returns how the run ends if everything that can still run succeeds. */
+function finish(cell: TestCell): string {
+  for (const other of Array.from(cell.state.lineage.divergedCells.keys()))
+    for (const to of ['over', 'gone'] as const) cell.apply({ type: 'rival', cell: other, to });
+  for (let round = 0; round < 3; round++)
+    for (const one of runOf(cell).modules)
+      if (awaitsCondition(one)) play(cell, `true ${one.index}`);
+      else if (one.phase === 'ready' || one.phase === 'claimed') play(cell, `ok ${one.index}`);
+  return runOf(copyOf(cell)).phase;
+}
+
+const source = { type: 'value', module: 0, output: 'list' } as const;
+const when = (under: number, open = false) => ({ condition: { text: 'x', under, open } });
+const first = module('first');
+const pair = [first, module('second')];
+const fanIn = [...pair, module('last', [0, 1])];
+const chain = [first, module('next', [0])];
+const list = [first, module('each', [0], { foreach: { source, failFast: true, parallelMax: 2 } })];
+const branch = [first, module('maybe', [0], when(1, true)), module('other')];
+const undo = (effectful: boolean) => [
+  first,
+  module('undo', [0], { ...when(2), effectful }),
+  module('other'),
+];
+const retried = (attempts: number) => [module('flaky', [], { retry: { attempts, backoffMs: 0 } })];
+
+/** The history is what preceded the partition, and then what each of three sides did. */
+const cases: Record<
+  string,
+  [modules: ModuleSpec[], history: string, fate: string, ...catches: ReducerMutant[]]
+> = {
+  'a running execution overrules a failure': [chain, '|fail 0|start 0|', 'succeeded'],
+  'a failure reaches an idle side': [chain, '|fail 0||', 'failed'],
+  'an execution with other inputs overrules a failure': [
+    chain,
+    '|ok 0, fail 1|ok 0 2, start 1|ok 0',
+    'succeeded',
+  ],
+  'an execution does not overrule its own failure': [chain, 'start 0|fail 0||', 'failed'],
+  'a stale copy adds no attempt': [
+    retried(12),
+    `start 0|${'fail 0, '.repeat(12)}||`,
+    'failed',
+    'dropped-execution-revived',
+  ],
+  'many failures yield to a running execution': [
+    retried(12),
+    `|start 0|${'fail 0, '.repeat(12)}|`,
+    'succeeded',
+  ],
+  'the attempts of all sides add up': [retried(3), '|fail 0|fail 0|fail 0', 'failed'],
+  'a shared attempt counts once': [retried(3), 'fail 0|fail 0||', 'succeeded'],
+  'two failed runs continue together': [
+    fanIn,
+    '|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1',
+    'succeeded',
+  ],
+  'a third side supplies an evicted spec': [
+    fanIn,
+    '|ok 0, fail 1, evict|fail 0, ok 1, evict|',
+    'succeeded',
+    'foreign-spec-dropped',
+  ],
+  'one failure stands although another is overruled': [fanIn, '|fail 0, fail 1|ok 0|', 'failed'],
+  'two sides overrule one failure each': [fanIn, '|fail 0, fail 1|ok 0|start 1', 'succeeded'],
+  'a cancel outranks a failure': [chain, '|fail 0|cancel|start 0', 'cancelled'],
+  'a joint success outranks a cancel': [pair, '|ok 0|ok 1|cancel', 'succeeded'],
+  'items that succeeded apart outrank a cancel': [list, 'ok 0 2|ok 2|ok 3|cancel', 'succeeded'],
+  'an empty list completes a cancelled run': [
+    [...list, module('other')],
+    '|ok 0 2, ok 2, cancel|ok 0 0, cancel|ok 0',
+    'succeeded',
+  ],
+  'the further of two results completes a cancelled run': [
+    [...chain, module('other')],
+    '|ok 0 2, ok 2, cancel|ok 0, ok 1|',
+    'succeeded',
+    'further-result-dropped',
+  ],
+  'fail-fast is taken back': [
+    list,
+    'ok 0 3|fail 2|ok 2, fail 3|start 3',
+    'succeeded',
+    'stopped-execution-forgotten',
+  ],
+  'a valid list overrules one that cannot be evaluated': [
+    [...list, module('other')],
+    '|start 2, ok 0 none|ok 0 2|',
+    'succeeded',
+    'unevaluable-inputs-kept',
+  ],
+  'progress on another list overrules a failed item': [
+    list,
+    '|ok 0, fail 2|ok 0 2, start 2|ok 0',
+    'succeeded',
+  ],
+  'a failed item reaches an idle side with another list': [list, '|ok 0, fail 2|ok 0 2|', 'failed'],
+  'a false condition overrules a failure': [
+    branch,
+    '|ok 0, true 1, fail 1|ok 0 2, false 1|ok 0',
+    'succeeded',
+  ],
+  'an ordinary cleanup does not seal a failure': [
+    undo(false),
+    '|fail 0, ok 1|ok 0|fail 0, start 1',
+    'succeeded',
+  ],
+  'an effectful cleanup seals a failure': [undo(true), '|fail 0, start 1|ok 0|start 0', 'failed'],
+};
+
+/** Yields the merged cell for each order and grouping of a history's two or three sides. */
+function* mergesOf(spec: RunSpec, history: string): Generator<[TestCell, string]> {
+  const [before, ...steps] = history.split('|');
+  const origin = new TestCell();
+  origin.apply({ type: 'level', level: LEVEL });
+  origin.open('a');
+  origin.apply({ type: 'submit', requestKey: 'first', spec });
+  play(origin, before!);
+  const sides = steps.map((own, at) => {
+    const cell = copyOf(origin);
+    if (at === 0) return play(cell, own);
+    goOn(cell, [], { agreed: origin.index, name: cellId(String(at).repeat(32)) });
+    cell.apply({ type: 'rival', cell: cellName, to: 'gone' });
+    return play(copyOf(cell), own);
+  });
+  if (sides.length === 2) {
+    yield [merge(sides[0]!, sides[1]!), '01'];
+    yield [merge(sides[1]!, sides[0]!), '10'];
+    return;
+  }
+  for (const order of ['012', '021', '102', '120', '201', '210']) {
+    const [a, b, c] = Array.from(order, (at) => sides[Number(at)]!);
+    const both = merge(a!, b!);
+    yield [merge(both, c!), order];
+    yield [merge(c!, both), order];
+  }
+}
+
+const specOf = (modules: ModuleSpec[]): RunSpec => ({
+  name: 'test',
+  params: {},
+  env: {},
+  bundles: {},
+  modules,
+});
+
+for (const [title, [modules, history, fate, ...mutants]] of Object.entries(cases))
+  testRule(title, mutants, () => {
+    for (const [cell, order] of mergesOf(specOf(modules), history))
+      assert.equal(finish(cell), fate, order);
+  });
+
+const fanOut = (effectful: boolean) => [
+  first,
+  module('left', [0], { effectful }),
+  module('right', [0]),
+];
+
+/** The first module has two results here, and the order of merges decides which one is kept. */
+const differing: Record<string, [modules: ModuleSpec[], history: string, fates: string[]]> = {
+  'lists of two lengths': [list, '|ok 0 2, ok 2|ok 0 2, fail 3|ok 0 3', ['failed', 'succeeded']],
+  'half of each list': [list, '|ok 0 2, ok 2|ok 0 2 1, ok 3|', ['succeeded']],
+  'half of each list, and a cancel': [list, '|ok 0 2, ok 2|ok 0 2 1, ok 3|cancel', ['cancelled']],
+  'two halves that match': [
+    fanOut(false),
+    '|ok 0, ok 1|ok 0, ok 2|ok 0 2, ok 1, cancel',
+    ['cancelled', 'succeeded'],
+  ],
+  'two halves that do not match': [fanOut(false), '|ok 0, ok 1|ok 0 2, ok 2|cancel', ['cancelled']],
+  'two failed halves': [
+    fanOut(false),
+    '|ok 0, ok 1, fail 2|ok 0 2, ok 2, fail 1|ok 0',
+    ['succeeded'],
+  ],
+};
+
+for (const [title, [modules, history, fates]] of Object.entries(differing))
+  test(`a run succeeds only with the results of one input: ${title}`, () => {
+    const seen = new Set<string>();
+    for (const [cell, order] of mergesOf(specOf(modules), history)) {
+      seen.add(finish(cell));
+      const run = runOf(cell);
+      if (run.phase !== 'succeeded') continue;
+      for (const { index, outcome } of run.modules.slice(1))
+        if (!run.expansions.has(index))
+          assert.equal(outcome?.values['input'], firstOutputOf(run), order);
+    }
+    assert.deepEqual([...seen].sort(), fates);
+  });
+
+test('an effect is not repeated, whichever of its inputs is kept', () => {
+  for (const third of ['ok 0 3', 'ok 0 2, fail 2'])
+    for (const [cell, order] of mergesOf(
+      specOf(fanOut(true)),
+      `|ok 0, ok 1 5|ok 0 2, start 2|${third}`,
+    )) {
+      assert.equal(finish(cell), 'succeeded', order);
+      // A second execution would return a list of one item.
+      assert.deepEqual(runOf(cell).modules[1]!.outcome?.values['list'], [0, 0, 0, 0, 0], order);
+    }
+});
+
+const warningsOf = (cell: TestCell): string[] =>
+  runOf(copyOf(cell)).modules.flatMap(({ note }) => warningIn(shownNote(note)) ?? []);
+const warningAbout = (effect: string): string =>
+  `${effect} may have used another result of first, which differed between the sides of a partition`;
+const effect = (name: string, needs: number[]) => module(name, needs, { effectful: true });
+
+/** In each history, an effect has used the result `[0]` of the first module. */
+const used: Record<string, [modules: ModuleSpec[], history: string, fate?: string]> = {
+  'a finished effect': [fanOut(true), '|ok 0, ok 1|ok 0 2, ok 2'],
+  'a running effect': [fanOut(true), '|ok 0, start 1|ok 0 2, start 2'],
+  'an indirect dependency': [[...chain, effect('deploy', [1])], '|ok 0, ok 1, start 2|ok 0 2'],
+  'a run that is reopened': [fanOut(true), '|ok 0, ok 1, fail 2|ok 0 2, start 2'],
+  'a failed effect': [fanOut(true), '|ok 0, fail 1|ok 0 2', 'failed'],
+  'a cancelled run': [fanOut(true), '|ok 0, start 1, cancel|ok 0 2', 'cancelled'],
+  'an effectful item': [[first, { ...list[1]!, effectful: true }], '|ok 0, start 2|ok 0 2'],
+  'three sides': [fanOut(true), '|ok 0, ok 1|ok 0 2, start 2|ok 0 3'],
+};
+
+for (const [title, [modules, history, fate = 'succeeded']] of Object.entries(used))
+  testRule(`keeps the result that an effect has used: ${title}`, ['used-result-dropped'], () => {
+    for (const [cell, order] of mergesOf(specOf(modules), history)) {
+      assert.equal(finish(cell), fate, order);
+      assert.deepEqual([firstOutputOf(runOf(cell)), warningsOf(cell)], ['[0]', []], order);
+      for (const { outcome } of fate === 'succeeded' ? runOf(cell).modules : [])
+        assert.equal(outcome?.values['input'] ?? '[0]', '[0]', order);
+    }
+  });
+
+testRule('warns if effects have used both results', ['used-result-unreported'], () => {
+  const spec = specOf([first, effect('left', [0]), effect('right', [0]), module('other')]);
+  for (const third of ['', '|', '|ok 0', '|ok 0 2', '|ok 0 3'])
+    for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 2, start 2${third}`)) {
+      assert.equal(finish(cell), 'succeeded', order);
+      const misled = firstOutputOf(runOf(cell)) === '[0]' ? 'right' : 'left';
+      assert.deepEqual(warningsOf(cell), [warningAbout(misled)], `${third} ${order}`);
+    }
+});
+
+test('warns if both sides have finished the run with different results', () => {
+  const spec = specOf([first, effect('deploy', [0])]);
+  for (const length of [1, 2])
+    for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 ${length}, ok 1`))
+      assert.deepEqual(warningsOf(cell), length === 1 ? [] : [warningAbout('deploy')], order);
+});
+
+testRule('does not stop an effect to keep a used result', ['effect-stopped-for-result'], () => {
+  const spec = specOf([first, effect('deploy', [0]), effect('migrate', [])]);
+  const [cell] = mergesOf(spec, '|ok 0 2, start 2|ok 0, ok 1').next().value as [TestCell];
+  assert.equal(runOf(cell).modules[2]!.phase, 'claimed');
+  assert.deepEqual(warningsOf(cell), [warningAbout('deploy')]);
+});
+
+const release = specOf([first, module('deploy', [0], { effectful: true })]);
+
+/** Returns the phases of all runs, in the order of their request keys. */
+function phasesOf({ state }: TestCell): string {
+  const runs = [...state.runs.values()].sort((a, b) => (a.requestKey < b.requestKey ? -1 : 1));
+  return runs.map(({ phase }) => phase).join();
+}
+
+const reruns: Record<string, [history: string, phases: string, ...catches: ReducerMutant[]]> = {
+  'a rerun keeps its original from continuing': [
+    '|fail 0, rerun|start 0|ok 0',
+    'failed,queued',
+    'rerun-original-reopened',
+  ],
+  'a resumed run keeps its original from continuing': ['|fail 0, resume|ok 0|', 'failed,queued'],
+  'a removed rerun still counts': ['|fail 0, rerun, ok 0, ok 1, remove|ok 0|', 'failed'],
+  'both runs are paused if the original has started an effect': [
+    '|fail 0, rerun|ok 0, start 1|',
+    'paused,paused',
+    'rerun-interrupts-effect',
+  ],
+  'the rerun of a cancelled run is paused if the effect has run': [
+    '|cancel, rerun|ok 0, ok 1|',
+    'succeeded,paused',
+    'cancelled-rerun-not-recorded',
+  ],
+  'the rerun of a cancelled run continues if no effect has started': [
+    '|cancel, rerun|ok 0|',
+    'cancelled,queued',
+  ],
+  'the rerun of a rerun is paused if the original has succeeded': [
+    '|fail 0, rerun, fail 0, rerun|ok 0, ok 1|',
+    'succeeded,failed,paused',
+  ],
+  'a rerun is not paused for an effect that its user knew of': [
+    'ok 0, start 1|fail 1, rerun||',
+    'failed,queued',
+  ],
+};
+
+for (const [title, [history, phases, ...mutants]] of Object.entries(reruns))
+  testRule(title, mutants, () => {
+    for (const [cell, order] of mergesOf(release, history))
+      assert.equal(phasesOf(cell), phases, order);
+  });
+
+test('the effect of a paused original finishes, and its user can resume it', () => {
+  const spec = specOf([...release.modules, module('announce', [1])]);
+  const [cell] = mergesOf(spec, '|ok 0, start 1|fail 0, rerun|').next().value as [TestCell];
+  const { number: run, modules } = runOf(cell);
+  cell.result(run, 1, modules[1]!.fence, succeeded());
+  assert.deepEqual([modules[1]!.phase, phasesOf(cell)], ['succeeded', 'paused,paused']);
+  const stale = copyOf(cell);
+  goOn(stale, [], { agreed: cell.index });
+  cell.apply({ type: 'runPause', run, on: false, reason: '', write: 'w' });
+  assert.equal(phasesOf(merge(cell, stale)), 'running,paused');
+});
+
+test('a later merge does not pause a rerun that its user has resumed', () => {
+  const [cell] = mergesOf(release, '|fail 0, rerun|ok 0, ok 1|').next().value as [TestCell];
+  const stale = copyOf(cell);
+  goOn(stale, [], { agreed: cell.index });
+  assert.equal(phasesOf(cell), 'succeeded,paused');
+  cell.apply({ type: 'runPause', run: newestOf(cell).number, on: false, reason: '', write: 'w' });
+  assert.equal(phasesOf(merge(cell, stale)), 'succeeded,queued');
+});
+
+testRule(
+  'a reopened run has the files of its reused results confirmed again',
+  ['reopened-files-trusted'],
+  () => {
+    const made = module('made', [], {
+      files: { inputs: [], outputs: [{ name: 'out', pattern: 'out' }] },
+    });
+    const history = 'ok 3, fail 0, fail 1, rerun|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1';
+    for (const [cell, order] of mergesOf(specOf([...fanIn, made]), history))
+      assert.deepEqual([...newestOf(copyOf(cell)).unconfirmed], [3], order);
+  },
+);
+
+const grouped: RunSpec = {
+  ...release,
+  concurrency: { group: 'production', cancelInProgress: false, queue: 'max' },
+};
+
+test('a reopened run goes ahead of a newer run of its group that has not started', () => {
+  for (const [cell, order] of mergesOf(grouped, '|fail 0, submit|ok 0|'))
+    for (const one of [cell, copyOf(cell)])
+      assert.deepEqual(
+        Array.from(runOf(one).group!.runs, (run) => run.requestKey),
+        ['first', 'first+'],
+        order,
+      );
+});
+
+test('a reopened run is cancelled if a newer run of its group has made progress', () => {
+  for (const [cell, order] of mergesOf(grouped, '|fail 0, submit, ok 0|ok 0|'))
+    assert.equal(phasesOf(cell), 'cancelled,running', order);
+});

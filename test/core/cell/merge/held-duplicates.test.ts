@@ -1,0 +1,358 @@
+/** Held duplicates, and the cancels and pauses that are stored by request key. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { REQUEST_KEYS_MAX } from '../../../../src/core/cell/spec/limits.ts';
+import type { ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
+import { findRun } from '../../../../src/core/cell/state/accessors.ts';
+import { rememberForeignKeys } from '../../../../src/core/cell/state/requests.ts';
+import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
+import { cellId } from '../../../../src/core/lib/ids.ts';
+import { groupReason } from '../../../../src/core/plan/explain/reasons.ts';
+import { tables } from '../../../../src/records/tables.ts';
+import { queueView } from '../../../../src/runtime/client/views/queue-view.ts';
+import { cellName, module, succeeded, TestCell } from '../support/cells.ts';
+import { household, chunksOf, copyOf, goOn, importChunks } from '../support/halves.ts';
+import { testRule } from '../support/mutation.ts';
+import { perform } from './merge-histories.ts';
+import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
+
+const chain = [module('build'), module('test', [0]), module('pack', [1])];
+const concurrency = { group: 'production', cancelInProgress: false, queue: 'max' } as const;
+
+function founded(level = LEVEL): TestCell {
+  const cell = new TestCell();
+  cell.apply({ type: 'level', level });
+  cell.open('a');
+  return cell;
+}
+
+function split(from: TestCell, digit: string): TestCell {
+  const cell = copyOf(from);
+  goOn(cell, [], { agreed: cell.index, name: cellId(digit.repeat(32)) });
+  cell.apply({ type: 'rival', cell: cellId(from.state.cellId), to: 'gone' });
+  return copyOf(cell);
+}
+
+function submit(cell: TestCell, requestKey = 'k', modules: readonly ModuleSpec[] = chain): string {
+  cell.now += 1000;
+  const spec = { name: 'release', params: {}, env: {}, bundles: {}, modules, concurrency };
+  const reply = cell.apply({ type: 'submit', requestKey, spec });
+  assert.ok(reply.type === 'run' && !reply.duplicate);
+  return reply.runId;
+}
+
+function runOf({ state }: TestCell, id: string): RunRecord {
+  return findRun(state, id)!;
+}
+
+function tries(cell: TestCell, id: string, step: string): boolean {
+  return perform(cell, runOf(cell, id), 'a', step);
+}
+
+function does(cell: TestCell, id: string, ...steps: string[]): void {
+  for (const step of steps) assert.ok(tries(cell, id, step), step);
+}
+
+function queueOf({ state }: TestCell): string[] {
+  return [...state.groups.values()].flatMap(({ runs }) => Array.from(runs, ({ runId }) => runId));
+}
+
+/** @param chunks The number of chunks that arrive. The header and the tables are the first two. */
+function merge({ state }: TestCell, to: TestCell, chunks = Infinity): void {
+  importChunks(to, cellId(state.cellId), chunksOf(state, to).slice(0, chunks));
+  to.apply({ type: 'rival', cell: cellId(state.cellId), to: 'gone' });
+  const restored = copyOf(to);
+  assert.deepEqual([restored.state.held, queueOf(restored)], [to.state.held, queueOf(to)]);
+}
+
+/** Returns three sides, of which two have accepted the same request. */
+function sides(level = LEVEL, modules = chain) {
+  const here = founded(level);
+  const [there, third] = [split(here, '1'), split(here, '2')];
+  return {
+    here,
+    there,
+    third,
+    ours: submit(here, 'k', modules),
+    theirs: submit(there, 'k', modules),
+  };
+}
+
+test('a held run gives up its execution and its group, says why, and ends with its duplicate', () => {
+  const { here, there, ours, theirs } = sides();
+  does(here, ours, 'start 0');
+  does(there, theirs, 'succeed 0');
+  merge(there, here);
+  const held = runOf(here, ours);
+  assert.deepEqual([held.modules[0]!.phase, queueOf(here)], ['ready', [theirs]]);
+  assert.match(groupReason(here.state, held)[0]!.text, /same request key/);
+  assert.equal(queueView(here.state, here.now).waitingRuns[0]?.runId, ours);
+  assert.equal(here.state.requests.get('k')?.runId, theirs);
+  here.now += 60_000;
+  assert.ok(!tries(here, theirs, 'start 1'), 'the stopping execution still blocks the group');
+  const claims = [{ run: held.number, module: 0, fence: held.modules[0]!.fence }];
+  here.apply({ type: 'release', claims, reason: 'released' });
+  assert.ok(!tries(here, ours, 'start 0'));
+  does(here, theirs, 'succeed 1', 'succeed 2');
+  assert.deepEqual([held.phase, runOf(copyOf(here), ours).cancelCode], ['cancelled', 'duplicate']);
+});
+
+test('a failure releases the held run, unless that would repeat an effect', () => {
+  for (const effectful of [false, true]) {
+    const { here, there, ours, theirs } = sides(
+      LEVEL,
+      chain.with(0, module('pay', [], { effectful })),
+    );
+    does(there, theirs, 'succeed 0');
+    merge(there, here);
+    does(here, theirs, 'fail 1');
+    assert.equal(runOf(here, ours).phase, effectful ? 'cancelled' : 'queued');
+    assert.equal(tries(here, ours, 'start 0'), !effectful);
+    assert.equal(here.state.requests.get('k')?.runId, effectful ? theirs : ours);
+  }
+});
+
+test('cells that each preferred their own duplicate do not cancel both in a third cell', () => {
+  for (const level of [5, LEVEL]) {
+    const { here, there, third, ours, theirs } = sides(level);
+    const [earlyHere, earlyThere] = [copyOf(here), copyOf(there)];
+    does(here, ours, 'succeed 0');
+    does(there, theirs, 'succeed 0', 'succeed 1');
+    merge(earlyThere, here);
+    merge(earlyHere, there);
+    third.apply({ type: 'level', level: LEVEL });
+    // Both records of the runs that gave way arrive first.
+    for (const { state } of [here, there])
+      importChunks(third, cellId(state.cellId), chunksOf(state, third).toSpliced(-2, 1));
+    for (const cell of [here, there]) merge(cell, third);
+    does(third, theirs, 'succeed 2');
+    assert.deepEqual(
+      [ours, theirs].map((id) => runOf(third, id).phase),
+      ['cancelled', 'succeeded'],
+    );
+  }
+});
+
+test('a resume outlives its run, and reaches the duplicate that took over the pause', () => {
+  const { here, there, ours, theirs } = sides();
+  does(there, theirs, 'pause');
+  merge(there, here);
+  assert.equal(runOf(here, ours).phase, 'paused');
+  does(there, theirs, 'resume', 'fail 0');
+  merge(there, here, 2);
+  assert.equal(runOf(here, ours).phase, 'queued');
+});
+
+testRule(
+  'a cancel outlives its run and travels with the tables, also from before an upgrade',
+  ['cancels-not-migrated'],
+  () => {
+    for (const level of [4, 5, LEVEL]) {
+      const { here, there, third, ours, theirs } = sides(level);
+      does(there, theirs, 'cancel');
+      for (const cell of [here, there, third]) cell.apply({ type: 'level', level: LEVEL });
+      does(there, theirs, 'remove');
+      merge(there, third);
+      merge(third, here, 2);
+      assert.equal(runOf(here, ours).reason, 'its duplicate was cancelled: unwanted');
+    }
+  },
+);
+
+test('a cancel counts even if its reason reads like that of a duplicate', () => {
+  const { here, there, ours, theirs } = sides();
+  const run = runOf(there, theirs).number;
+  there.apply({ type: 'cancel', run, reason: 'the same request is run abcd' });
+  merge(there, here);
+  assert.equal(runOf(here, ours).phase, 'cancelled');
+});
+
+testRule(
+  'a pause survives an upgrade, and a resume on a side of either level ends it',
+  ['pauses-not-migrated'],
+  () => {
+    for (const isResumedHere of [false, true]) {
+      const here = founded(5);
+      const id = submit(here);
+      does(here, id, 'pause');
+      const there = split(here, '1');
+      here.apply({ type: 'level', level: LEVEL });
+      assert.equal(runOf(here, id).phase, 'paused');
+      does(isResumedHere ? here : there, id, 'resume');
+      merge(there, here);
+      assert.equal(runOf(here, id).phase, 'queued');
+    }
+  },
+);
+
+test('a rerun is neither cancelled nor paused with its original', () => {
+  const cell = founded();
+  const id = submit(cell);
+  does(cell, id, 'pause', 'cancel');
+  does(cell, rerun(cell, id), 'start 0');
+});
+
+function rerun(cell: TestCell, id: string): string {
+  const run = runOf(cell, id).number;
+  const reply = cell.apply({
+    type: 'rerun',
+    run,
+    requestKey: 'again',
+    failedOnly: false,
+    modules: [],
+  });
+  assert.ok(reply.type === 'run');
+  return reply.runId;
+}
+
+testRule('a rerun from before an upgrade stops a duplicate', ['reruns-not-migrated'], () => {
+  const { here, there, ours, theirs } = sides(5);
+  does(there, theirs, 'fail 0');
+  rerun(there, theirs);
+  for (const cell of [here, there]) cell.apply({ type: 'level', level: LEVEL });
+  merge(there, here);
+  assert.equal(runOf(here, ours).phase, 'cancelled');
+});
+
+testRule('a rerun lets the effect of a live duplicate finish', ['live-effect-known'], () => {
+  const { here, there, ours, theirs } = sides(LEVEL, [
+    chain[0]!,
+    module('pay', [0], { effectful: true }),
+  ]);
+  does(there, theirs, 'fail 0');
+  does(here, ours, 'succeed 0', 'start 1');
+  merge(there, here);
+  const again = rerun(here, theirs);
+  const { number, modules } = runOf(here, ours);
+  here.result(number, 1, modules[1]!.fence, succeeded());
+  assert.deepEqual([runOf(here, ours).phase, runOf(here, again).phase], ['succeeded', 'paused']);
+});
+
+/** Fills the table of request keys with those of removed runs. */
+function fillKeys({ state }: TestCell, at: number): void {
+  const entry = { cell: cellName, number: 1, at, isKept: false };
+  const keys = Array.from({ length: REQUEST_KEYS_MAX }, (_, index) => ({
+    ...entry,
+    key: `${index}`,
+  }));
+  rememberForeignKeys(state, keys, 0);
+}
+
+testRule(
+  'a forgotten key starts afresh, even when a side that remembers it returns',
+  ['key-reuse-not-migrated'],
+  () => {
+    for (const [level, before, after] of [
+      [LEVEL, ['pause', 'cancel'], []],
+      [LEVEL, ['pause', 'cancel', 'remove'], []],
+      [LEVEL, ['succeed 0'], ['remove']],
+      [5, ['cancel'], []],
+      [5, ['succeed 0'], []],
+    ] as const) {
+      const here = founded(level);
+      const first = submit(here, 'k', [module('build')]);
+      does(here, first, ...before);
+      const there = split(here, '1');
+      here.state.requests.delete('k');
+      const id = submit(here);
+      does(here, first, ...after);
+      const [target, source] = [copyOf(there), copyOf(here)];
+      for (const cell of [here, target]) cell.apply({ type: 'level', level: LEVEL });
+      merge(there, here);
+      merge(source, target);
+      assert.equal(here.state.requests.get('k')?.runId, id);
+      for (const cell of [here, target]) {
+        assert.equal(runOf(cell, id).phase, 'queued');
+        does(cell, id, 'pause', 'resume', 'start 0');
+      }
+    }
+  },
+);
+
+test('a busy cell does not take a duplicate for a new use of its key', () => {
+  for (const step of ['cancel', 'succeed 0']) {
+    const here = founded();
+    const there = split(here, '1');
+    does(there, submit(there, 'k', [module('pay')]), step);
+    here.now += 5000;
+    fillKeys(here, here.now);
+    const ours = submit(here, 'k', [module('pay')]);
+    merge(there, here);
+    assert.equal(runOf(here, ours).phase, 'cancelled');
+  }
+});
+
+test('a cancel that arrived without its run applies to a retry of the request', () => {
+  const { there, third, theirs } = sides();
+  there.apply({ type: 'cancel', run: runOf(there, theirs).number, reason: '😀\0'.repeat(9000) });
+  merge(there, third, 2);
+  assert.equal(runOf(third, submit(third)).phase, 'cancelled');
+});
+
+testRule(
+  'a full table drops its oldest row, but never that of a live run',
+  ['facts-never-evicted', 'live-fact-evicted'],
+  () => {
+    const cell = founded();
+    const { rows } = cell.state.tables.runPauses;
+    does(cell, submit(cell), 'pause');
+    while (rows.size < tables.runPauses.keysMax) rows.set(`${rows.size}`, rows.get('k')!);
+    does(cell, submit(cell, 'new'), 'pause');
+    assert.deepEqual(
+      ['k', '1', '2', 'new'].map((key) => rows.has(key)),
+      [true, false, true, true],
+    );
+  },
+);
+
+test('a run of a stalled merge lets its group pass, and is cancelled only if it was overtaken', () => {
+  for (const steps of [[], ['start 0'], ['succeed 0', 'cancel']])
+    for (const isRecovered of [false, true]) {
+      const here = founded();
+      const there = split(here, '1');
+      const theirs = submit(there, 'theirs');
+      does(there, theirs, 'succeed 0');
+      const cell = cellId(there.state.cellId);
+      importChunks(here, cell, chunksOf(there.state, here).with(0, household(['laptop'])));
+      here.now += 5000;
+      const ours = submit(here);
+      assert.ok(!tries(here, ours, 'start 0'));
+      here.now += 60_000;
+      here.open('b');
+      assert.deepEqual(queueOf(here), [ours, theirs]);
+      does(here, ours, ...steps);
+      if (isRecovered) here.apply({ type: 'insist' });
+      else for (const to of ['over', 'gone'] as const) here.apply({ type: 'rival', cell, to });
+      if (steps.length === 0) assert.deepEqual(queueOf(here), [theirs, ours]);
+      else assert.equal(runOf(here, theirs).cancelCode, 'replaced');
+    }
+});
+
+test('a worker without fences does not get work that it may still report for a duplicate', () => {
+  const action = { type: 'worker', workerType: 'mail', with: 'null' } as const;
+  const { here, there, ours, theirs } = sides(LEVEL, [module('mail', [], { action }), chain[0]!]);
+  const settings = { types: [], labels: {}, slots: 1, cpu: 0, memory: 0, silenceMs: 5000 };
+  const rest = { sendsNoFence: true, metadata: 'null', owner: '', registeredAt: 0 };
+  const value = encodeValue('workers', { ...settings, ...rest });
+  for (const key of ['first', 'second'])
+    here.apply({ type: 'put', table: 'workers', key, row: '', value });
+  const claims = (id: string, worker: string): boolean => {
+    const run = runOf(here, id);
+    here.apply({ type: 'workerClaim', run: run.number, module: 0, worker, key: id });
+    return run.modules[0]!.phase === 'claimed';
+  };
+  assert.ok(claims(ours, 'first'));
+  does(there, theirs, 'succeed 1');
+  merge(there, here);
+  assert.deepEqual([claims(theirs, 'first'), claims(theirs, 'second')], [false, true]);
+});
+
+testRule('an upgrade points a key at the duplicate that succeeded', ['keys-not-migrated'], () => {
+  const { here, there, ours, theirs } = sides(5, [module('build')]);
+  does(here, ours, 'fail 0');
+  does(there, theirs, 'succeed 0');
+  merge(there, here);
+  here.apply({ type: 'level', level: LEVEL });
+  assert.equal(here.state.requests.get('k')?.runId, theirs);
+});

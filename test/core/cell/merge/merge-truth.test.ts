@@ -1,0 +1,470 @@
+/** Goal: after a merge, the record of a run tells what happened on both sides. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { orderWarning } from '../../../../src/core/cell/rules/requests/group-order.ts';
+import { findRun } from '../../../../src/core/cell/state/accessors.ts';
+import { idempotencyKeyOf } from '../../../../src/core/cell/state/idempotency.ts';
+import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import {
+  ALL_STATUSES_MASK,
+  SUMMARY_VALUES_BYTES_MAX,
+} from '../../../../src/core/cell/spec/limits.ts';
+import { executionsOf } from '../../../../src/core/cell/state/history/execution-history.ts';
+import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
+import type { ModuleSpec, Outcome } from '../../../../src/core/cell/spec/types.ts';
+import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.ts';
+import { cellId, nodeId, type Cid } from '../../../../src/core/lib/ids.ts';
+import { cellName, failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
+import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
+
+const always = { condition: { text: 'always()', under: ALL_STATUSES_MASK, open: false } };
+const effectful = { effectful: true };
+const log = { cid: 'log' as Cid, size: 5, cut: 0, cutAt: 0 };
+const release = [module('build'), module('test', [0]), module('publish', [1], effectful)];
+
+/** `there` is the original cell. `here` has taken over, may run anything, and is the merge target. */
+function parted(before: (cell: TestCell) => void = () => undefined, level = LEVEL) {
+  const there = new TestCell();
+  there.apply({ type: 'level', level });
+  there.open('a');
+  before(there);
+  const successor = copyOf(there);
+  goOn(successor, [], { agreed: there.index });
+  const here = copyOf(successor);
+  here.apply({ type: 'rival', cell: cellName, to: 'gone' });
+  here.open('b');
+  return { there, here };
+}
+
+function runOf({ state }: TestCell, key = 'k'): RunRecord {
+  return state.runs.get(state.requests.get(key)!.run)!;
+}
+
+function start(cell: TestCell, index: number, key = 'k'): number {
+  const fence = cell.claim(runOf(cell, key).number, index, [...cell.state.sessions.keys()].at(-1)!);
+  assert.notEqual(fence, 0);
+  return fence;
+}
+
+function execute(cell: TestCell, index: number, outcome: Outcome = succeeded(), key = 'k'): void {
+  assert.equal(
+    cell.result(runOf(cell, key).number, index, start(cell, index, key), outcome, {
+      generation: runOf(cell, key).modules[index]!.generation,
+    }),
+    'accepted',
+  );
+}
+
+function cancel(cell: TestCell, key = 'k'): void {
+  cell.apply({ type: 'cancel', run: runOf(cell, key).number, reason: 'enough' });
+}
+
+function merge(there: TestCell, here: TestCell): void {
+  handOver(there.state, here);
+  for (const to of ['over', 'gone'] as const)
+    here.apply({ type: 'rival', cell: there.state.cellId as typeof cellName, to });
+  isWhole(here);
+}
+
+function phases({ phase, modules }: RunRecord): string {
+  return `${phase}: ${modules.map((one) => one.phase).join(' ')}`;
+}
+
+test('a run that succeeded there keeps its id and its results, however it ended here', () => {
+  for (const end of [cancel, (cell: TestCell) => execute(cell, 0, failed()), () => undefined]) {
+    const { there, here } = parted((cell) => cell.submit(release, 'k'));
+    const { runId } = runOf(here);
+    for (const index of [0, 1, 2]) execute(there, index, { ...succeeded({ index }), log });
+    end(here);
+    merge(there, here);
+    assert.equal(phases(findRun(here.state, runId)!), 'succeeded: succeeded succeeded succeeded');
+    assert.partialDeepStrictEqual(runOf(here).modules[2]!.outcome, { values: { index: 2 }, log });
+    assert.equal(here.state.runs.size, 1);
+  }
+});
+
+test('a cancel applies to what has not run, in both directions, and keeps the items that have', () => {
+  const foreach = {
+    source: { type: 'value', module: 0, output: 'list' },
+    failFast: true,
+    parallelMax: 0,
+  } as const;
+  for (const isReversed of [false, true]) {
+    const { there, here } = parted((cell) =>
+      cell.submit([module('list'), module('each', [0], { foreach })], 'k'),
+    );
+    const [working, cancelling] = isReversed ? [here, there] : [there, here];
+    execute(working, 0, succeeded({ list: [1, 2] }));
+    execute(working, 2, { ...succeeded(), log });
+    cancel(cancelling);
+    merge(there, here);
+    assert.equal(phases(runOf(here)), 'cancelled: succeeded cancelled succeeded cancelled');
+    assert.deepEqual(runOf(here).modules[2]!.outcome?.log, log);
+  }
+});
+
+test('a result from other inputs does not stand in for the work, but is kept', () => {
+  const { there, here } = parted((cell) => cell.submit(release, 'k'));
+  execute(there, 0, succeeded({ built: 'there' }));
+  execute(there, 1, { ...succeeded({ tested: 'there' }), log });
+  execute(here, 0, succeeded({ built: 'here' }));
+  merge(there, here);
+  assert.equal(phases(runOf(here)), 'running: succeeded ready waiting');
+  const tested = runOf(here).modules[1]!;
+  assert.deepEqual([executionsOf(tested)[0]?.end, tested.executions[0]?.log], ['succeeded', log]);
+
+  const restored = copyOf(here);
+  cancel(restored);
+  assert.equal(phases(runOf(restored)), 'cancelled: succeeded succeeded cancelled');
+  const { number: run } = runOf(restored);
+  restored.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
+  assert.equal(phases(runOf(restored, 'again')), 'queued: succeeded ready waiting');
+});
+
+test('a result from other inputs does not stand in for the work after a second merge', () => {
+  const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
+  const third = copyOf(here);
+  goOn(third, [], { agreed: here.index, name: cellId('3'.repeat(32)) });
+  third.apply({ type: 'rival', cell: successor, to: 'gone' });
+  execute(there, 0, succeeded({ built: 'there' }));
+  execute(there, 1, succeeded({ tested: 'there' }));
+  for (const cell of [here, third]) execute(cell, 0, succeeded({ built: 'here' }));
+  merge(there, here);
+  execute(here, 1, failed());
+  execute(here, 3);
+  assert.equal(phases(runOf(here)), 'failed: succeeded succeeded skipped succeeded');
+
+  merge(here, third);
+  assert.equal(phases(runOf(third)), 'running: succeeded ready waiting succeeded');
+  cancel(third);
+  const { number: run } = runOf(third);
+  third.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
+  assert.equal(phases(runOf(third, 'again')), 'queued: succeeded ready waiting succeeded');
+});
+
+test('a run fails if a module needs output values that the other side dropped at level 5', () => {
+  const value = 'x'.repeat(4000);
+  const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
+  const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
+  for (const [need, phase, reason] of [
+    [0, 'running', /^$/],
+    [count - 1, 'failed', /^OUTPUT_LOST: report depends on upload\d+, /],
+  ] as const) {
+    const modules = [...uploads, module('report', [need])];
+    const { there, here } = parted((cell) => cell.submit(modules, 'k'), 5);
+    for (const at of uploads.keys()) execute(there, at, succeeded({ value }));
+    execute(there, count, failed());
+    merge(there, here);
+    assert.equal(runOf(here).phase, phase);
+    assert.match(runOf(here).reason, reason);
+  }
+});
+
+test('a success there does not turn a failure here into a run that succeeds without its work', () => {
+  const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
+  execute(there, 0);
+  execute(here, 0, failed());
+  merge(there, here);
+  execute(here, 3);
+  assert.equal(phases(runOf(here)), 'running: succeeded ready waiting succeeded');
+});
+
+function submitTo(
+  cell: TestCell,
+  requestKey: string,
+  modules: readonly ModuleSpec[] = release,
+): void {
+  cell.now += 1000;
+  const concurrency = { group: 'production', cancelInProgress: false, queue: 'single' } as const;
+  cell.apply({ type: 'submit', requestKey, spec: { ...spec(modules), concurrency } });
+}
+
+test('a run that was replaced while it waited here cleans up what it did there', () => {
+  const { there, here } = parted((cell) => {
+    submitTo(cell, 'first', [module('x')]);
+    submitTo(cell, 'k', [module('lock'), module('work', [0]), module('unlock', [1], always)]);
+  });
+  const { runId } = runOf(here);
+  execute(there, 0, succeeded(), 'first');
+  execute(there, 0);
+  submitTo(here, 'last');
+  assert.equal(runOf(here).phase, 'cancelled');
+  merge(there, here);
+  assert.equal(phases(findRun(here.state, runId)!), 'running: succeeded cancelled ready');
+  assert.equal(here.claim(runOf(here, 'last').number, 0, [...here.state.sessions.keys()][1]!), 0);
+  execute(here, 2);
+  start(here, 0, 'last');
+});
+
+test('an order of two runs that clock skew could have reversed is reported', () => {
+  for (const gapMs of [5000, 120_000])
+    for (const hasStarted of [false, true]) {
+      const { there, here } = parted();
+      submitTo(there, 'older');
+      there.now = here.now += gapMs;
+      there.open('c');
+      submitTo(here, 'newer');
+      if (hasStarted) execute(here, 0, succeeded(), 'newer');
+      merge(there, here);
+      const older = runOf(here, 'older');
+      const report = hasStarted ? older.reason : (orderWarning(here.state, older) ?? '');
+      assert.equal(report.includes('only the clocks'), gapMs === 5000, report);
+    }
+});
+
+test('of two runs of a group that have both made progress, the older one is cancelled', () => {
+  for (const isOlderHere of [false, true]) {
+    const { there, here } = parted();
+    const [older, newer] = isOlderHere ? [here, there] : [there, here];
+    submitTo(older, 'older');
+    newer.now += 5000;
+    submitTo(newer, 'newer');
+    execute(older, 0, succeeded(), 'older');
+    execute(newer, 0, succeeded(), 'newer');
+    merge(there, here);
+    assert.equal(phases(runOf(here, 'older')), 'cancelled: succeeded cancelled cancelled');
+    start(here, 1, 'newer');
+  }
+});
+
+test('the duplicate that has started an effectful module continues, and the key leads to it', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here])
+    cell.submit([module('pay', [], effectful), module('mail', [0])], 'k');
+  const waiting = runOf(here);
+  execute(there, 0);
+  merge(there, here);
+  assert.deepEqual([waiting.phase, runOf(here).runId], ['queued', runOf(there).runId]);
+  assert.equal(here.state.held.get(waiting.number), runOf(here).number);
+});
+
+test('a cancel of one duplicate applies to the other one', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here]) cell.submit(release, 'k');
+  cancel(there);
+  merge(there, here);
+  assert.deepEqual(
+    [...here.state.runs.values()].map(({ phase }) => phase),
+    ['cancelled', 'cancelled'],
+  );
+});
+
+const keyOf = (cell: TestCell, index: number, key = 'k') =>
+  idempotencyKeyOf(cell.state, runOf(cell, key).modules[index]!);
+
+test('duplicates have the same idempotency keys whatever their inputs, and other work has other keys', () => {
+  const foreach = {
+    source: { type: 'value', module: 0, output: 'list' },
+    failFast: true,
+    parallelMax: 0,
+  } as const;
+  const modules = [module('list'), module('pay', [0]), module('each', [0], { foreach })];
+  const { there, here } = parted();
+  for (const cell of [there, here]) cell.submit(modules, 'k');
+  here.submit(modules, 'other');
+  execute(there, 0, succeeded({ list: ['x', 'y', 'x'] }));
+  execute(here, 0, succeeded({ list: ['x', 'z', 'x'] }));
+  assert.deepEqual(
+    [1, 3, 4].map((index) => keyOf(here, index) === keyOf(there, index)),
+    [true, true, false],
+  );
+  const all = [...[0, 1, 3, 4, 5].map((index) => keyOf(here, index)), keyOf(here, 0, 'other')];
+  assert.equal(new Set(all).size, all.length);
+});
+
+test('a run from before the upgrade keeps its keys, also under a new id and in another cell', () => {
+  const old = new TestCell();
+  old.apply({ type: 'level', level: 4 });
+  const run = old.submit(release, 'k');
+  const key = `${runOf(old).runId}/build/${inputsHashOf(old.state, run, 0)}`;
+  const upgraded = copyOf(old);
+  upgraded.apply({ type: 'level', level: LEVEL });
+  assert.equal(keyOf(copyOf(upgraded), 0), key);
+  goOn(upgraded, [], { agreed: 0 });
+  assert.notEqual(runOf(copyOf(upgraded)).runId, runOf(old).runId);
+  assert.equal(keyOf(copyOf(upgraded), 0), key);
+  const stranger = new TestCell(false);
+  const founder = nodeId('z');
+  stranger.apply({
+    type: 'genesis',
+    cellId: successor,
+    clusterName: 'test',
+    createdAt: 1,
+    founder,
+  });
+  stranger.apply({ type: 'level', level: LEVEL });
+  handOver(old.state, stranger);
+  assert.equal(keyOf(stranger, 0), key);
+});
+
+const foreach = {
+  source: { type: 'value', module: 0, output: 'list' },
+  failFast: true,
+  parallelMax: 0,
+} as const;
+const phasesOf = (run: RunRecord) => run.modules.map(({ phase }) => phase);
+
+test('a result gathered from a list of another length does not stand in for the work', () => {
+  const { there, here } = parted((cell) =>
+    cell.submit(
+      [
+        module('list'),
+        module('each', [0], { foreach }),
+        module('gather', [1]),
+        module('ship', [2]),
+      ],
+      'k',
+    ),
+  );
+  execute(there, 0, succeeded({ list: [1] }));
+  for (const index of [4, 2]) execute(there, index);
+  execute(here, 0, succeeded({ list: [7, 8] }));
+  for (const index of [4, 5]) execute(here, index);
+  merge(there, here);
+  assert.deepEqual(phasesOf(runOf(here)).slice(2, 4), ['ready', 'waiting']);
+});
+
+test('a run warns about the items of a list that a merge has discarded', () => {
+  const warning =
+    'each had another list on one side of a partition; the results of its items are not recorded (1 of 3 had started)';
+  for (const level of [5, LEVEL])
+    for (const endsFirst of [false, true]) {
+      const modules = [module('list'), module('each', [0], { foreach })];
+      const { there, here } = parted((cell) => cell.submit(modules, 'k'), level);
+      execute(there, 0, succeeded({ list: [1, 2, 3] }));
+      execute(there, 2);
+      execute(here, 0, succeeded({ list: [7] }));
+      if (endsFirst) execute(here, 2);
+      merge(there, here);
+      if (!endsFirst) execute(here, 2);
+      const warnings = runOf(here).modules.flatMap(({ note }) => warningIn(shownNote(note)) ?? []);
+      assert.deepEqual(warnings, level === 5 ? [] : [warning]);
+    }
+});
+
+/** An effect has used the list on each side, so the target keeps its own. */
+function deployedApart(listHere: string[]) {
+  const { there, here } = parted((cell) =>
+    cell.submit(
+      [
+        module('list'),
+        module('deploy', [0], { foreach, ...effectful }),
+        module('announce', [0], effectful),
+      ],
+      'k',
+    ),
+  );
+  execute(there, 0, succeeded({ list: ['a', 'b'] }));
+  execute(there, 3);
+  execute(here, 0, succeeded({ list: listHere }));
+  execute(here, 2);
+  return { there, here };
+}
+
+test('an effectful item counts as done only if both sides have the same list', () => {
+  for (const [list, phase, first] of [
+    [['a', 'b'], 'running', 'succeeded'],
+    [['c', 'b'], 'failed', undefined],
+  ] as const) {
+    const { there, here } = deployedApart([...list]);
+    merge(there, here);
+    assert.equal(runOf(here).phase, phase);
+    if (first === undefined)
+      assert.match(runOf(here).modules[1]!.outcome!.error!.message, /different lists/);
+    else assert.deepEqual(phasesOf(runOf(here)).slice(3), [first, 'ready']);
+  }
+});
+
+test('a rerun executes an effectful item whose kept result belongs to another list', () => {
+  const { there, here } = deployedApart(['c', 'd']);
+  cancel(here);
+  merge(there, here);
+  here.apply({
+    type: 'rerun',
+    requestKey: 'again',
+    run: runOf(here).number,
+    failedOnly: true,
+    modules: [],
+  });
+  assert.deepEqual(phasesOf(runOf(here, 'again')).slice(3), ['ready', 'ready']);
+});
+
+test('a duplicate that published and then failed stops the one that has not published', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here])
+    cell.submit([module('publish', [], effectful), module('mail', [0])], 'k');
+  const waiting = runOf(here);
+  execute(there, 0);
+  execute(there, 1, failed());
+  merge(there, here);
+  assert.deepEqual([waiting.phase, runOf(here).phase], ['cancelled', 'failed']);
+});
+
+test('a cancel of a duplicate between two attempts to merge applies to the other one', () => {
+  const { there, here } = parted();
+  for (const cell of [there, here]) cell.submit(release, 'k');
+  handOver(there.state, here);
+  assert.equal(runOf(here).phase, 'queued');
+  cancel(there);
+  merge(there, here);
+  assert.deepEqual(
+    [runOf(here).phase, runOf(here).reason],
+    ['cancelled', 'its duplicate was cancelled: enough'],
+  );
+});
+
+test('items that an effectful module needed there do not fill in for another list here', () => {
+  const { there, here } = parted((cell) =>
+    cell.submit(
+      [
+        module('list'),
+        module('each', [0], { foreach }),
+        module('publish', [1], effectful),
+        module('report', [1]),
+        module('announce', [0], effectful),
+      ],
+      'k',
+    ),
+  );
+  execute(there, 0, succeeded({ list: ['a', 'b'] }));
+  for (const index of [5, 6, 2]) execute(there, index);
+  execute(here, 0, succeeded({ list: ['c', 'd'] }));
+  for (const index of [4, 5]) execute(here, index);
+  merge(there, here);
+  assert.deepEqual(phasesOf(runOf(here)).slice(2), [
+    'succeeded',
+    'waiting',
+    'succeeded',
+    'succeeded',
+    'ready',
+  ]);
+  for (const index of [6, 3]) execute(here, index);
+  assert.equal(runOf(here).phase, 'succeeded');
+});
+
+test('the values of a failed module survive a merge', () => {
+  const tidy = module('tidy', [0], { condition: { text: 'always()', under: 15, open: false } });
+  const { there, here } = parted();
+  there.submit([module('rent', [], { retry: { attempts: 1 } }), tidy], 'k');
+  execute(there, 0, { ...failed(), values: { machine: 'vm-7' } });
+  merge(there, here);
+  const [rent, cleanUp] = runOf(here).modules;
+  assert.deepEqual([rent!.outcome?.values, cleanUp!.phase], [{ machine: 'vm-7' }, 'ready']);
+});
+
+test('a rerun is paused if each side ran a different effect of its original', () => {
+  const modules = [module('eu', [], effectful), module('build'), module('us', [1], effectful)];
+  for (const isRerunInTarget of [true, false]) {
+    const { there, here } = parted((cell) => cell.submit(modules, 'k'));
+    const [one, other] = isRerunInTarget ? [here, there] : [there, here];
+    execute(one, 0);
+    execute(one, 1, failed());
+    const run = runOf(one).number;
+    one.apply({ type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] });
+    execute(other, 1);
+    execute(other, 2);
+    merge(there, here);
+    assert.notEqual(runOf(here, 'again').paused, null);
+  }
+});

@@ -1,0 +1,250 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { retirable } from '../../../../src/core/cell/rules/retention.ts';
+import { FINISHED_AGE_MAX_MS } from '../../../../src/core/cell/spec/limits.ts';
+import { findRun } from '../../../../src/core/cell/state/accessors.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { addTombstones, tombstoneHorizon } from '../../../../src/core/cell/state/tombstones.ts';
+import { RUN_TOMBSTONE_LENGTH, RUN_TOMBSTONES_PER_ROW } from '../../../../src/records/tables.ts';
+import { answerRemovedRuns } from '../../../../src/runtime/client/events/removed-runs.ts';
+import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
+import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
+import { testRule } from '../support/mutation.ts';
+
+function officeAt(level = LEVEL): TestCell {
+  const office = new TestCell();
+  office.apply({ type: 'level', level });
+  return office;
+}
+
+function laptopOf(office: TestCell): TestCell {
+  const laptop = copyOf(office);
+  goOn(laptop, ['a'], { agreed: office.index });
+  return laptop;
+}
+
+function submit(cell: TestCell, requestKey = 'pay'): number {
+  const reply = cell.apply({
+    type: 'submit',
+    requestKey,
+    spec: spec([module('pay', [], { effectful: true })]),
+  });
+  assert.ok(reply.type === 'run' && !reply.duplicate);
+  return reply.run;
+}
+
+function finish(cell: TestCell, run: number, outcome = succeeded()): void {
+  cell.result(run, 0, cell.claim(run, 0, cell.open('a')), outcome);
+}
+
+function outliveRetention(...cells: readonly TestCell[]): void {
+  for (const cell of cells) {
+    cell.now += FINISHED_AGE_MAX_MS + 1000;
+    cell.apply({ type: 'retire', runs: [] });
+  }
+}
+
+function finishAndExpire(cell: TestCell, run: number, outcome = succeeded()): void {
+  finish(cell, run, outcome);
+  cell.apply({ type: 'retire', runs: [run] });
+  assert.ok(!cell.state.runs.has(run));
+}
+
+function phases({ state }: TestCell): string[] {
+  return Array.from(state.runs.values(), ({ phase }) => phase).sort();
+}
+
+function merged(target: TestCell, source: TestCell): TestCell {
+  const cell = copyOf(target);
+  handOver(source.state, cell);
+  isWhole(cell);
+  return cell;
+}
+
+function assertBothWays(a: TestCell, b: TestCell, expected: readonly string[]): void {
+  assert.deepEqual([phases(merged(a, b)), phases(merged(b, a))], [expected, expected]);
+}
+
+test('removes the stale copy of an expired run whose request key is forgotten', () => {
+  const office = officeAt();
+  const run = submit(office);
+  const laptop = laptopOf(office);
+  finishAndExpire(office, run);
+  office.state.requests.clear();
+  assertBothWays(office, laptop, ['cancelled']);
+  outliveRetention(office, laptop);
+  assertBothWays(office, laptop, []);
+});
+
+test('continues a long run whose failed copy has expired on a laptop', () => {
+  const office = officeAt();
+  const run = office.submit([module('train')]);
+  const { runId, requestKey } = office.state.runs.get(run)!;
+  const laptop = laptopOf(office);
+  office.claim(run, 0, office.open('b'));
+  finishAndExpire(laptop, run, failed());
+  outliveRetention(office, laptop);
+  assertBothWays(office, laptop, ['running']);
+  const { state } = merged(merged(laptop, office), office);
+  assert.equal(state.runs.size, 1);
+  assert.equal(findRun(state, runId)!.number, state.requests.get(requestKey)!.run);
+});
+
+test('keeps history that has expired only by the clock of a laptop', () => {
+  const office = officeAt();
+  const run = submit(office);
+  finish(office, run);
+  const laptop = laptopOf(office);
+  outliveRetention(laptop);
+  laptop.apply({ type: 'retire', runs: [run] });
+  assertBothWays(office, laptop, ['succeeded']);
+  outliveRetention(office);
+  assertBothWays(office, laptop, []);
+});
+
+testRule(
+  'keeps the place of an expired run in its group',
+  ['returned-run-ordered-by-clock'],
+  () => {
+    const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
+    const deploy = { ...spec([module('deploy')]), concurrency };
+    const office = officeAt();
+    office.apply({ type: 'submit', requestKey: 'older', spec: deploy });
+    const older = office.index;
+    finish(office, older);
+    const laptop = laptopOf(office);
+    for (const [target, source] of [
+      [copyOf(laptop), office],
+      [copyOf(office), laptop],
+    ] as const) {
+      target.apply({ type: 'submit', requestKey: 'newer', spec: deploy });
+      outliveRetention(target);
+      target.apply({ type: 'retire', runs: [older] });
+      assert.deepEqual(phases(target), ['queued']);
+      assert.deepEqual(phases(merged(target, source)), ['queued', 'succeeded']);
+    }
+  },
+);
+
+test('pauses a run once if its expired copy had failed in an effect', () => {
+  const office = officeAt();
+  const run = submit(office);
+  const laptop = laptopOf(office);
+  finishAndExpire(office, run, failed());
+  assertBothWays(office, laptop, ['paused']);
+  handOver(office.state, laptop);
+  laptop.apply({ type: 'runPause', run, on: false, reason: '' });
+  assertBothWays(office, laptop, ['queued']);
+});
+
+test('pauses before an effect that the expired copy never reached only after an idle week', () => {
+  const office = officeAt();
+  const run = office.submit([module('build'), module('pay', [0], { effectful: true })]);
+  const laptop = laptopOf(office);
+  finishAndExpire(office, run, failed());
+  assertBothWays(office, laptop, ['queued']);
+  outliveRetention(office, laptop);
+  assertBothWays(office, laptop, ['paused']);
+});
+
+test('retires an old imported run before newer local ones', () => {
+  const office = officeAt();
+  const laptop = laptopOf(office);
+  finish(office, submit(office));
+  outliveRetention(office, laptop);
+  finish(laptop, laptop.submit([module('build')]));
+  const { state, now } = merged(laptop, office);
+  assert.deepEqual(
+    retirable(state, (at) => now - at),
+    [state.requests.get('pay')!.run],
+  );
+});
+
+test('tells a renamed copy from another run with the same ID', () => {
+  for (const key of ['pay', 'other']) {
+    const office = officeAt();
+    const [laptop, agreed] = [copyOf(office), office.index];
+    submit(laptop, key);
+    goOn(laptop, ['a'], { agreed });
+    finishAndExpire(office, submit(office));
+    office.state.requests.clear();
+    assertBothWays(office, laptop, key === 'pay' ? ['cancelled'] : ['queued']);
+  }
+});
+
+testRule(
+  'tells a waiting client whether its run was removed or has yet to arrive',
+  ['removed-run-awaited', 'unmerged-run-removed'],
+  () => {
+    const office = officeAt();
+    const laptop = laptopOf(office);
+    const run = submit(office);
+    const seen = [[office.state.runs.get(run)!.runId, 'pay', office.state.cellId, run]];
+    assert.deepEqual(answerRemovedRuns(office.state, seen), [false]);
+    finishAndExpire(office, run);
+    assert.deepEqual(
+      [office, laptop, merged(laptop, office)].map(({ state }) => answerRemovedRuns(state, seen)),
+      [[true], [false], [true]],
+    );
+  },
+);
+
+test('cancels the duplicate of an expired success', () => {
+  const office = officeAt();
+  const laptop = laptopOf(office);
+  submit(laptop);
+  finishAndExpire(office, submit(office));
+  assertBothWays(office, laptop, ['cancelled']);
+});
+
+test('keeps a new run that reuses the forgotten key of an expired success', () => {
+  const office = officeAt();
+  finishAndExpire(office, submit(office));
+  office.state.requests.clear();
+  const laptop = laptopOf(office);
+  submit(office);
+  assertBothWays(office, laptop, ['queued']);
+});
+
+testRule(
+  'honours a removal at level 5, before and after the upgrade',
+  ['removals-not-migrated'],
+  () => {
+    const office = officeAt(5);
+    const run = submit(office);
+    const laptop = laptopOf(office);
+    finishAndExpire(office, run);
+    assert.equal(office.state.tables.removedRuns.rows.size, 0);
+    laptop.apply({ type: 'level', level: LEVEL });
+    assert.deepEqual(phases(merged(laptop, office)), ['cancelled']);
+    outliveRetention(office, laptop);
+    office.apply({ type: 'level', level: LEVEL });
+    assertBothWays(office, laptop, []);
+  },
+);
+
+test('pauses a run from before the oldest tombstone once, if only one side has it', () => {
+  const office = officeAt();
+  submit(office, 'known to both');
+  const laptop = laptopOf(office);
+  submit(laptop);
+  // Tombstones with one key share a row, so a few of them fill it.
+  const origins = Array.from({ length: RUN_TOMBSTONES_PER_ROW + 9 }, (_, number) => ({
+    cell: successor,
+    number,
+  }));
+  const at = laptop.now + 5000;
+  addTombstones(office.state, [
+    { requestKey: 'old', origins, at, cause: 'expired', isConclusive: true, endsDuplicates: false },
+  ]);
+  const [[row] = []] = office.state.tables.removedRuns.rows.values();
+  assert.ok(row!.versions[0].value.length < (RUN_TOMBSTONES_PER_ROW + 1) * RUN_TOMBSTONE_LENGTH);
+  laptop.now = tombstoneHorizon(office.state);
+  submit(laptop, 'recent');
+  assertBothWays(office, laptop, ['paused', 'queued', 'queued']);
+
+  handOver(office.state, laptop);
+  const { run } = laptop.state.requests.get('pay')!;
+  laptop.apply({ type: 'runPause', run, on: false, reason: '' });
+  assertBothWays(office, laptop, ['queued', 'queued', 'queued']);
+});

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { reducerMutants } from '../../../../src/core/cell/spec/mutants.ts';
+import { hooks } from './cells.ts';
+
+export type ReducerMutant = (typeof reducerMutants)[number]['name'];
+
+/** Declares a test that must pass, and must fail when every `TestCell` has one of the mutants. */
+export function testRule(title: string, mutants: readonly ReducerMutant[], body: () => void): void {
+  test(title, body);
+  for (const name of mutants)
+    test(`catches the mutant ${name}`, (context) => {
+      Object.assign(hooks, { mutants: new Set([name]) });
+      context.after(() => Reflect.deleteProperty(hooks, 'mutants'));
+      assert.throws(body, assert.AssertionError);
+    });
+}

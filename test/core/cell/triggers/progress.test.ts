@@ -1,0 +1,18 @@
+/** Goal: two records of one trigger occasion are combined into the same entry in either order. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { progressOf, record } from '../../../../src/core/cell/triggers/progress.ts';
+import { TestCell } from '../support/cells.ts';
+
+test('the later record of a delivery is kept, even if one clock was decades behind', () => {
+  const times = [Date.UTC(1995, 0), Date.UTC(2026, 0)];
+  const delivery = { kind: 'webhook', id: '5', outcome: 'fired', run: 'abcd', detail: '' } as const;
+  for (const order of [times, times.toReversed()]) {
+    const { state } = new TestCell();
+    for (const time of order) record(state, 'backup', { ...delivery, time, since: time });
+    assert.deepEqual(
+      progressOf(state, 'backup').history.map(({ time }) => time),
+      [times[1]],
+    );
+  }
+});

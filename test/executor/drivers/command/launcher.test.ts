@@ -1,0 +1,329 @@
+/**
+ * A command started by a launcher gets the same environment and guarantees as one started by the
+ * supervisor.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import {
+  LAUNCHER_NAME,
+  launcherProgram,
+} from '../../../../src/executor/drivers/command/launcher-program.ts';
+import { Launchers } from '../../../../src/executor/drivers/command/launchers.ts';
+import { readProcesses } from '../../../../src/executor/process/process-table.ts';
+import { findPerl } from '../../../../src/executor/drivers/command/shell.ts';
+import {
+  bench,
+  command,
+  hasLaunchers,
+  launchersOf,
+  lives,
+  temporaryFolder,
+  until,
+  withLaunchers,
+  type Bench,
+} from '../../harness.ts';
+
+const skip = hasLaunchers ? false : 'needs Perl, and Linux on x64 or arm64';
+
+/** A script prefix that fails unless a launcher started the command. */
+const LAUNCHED = `read -r parent < /proc/$PPID/comm; test "$parent" = ${LAUNCHER_NAME};`;
+
+/** Runs a command once a launcher is ready for it. */
+async function launched(lab: Bench, ...[text, options]: Parameters<typeof command>) {
+  await withLaunchers(lab.executor, 1);
+  return lab.run(command(text, options));
+}
+
+function pidFile(t: TestContext): { file: string; pids: () => number[] } {
+  const file = join(temporaryFolder(t), 'pids');
+  writeFileSync(file, '');
+  return { file, pids: () => readFileSync(file, 'utf8').split('\n').filter(Boolean).map(Number) };
+}
+
+test('a command finds the same, whoever starts it', { skip }, async (t) => {
+  const lab = bench(t);
+  const found = temporaryFolder(t);
+  const env = {
+    'no-identifier.1': 'kept',
+    EMPTY: '',
+    TEXT: `a=b ä 漢 \n '"$(exit 3)\`exit 3\` @{[ exit ]} \\`,
+    PERL5OPT: '-Mnone',
+    LC_PAPER: 'none',
+    'BASH_FUNC_greet%%': '() { echo hello; }',
+  };
+  const look = (name: string): string => `{
+    tr '\\0' '\\n' < /proc/$$/environ; tr '\\0' '\\n' < /proc/$$/cmdline; env; greet
+    umask; cat /proc/$$/limits /proc/$$/oom_score_adj; nice; trap -p; pwd; echo "$0 $# $-"
+    grep -E '^(Sig(Blk|Ign)|ShdPnd|NoNewPrivs|Cpus_allowed):' /proc/self/status
+    read -r _ _ _ _ group session terminal _ < /proc/$$/stat
+    echo "group $((group - $$)), session $((session - $$)), terminal $terminal"
+    wc -c; readlink /proc/self/fd/0; grep -h flags /proc/self/fdinfo/[02]; ls /proc/self/fd
+  } > ${found}/${name}; test /dev/stdout -ef /dev/stderr; cat /proc/$PPID/comm`;
+  const direct = await lab.run(command(look('a'), { env, fence: 9001 }));
+  const other = await launched(lab, look('b'), { env, fence: 9001 });
+  assert.deepEqual([direct.error, other.error], [null, null], direct.tail + other.tail);
+  assert.notEqual(direct.tail, `${LAUNCHER_NAME}\n`);
+  assert.equal(other.tail, `${LAUNCHER_NAME}\n`);
+  const [first, second] = ['a', 'b'].map((name) =>
+    readFileSync(join(found, name), 'utf8')
+      .replaceAll(/\/x\d+\b/g, '/x')
+      .replaceAll(/^(SKEIN_EXECUTION=.*-)\d+$/gm, '$1'),
+  );
+  assert.equal(second, first);
+  assert.match(second ?? '', /^group 0, session 0, terminal 0\n0\n\/dev\/null$/m);
+  assert.match(second ?? '', /^SigBlk:\s0+\nSigIgn:\s0+$/m);
+  assert.ok(second?.includes(`TEXT=${env.TEXT}\n`) && second.includes('no-identifier.1=kept\n'));
+});
+
+test('signals and exit codes are told apart', { skip }, async (t) => {
+  const lab = bench(t);
+  for (const [script, message, exitCode] of [
+    ['exit 3', 'exit code 3', 3],
+    ['exit 255', 'exit code 255', 255],
+    ['exit 139', 'exit code 139: a command was ended by SIGSEGV', 139],
+    ['ulimit -c 0; kill -ABRT $$', 'ended by SIGABRT', null],
+    ['ulimit -c 0; kill -FPE $$', 'ended by SIGFPE', null],
+    ['kill -INT $$', 'ended by SIGINT', null],
+    ['kill -KILL 0', 'ended by SIGKILL', null],
+    ['kill -40 $$', 'exit code 168', 168],
+    // An orphan that exits first must not be mistaken for the command.
+    ['(sh -c "exit 7" &); sleep 0.1; exit 4', 'exit code 4', 4],
+  ] as const) {
+    const outcome = await launched(lab, `${LAUNCHED} ${script}`);
+    assert.deepEqual([outcome.error?.message, outcome.exitCode], [message, exitCode], script);
+  }
+});
+
+test('all that is printed arrives: little, much, and late', { skip }, async (t) => {
+  const lab = bench(t);
+  const tailOf = async (script: string): Promise<string> =>
+    (await launched(lab, `${LAUNCHED} ${script}`)).tail;
+  assert.equal(await tailOf('echo a; echo b > /dev/stderr; echo c'), 'a\nb\nc\n');
+  const much = await tailOf('head -c 1000000 /dev/zero | tr "\\0" z');
+  const [, cut, rest] = /^\[(\d+) bytes cut\]\n(z+)$/.exec(much) ?? [];
+  assert.equal(Number(cut) + Number(rest?.length), 1_000_000);
+  // Late output is awaited only briefly, so a busy machine may miss it.
+  const late = `echo a; (while test -e /proc/$$; do :; done; echo b) &`;
+  let tail = await tailOf(late);
+  for (let left = 10; tail === 'a\n' && left > 0; left -= 1) tail = await tailOf(late);
+  assert.equal(tail, 'a\nb\n');
+});
+
+test('neither a command nor its values are in any arguments', { skip }, async (t) => {
+  const lab = bench(t);
+  const { file, pids } = pidFile(t);
+  const secret = `secret${process.pid}`;
+  const script = `${LAUNCHED} : ${secret}; echo $$ >> ${file}; sleep 1000`;
+  void launched(lab, script, { env: { TOKEN: secret } });
+  assert.ok(await until(() => pids().length === 1));
+  const launchers = launchersOf(lab.executor.supervisorPid);
+  for (const pid of [...pids(), ...launchers])
+    assert.ok(!readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(secret));
+});
+
+test('what no launcher takes is judged as ever', { skip }, async (t) => {
+  const lab = bench(t);
+  const zero = await launched(lab, 'true', { env: { X: 'a\0PATH=b' } });
+  assert.equal(zero.error?.code, 'MODULE_SPAWN');
+  const tooBig = await launched(lab, 'true', { env: { 'A-B': 'x'.repeat(200_000) } });
+  assert.match(tooBig.error?.message ?? '', /E2BIG/);
+  for (const length of [40_000, 100_000])
+    assert.equal(
+      (await launched(lab, 'echo ${#X}', { env: { X: 'x'.repeat(length) } })).tail,
+      `${length}\n`,
+    );
+});
+
+test('a shell that cannot be executed is a reason, and no exit code', { skip }, async (t) => {
+  const folder = temporaryFolder(t);
+  const path = process.env['PATH'];
+  t.after(() => void (process.env['PATH'] = path));
+  spawnSync('bash', ['-c', 'ln -s "$BASH" "$0"', join(folder, 'bash')]);
+  process.env['PATH'] = `${folder}:${path}`;
+  const lab = bench(t);
+  await withLaunchers(lab.executor, 1);
+  rmSync(join(folder, 'bash'));
+  const { error, exitCode } = await lab.run(command('true'));
+  assert.deepEqual(error, {
+    code: 'MODULE_SPAWN',
+    message: 'the shell could not be started (ENOENT)',
+  });
+  assert.equal(exitCode, null);
+});
+
+test('what a command leaves behind ends, also without mark and parent', { skip }, async (t) => {
+  const lab = bench(t);
+  const { file, pids } = pidFile(t);
+  const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
+  const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
+  const other = launched(
+    lab,
+    `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
+  );
+  assert.ok(await until(() => pids().length === 1));
+  const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
+  assert.equal((await launched(lab, script)).error, null);
+  assert.ok(await until(() => !pids().slice(1).some(lives)));
+  assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
+  writeFileSync(`${file}.end`, '');
+  assert.equal((await other).error, null);
+  assert.ok(await until(() => !pids().some(lives)));
+});
+
+test('a command is cancelled, with grace or at once, and fenced', { skip }, async (t) => {
+  const lab = bench(t, { graceMs: 60_000 });
+  const { executor } = lab;
+  const { file, pids } = pidFile(t);
+  const begun = async (count: number, ...[text, options]: Parameters<typeof command>) => {
+    await withLaunchers(executor, 1);
+    const execution = command(`${LAUNCHED} ${text} echo $$ >> ${file}; wait`, options);
+    const outcome = lab.run(execution);
+    assert.ok(await until(() => pids().length === count));
+    return { fence: execution.fence, outcome };
+  };
+  const tidy = await begun(1, 'sleep 1000 & trap "echo tidied; kill -9 $!; exit" TERM;');
+  executor.cancel(tidy.fence, 'grace', 'MODULE_CANCELLED');
+  const { error, tail } = await tidy.outcome;
+  assert.equal(error?.code, 'MODULE_CANCELLED');
+  assert.match(tail, /^tidied$/m);
+
+  const stubborn = `trap "" TERM; setsid sleep 1000 & echo $! >> ${file};`;
+  const fenced = await begun(3, stubborn, { spec: { effectful: true } });
+  executor.setFenceDeadline(performance.now());
+  assert.equal((await fenced.outcome).error?.code, 'MODULE_FENCED');
+  assert.deepEqual(pids().filter(lives), []);
+});
+
+test('a command whose process had no time to begin is ended all the same', { skip }, async (t) => {
+  const { run, executor } = bench(t);
+  const trace = join(temporaryFolder(t), 'began');
+  const waiting = await withLaunchers(executor, 1);
+  for (const pid of waiting) process.kill(pid, 'SIGSTOP');
+  const late = command(`touch ${trace}`);
+  const outcome = run(late);
+  executor.cancel(late.fence, 'now', 'MODULE_CANCELLED');
+  assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
+  assert.equal(waiting.filter(lives).length, waiting.length - 1);
+  for (const pid of waiting.filter(lives)) process.kill(pid, 'SIGCONT');
+  await withLaunchers(executor, 1);
+  assert.equal(existsSync(trace), false, 'no other process has found its request');
+});
+
+for (const victim of ['supervisor', 'launcher'])
+  test(`the ${victim} is killed: nothing is left, and commands say so`, { skip }, async (t) => {
+    const { run, executor } = bench(t);
+    const { file, pids } = pidFile(t);
+    const waiting = await withLaunchers(executor, 2);
+    const all = [...waiting, ...launchersOf(executor.supervisorPid)];
+    const running = run(
+      command(`${LAUNCHED} (setsid env -i sleep 1000 & echo $! >> ${file})
+        printf '%s\\n' $$ $PPID >> ${file}; sleep 1000`),
+    );
+    assert.ok(await until(() => pids().length === 3));
+    process.kill((victim === 'launcher' ? pids()[2] : executor.supervisorPid)!, 'SIGKILL');
+    assert.equal((await running).error?.code, 'SUPERVISOR_LOST');
+    // The daemon has neither the mark nor the group, so only its launcher links it to the module.
+    const [daemon = 0, ...others] = pids();
+    t.after(() => void (lives(daemon) && process.kill(daemon, 'SIGKILL')));
+    assert.deepEqual([...all, ...others].filter(lives), []);
+    if (victim === 'supervisor') assert.equal(lives(daemon), false);
+    assert.equal((await run(command('echo again'))).tail, 'again\n');
+  });
+
+test('a launcher without a command is killed, or its child: nobody minds', { skip }, async (t) => {
+  const lab = bench(t);
+  const waiting = await withLaunchers(lab.executor, 2);
+  const supervisor = lab.executor.supervisorPid;
+  const rows = readProcesses().filter(({ pid }) => waiting.includes(pid));
+  for (const [at, { pid, ppid }] of rows.entries()) process.kill(at === 0 ? pid : ppid, 'SIGKILL');
+  assert.ok(await until(() => !rows.some(({ pid, ppid }) => lives(pid) || lives(ppid))));
+  assert.equal((await launched(lab, LAUNCHED)).error, null);
+  assert.equal(lab.executor.supervisorPid, supervisor);
+});
+
+test('a service is stopped: its signals end commands, not launchers', { skip }, async (t) => {
+  const { run, executor } = bench(t);
+  const { file, pids } = pidFile(t);
+  const waiting = await withLaunchers(executor, 3);
+  const plain = run(command(`${LAUNCHED} echo $$ >> ${file}; exec sleep 1000`));
+  const deaf = run(
+    command(
+      `${LAUNCHED} trap '' TERM; echo $$ >> ${file}; until test -e ${file}.go; do sleep 0.05; done`,
+    ),
+  );
+  assert.ok(await until(() => pids().length === 2));
+  const supervisor = executor.supervisorPid!;
+  for (const pid of [...launchersOf(supervisor), ...waiting, supervisor])
+    process.kill(pid, 'SIGTERM');
+  assert.equal((await plain).error?.code, 'NODE_STOPPING');
+  assert.equal((await run(command('true'))).error, null);
+  writeFileSync(`${file}.go`, '');
+  assert.equal((await deaf).error, null);
+});
+
+test('no folder or pipe has a trace of the command before', { skip }, async (t) => {
+  const lab = bench(t);
+  const look = `cd ..; find . -printf '%p %m %y\\n' | sort; cat output summary.md progress params.json`;
+  const { tail } = await lab.run(command(look));
+  for (const litter of [
+    'true',
+    'echo a=b > $SKEIN_OUTPUT; echo x > $SKEIN_SUMMARY; echo printed',
+    ': > left',
+    ': > ../left',
+    ': > $SKEIN_INPUT_DIR/left',
+    'chmod 777 ..',
+  ]) {
+    assert.equal((await launched(lab, litter, { params: { a: 1 } })).error, null);
+    assert.equal((await lab.run(command(look))).tail, tail, litter);
+  }
+  const [folder = ''] = readdirSync(lab.workDir);
+  const isTidy = (): boolean =>
+    !readdirSync(join(lab.workDir, folder)).some((name) => name.startsWith('x'));
+  assert.ok(await until(isTidy));
+});
+
+test('commands beyond the launchers that there is room for do not wait', { skip }, async (t) => {
+  const { run, executor } = bench(t, { maxLaunchers: 2 });
+  const { file, pids } = pidFile(t);
+  await withLaunchers(executor, 2);
+  for (let count = 1; count <= 4; count++) {
+    void run(command(`echo $PPID >> ${file}; sleep 1000`));
+    assert.ok(await until(() => pids().length === count));
+  }
+  assert.deepEqual(pids().slice(2), [executor.supervisorPid, executor.supervisorPid]);
+  assert.equal(launchersOf(executor.supervisorPid).length, 2);
+});
+
+test('where Perl does not work it is tried once, and nothing is launched', { skip }, async (t) => {
+  const { file, pids } = pidFile(t);
+  const perl = join(temporaryFolder(t), 'perl');
+  writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
+  const signals = { receivedSince: () => false };
+  const launchers = new Launchers({
+    perl,
+    countMax: 9,
+    mark: 'm',
+    signals,
+    onLost: () => assert.fail(),
+  });
+  const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
+  const isRefused = (): boolean => launchers.launch(request, () => assert.fail()) === undefined;
+  assert.ok(await until(() => isRefused() && pids().length > 0 && !lives(pids()[0]!)));
+  let asked = 0;
+  assert.ok(await until(() => isRefused() && ++asked === 20));
+  assert.equal(pids().length, 1);
+});
+
+test('a Perl for another processor calls nothing by number', { skip }, () => {
+  const printedBy = (program: string): string | undefined =>
+    spawnSync(findPerl('') ?? 'perl', {
+      input: program.replace(/^close \$self;$/m, 'print "went on"; exit;'),
+      encoding: 'utf8',
+    }).stdout;
+  const program = launcherProgram() ?? '';
+  assert.equal(printedBy(program), 'went on');
+  assert.equal(printedBy(program.replace(/(x18 v', \$header\) == )\d+/, '$13')), '');
+});

@@ -1,0 +1,335 @@
+/** The behaviour that every driver must have on cancellation, timeout, the fence deadline and the death of its node. */
+import assert from 'node:assert/strict';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import type { ModuleSpec, Outcome } from '../../../src/core/cell/spec/types.ts';
+import { drivers } from '../../../src/executor/drivers/registry.ts';
+import { type NodeAction, actionKinds } from '../../../src/records/actions.ts';
+import { bench, launchersOf, lives, temporaryFolder, until } from '../harness.ts';
+import { fixtures, functions, type Behaviour, type Fixture } from './fixtures.ts';
+
+const GRACE_MS = 300;
+/** A grace period that outlasts the test, so that waiting for it is a failure. */
+const ENDLESS_GRACE_MS = 600_000;
+const types = Object.keys(actionKinds).filter((type) => type !== 'worker') as NodeAction['type'][];
+const needsProc = process.platform === 'linux' ? false : 'needs /proc';
+
+test('every kind of action has a driver and a fixture', () => {
+  for (const type of types) {
+    assert.ok(fixtures[type]?.length > 0, `add a fixture for "${type}" to fixtures.ts`);
+    for (const fixture of fixtures[type])
+      assert.equal(fixture.execution('succeeds').spec.action.type, type);
+    assert.equal(
+      drivers[type].createJobFactory !== undefined,
+      actionKinds[type].killable,
+      `"${type}" must run in the supervisor if and only if it is killable`,
+    );
+  }
+});
+
+for (const type of types)
+  for (const fixture of fixtures[type] ?? []) {
+    const { killable } = actionKinds[type];
+    const cases = [...commonCases(killable), ...(killable ? killableCases() : unkillableCases())];
+    const skip =
+      (killable && process.platform === 'win32' && 'needs POSIX signals') ||
+      (fixture.skip ?? false);
+    const tag = fixture.isSlow === true ? ' [full]' : '';
+    for (const [name, body] of cases)
+      test(`${fixture.name}: ${name}${tag}`, { skip }, (t) => body(t, fixture));
+  }
+
+type Case = readonly [name: string, body: (t: TestContext, fixture: Fixture) => Promise<void>];
+
+function commonCases(killable: boolean): Case[] {
+  return [
+    [
+      'cancel asks the execution to stop, and its late success does not count',
+      async (t, fixture) => {
+        const { start, executor } = await lab(t, fixture, ENDLESS_GRACE_MS);
+        const running = await start('cooperative');
+        assert.deepEqual(executor.running(), [running.fence]);
+        executor.cancel(running.fence, 'grace', 'MODULE_CANCELLED');
+        const { error, values, tail } = await running.ended;
+        assert.deepEqual([error?.code, values], ['MODULE_CANCELLED', {}]);
+        assert.equal(running.stopNotice(), fixture.stopNotice('MODULE_CANCELLED'));
+        if (killable) assert.equal(tail, 'stopping\n');
+        await setImmediate();
+        assert.deepEqual([executor.running(), running.outcomes.length], [[], 1]);
+      },
+    ],
+    [
+      'cancel "now" does not wait for the grace period, and the first code is reported',
+      async (t, fixture) => {
+        const { start, executor } = await lab(t, fixture, ENDLESS_GRACE_MS);
+        const running = await start('stubborn', { effectful: killable });
+        executor.cancel(running.fence, 'now', 'MODULE_FENCED');
+        executor.cancel(running.fence, 'grace', 'MODULE_CANCELLED');
+        executor.cancel(running.fence + 1_000_000, 'now', 'MODULE_CANCELLED');
+        assert.equal((await running.ended).error?.code, 'MODULE_FENCED');
+        assert.deepEqual(executor.running(), []);
+        if (killable) assert.deepEqual(running.living(), []);
+      },
+    ],
+    [
+      'a timeout asks the execution to stop, and ends one that ignores the request',
+      async (t, fixture) => {
+        const { start, run } = await lab(t, fixture, GRACE_MS);
+        const timeoutMs = (killable ? 1_500 : 100) + (fixture.engineMs ?? 0);
+        const [cooperative, stubborn] = await Promise.all([
+          start('cooperative', { timeoutMs, graceMs: ENDLESS_GRACE_MS }),
+          start('stubborn', { timeoutMs }),
+        ]);
+        assert.equal((await cooperative.ended).error?.code, 'MODULE_TIMEOUT');
+        assert.equal(cooperative.stopNotice(), fixture.stopNotice('MODULE_TIMEOUT'));
+        const { error, durationMs } = await stubborn.ended;
+        assert.equal(error?.code, 'MODULE_TIMEOUT');
+        assert.ok(error.message.includes(`${timeoutMs / 1000} s`), error.message);
+        const overMs = durationMs - timeoutMs - (killable ? GRACE_MS : 0);
+        assert.ok(overMs >= -10 && overMs < 4_500, `${durationMs} ms`);
+        if (killable) assert.deepEqual(stubborn.living(), []);
+        assert.ok((await run(fixture.execution('succeeds'))).ok);
+      },
+    ],
+    [
+      'after the fence deadline, only executions that are not exclusive start',
+      async (t, fixture) => {
+        const { run, executor } = await lab(t, fixture, GRACE_MS);
+        executor.setFenceDeadline(performance.now() - 1);
+        const fenced = await run(fixture.execution('succeeds', { spec: { effectful: true } }));
+        assert.equal(fenced.error?.code, 'MODULE_FENCED');
+        assert.ok((await run(fixture.execution('succeeds'))).ok);
+      },
+    ],
+    [
+      'stopping the executor ends the execution',
+      async (t, fixture) => {
+        const { start, executor } = await lab(t, fixture, ENDLESS_GRACE_MS);
+        const running = await start('stubborn');
+        await new Promise<void>((resolve) => executor.stop(resolve));
+        assert.equal((await running.ended).error?.code, 'NODE_STOPPING');
+        if (killable) assert.deepEqual(running.living(), []);
+      },
+    ],
+    [
+      'kill -9 of the node leaves no process after one second',
+      async (t, fixture) => {
+        let ms = Infinity;
+        // The bound holds on an idle machine. This one may be busy, so it gets three tries.
+        for (let tries = 0; ms >= 1_000 && tries < 3; tries++) {
+          const node = await startNode(t, fixture, killable);
+          assert.equal(node.supervisor !== undefined, killable);
+          const launchers = launchersOf(node.supervisor);
+          const all = [
+            ...node.plain,
+            ...node.effectful,
+            ...launchers,
+            ...launchersOf(...launchers),
+          ];
+          if (node.supervisor !== undefined) all.push(node.supervisor);
+          assert.ok(all.every(lives));
+          node.child.kill('SIGKILL');
+          const from = performance.now();
+          // The supervisor of a container waits until the engine has removed it.
+          const prompt = fixture.engineMs ? [...node.plain, ...node.effectful] : all;
+          await until(() => !prompt.some(lives), 20_000);
+          ms = performance.now() - from;
+          await until(() => !all.some(lives), 20_000);
+          assert.deepEqual(all.filter(lives), []);
+        }
+        assert.ok(ms < 1_000, `${ms} ms`);
+      },
+    ],
+  ];
+}
+
+function killableCases(): Case[] {
+  return [
+    [
+      'an execution that ignores cancel is killed with all its processes after the grace period',
+      async (t, fixture) => {
+        const { start, executor } = await lab(t, fixture, GRACE_MS);
+        const running = await start('stubborn');
+        const from = performance.now();
+        executor.cancel(running.fence, 'grace', 'MODULE_CANCELLED');
+        assert.equal((await running.ended).error?.code, 'MODULE_CANCELLED');
+        const tookMs = performance.now() - from;
+        assert.ok(
+          tookMs >= GRACE_MS - 10 && tookMs < 3_000 + (fixture.engineMs ?? 0),
+          `${tookMs} ms`,
+        );
+        assert.deepEqual(running.living(), []);
+      },
+    ],
+    [
+      'the fence deadline kills exclusive executions, and only those, while the node hangs',
+      async (t, fixture) => {
+        const { child, messages, plain, effectful } = await startNode(t, fixture, true);
+        const from = performance.now();
+        child.kill('SIGUSR2');
+        assert.ok(await until(() => messages.length === 2));
+        child.kill('SIGSTOP');
+        assert.ok(effectful.every(lives));
+        assert.ok(await until(() => !effectful.some(lives), 5_000));
+        const tookMs = performance.now() - from;
+        assert.ok(tookMs > 900 && tookMs < 5_000, `${tookMs} ms`);
+        assert.ok(plain.every(lives));
+        child.kill('SIGCONT');
+        assert.ok(await until(() => messages.length > 2));
+        assert.deepEqual(messages.slice(2), [{ code: 'MODULE_FENCED' }]);
+        child.kill('SIGKILL');
+        assert.ok(await until(() => !plain.some(lives)));
+      },
+    ],
+    [
+      'after kill -9 of both node and supervisor, the next start kills what is left',
+      async (t, fixture) => {
+        const { child, supervisor, workDir, plain } = await startNode(t, fixture, false);
+        assert.ok(supervisor !== undefined);
+        const launchers = launchersOf(supervisor);
+        process.kill(supervisor, 'SIGSTOP');
+        child.kill('SIGKILL');
+        process.kill(supervisor, 'SIGKILL');
+        assert.ok(await until(() => !lives(supervisor)));
+        // A container needs no next start, because it ends with its supervisor.
+        if (fixture.engineMs) return assert.ok(await until(() => !plain.some(lives)));
+        assert.ok(plain.every(lives));
+        const { executor, notes } = bench(t, { workDir });
+        await executor.warmUp();
+        assert.ok(notes.some((note) => note.event === 'orphans-killed'));
+        assert.deepEqual([...plain, ...launchers].filter(lives), []);
+      },
+    ],
+  ];
+}
+
+function unkillableCases(): Case[] {
+  return [
+    [
+      'cancel reports at once, without a grace period',
+      async (t, fixture) => {
+        const { start, executor } = await lab(t, fixture, ENDLESS_GRACE_MS);
+        const running = await start('stubborn');
+        executor.cancel(running.fence, 'grace', 'MODULE_CANCELLED');
+        assert.deepEqual(executor.running(), []);
+        assert.equal((await running.ended).error?.code, 'MODULE_CANCELLED');
+      },
+    ],
+    [
+      'an exclusive execution is refused, because the fence deadline could not end it',
+      async (t, fixture) => {
+        const { run } = await lab(t, fixture, GRACE_MS);
+        const { error } = await run(fixture.execution('succeeds', { spec: { effectful: true } }));
+        assert.equal(error?.code, 'MODULE_SPAWN');
+        assert.match(error.message, /may not be effectful/);
+      },
+    ],
+  ];
+}
+
+test(
+  "a driver's sweep runs at startup, and before the death of a supervisor is reported",
+  { skip: needsProc },
+  async (t) => {
+    const prefixes: string[] = [];
+    drivers.registered.sweep = async (prefix) => prefixes.push(prefix) > 1;
+    t.after(() => delete drivers.registered.sweep);
+    const { start, executor, notes } = await lab(t, fixtures.run[0]!, GRACE_MS, true);
+    assert.ok(
+      notes.some(({ event }) => event === 'orphans-alive'),
+      'the first sweep failed',
+    );
+    const running = await start('stubborn');
+    const environ = readFileSync(`/proc/${running.living()[0]}/environ`, 'utf8');
+    process.kill(executor.supervisorPid!, 'SIGKILL');
+    assert.equal((await running.ended).error?.code, 'SUPERVISOR_LOST');
+    assert.equal(prefixes.length, 2);
+    for (const prefix of prefixes) assert.ok(environ.includes(`SKEIN_EXECUTION=${prefix}`), prefix);
+  },
+);
+
+/** Creates an executor in this process. Its `start` resolves when the action is ready. */
+async function lab(t: TestContext, fixture: Fixture, graceMs: number, warmUp = false) {
+  const tools = bench(t, { graceMs, registered: functions });
+  if (warmUp) await tools.executor.warmUp();
+  await fixture.prepare?.(tools.executor);
+  const start = async (behaviour: Behaviour, spec: Partial<ModuleSpec> = {}) => {
+    const env = { PIDS: emptyFile(t, fixture), STOPPED: emptyFile(t, fixture) };
+    const execution = fixture.execution(behaviour, { env, spec });
+    const outcomes: Outcome[] = [];
+    const { promise: ended, resolve } = Promise.withResolvers<Outcome>();
+    tools.executor.start(execution, (outcome) => {
+      outcomes.push(outcome);
+      resolve(outcome);
+    });
+    const pids = await waitForPids(
+      env.PIDS,
+      behaviour === 'stubborn' ? fixture.processes : 1,
+      fixture,
+    );
+    return {
+      fence: execution.fence,
+      ended,
+      outcomes,
+      living: () => pids.filter(lives),
+      stopNotice: () => readFileSync(env.STOPPED, 'utf8'),
+    };
+  };
+  return { ...tools, start };
+}
+
+interface NodeProcess {
+  readonly child: ChildProcess;
+  readonly supervisor: number | undefined;
+  readonly workDir: string;
+  readonly messages: readonly { readonly supervisor?: number; readonly code?: string }[];
+  /** The process IDs of the ordinary execution and of the effectful one. */
+  readonly plain: readonly number[];
+  readonly effectful: readonly number[];
+}
+
+/** Starts ../host-program.ts and waits until its executions are running. */
+async function startNode(
+  t: TestContext,
+  fixture: Fixture,
+  withEffectful: boolean,
+): Promise<NodeProcess> {
+  const workDir = temporaryFolder(t);
+  const files = withEffectful
+    ? [emptyFile(t, fixture), emptyFile(t, fixture)]
+    : [emptyFile(t, fixture)];
+  const program = join(import.meta.dirname, '../host-program.ts');
+  const child = spawn(process.execPath, [program, workDir, fixture.name, ...files], {
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  t.after(() => child.kill('SIGKILL'));
+  const messages: NodeProcess['messages'][number][] = [];
+  child.on('message', (message: object) => messages.push(message));
+  assert.ok(await until(() => messages.length > 0));
+  const supervisor = messages[0]?.supervisor;
+  const [plain = [], effectful = []] = await Promise.all(
+    files.map((file) => waitForPids(file, fixture.processes, fixture)),
+  );
+  return { child, supervisor, workDir, messages, plain, effectful };
+}
+
+function emptyFile(t: TestContext, { directory }: Fixture): string {
+  const file = join(temporaryFolder(t, directory), 'file');
+  writeFileSync(file, '');
+  return file;
+}
+
+async function waitForPids(file: string, count: number, fixture: Fixture): Promise<number[]> {
+  const read = (): number[] => readFileSync(file, 'utf8').split('\n').slice(0, -1).map(Number);
+  assert.ok(await until(() => read().length >= count, 20_000), 'the action did not start');
+  let pids: number[] = [];
+  const areFound = await until(() => {
+    pids = read().map((pid) => fixture.outerPid?.(pid, file) ?? pid);
+    return !pids.some(Number.isNaN);
+  });
+  assert.ok(areFound, `not all processes of ${read().join(', ')} were found: ${pids.join(', ')}`);
+  return pids;
+}

@@ -1,0 +1,33 @@
+/** A node's lack of resources does not count as a failure of the module. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
+import { bench, command } from '../harness.ts';
+
+test('a full or broken disk and used up processes, files or memory are the trouble of the node; all else is that of the module', () => {
+  const code = (name: string): string =>
+    codeOfError(Object.assign(new Error(name), { code: name }));
+  for (const name of [
+    'ENOSPC',
+    'EDQUOT',
+    'EROFS',
+    'EIO',
+    'ESTALE',
+    'EMFILE',
+    'ENFILE',
+    'EAGAIN',
+    'ENOMEM',
+  ])
+    assert.equal(code(name), 'NODE_EXHAUSTED', name);
+  for (const name of ['E2BIG', 'ENOENT', 'EACCES']) assert.equal(code(name), 'MODULE_SPAWN', name);
+  assert.equal(codeOfError(new Error('no such thing')), 'MODULE_SPAWN');
+  assert.match(messageOfError(Object.assign(new Error(), { code: 'ENOSPC' })), /no space is left/);
+});
+
+test('a command that fails since somebody removes the work folder of the node has not failed', async (t) => {
+  const { run, workDir } = bench(t);
+  const outcome = await run(command(`rm -r ${workDir}/*; cat "$SKEIN_PARAMS_FILE"`));
+  assert.equal(outcome.error?.code, 'NODE_EXHAUSTED');
+  assert.match(outcome.error?.message ?? '', /work directory was deleted.*exit code 1$/);
+  assert.equal((await run(command('exit 3'))).error?.code, 'MODULE_EXIT');
+});

@@ -1,0 +1,222 @@
+/** The supervisor's own deadline handling, signals and death. conformance/ covers the death of the node. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'node:test';
+import type { TestContext } from 'node:test';
+import { SETSID } from '../../support/portable.ts';
+import { bench, bundled, command, lives, temporaryFolder, until } from '../harness.ts';
+
+const skip = process.platform === 'win32' && 'needs POSIX signals';
+
+function pidsIn(file: string): number[] {
+  return readFileSync(file, 'utf8')
+    .split('\n')
+    .filter((line) => line !== '')
+    .map(Number);
+}
+
+function pidFile(t: TestContext): string {
+  const file = join(temporaryFolder(t), 'pids');
+  writeFileSync(file, '');
+  return file;
+}
+
+test('the deadline can be moved on; after it no effectful module starts', async (t) => {
+  const { run, executor } = bench(t);
+  await run(command('true'));
+  executor.setFenceDeadline(performance.now() + 1_500);
+  const long = run(command('sleep 2', { spec: { effectful: true } }));
+  for (let step = 1; step <= 3; step++) {
+    await new Promise((resolve) => setTimeout(resolve, 400));
+    executor.setFenceDeadline(performance.now() + 5_000);
+  }
+  assert.ok((await long).ok);
+  executor.setFenceDeadline(performance.now() - 1);
+  assert.equal(
+    (await run(command('true', { spec: { effectful: true } }))).error?.code,
+    'MODULE_FENCED',
+  );
+  assert.ok((await run(command('true'))).ok);
+  executor.setFenceDeadline(performance.now() + 10_000);
+  assert.ok((await run(command('true', { spec: { effectful: true } }))).ok);
+});
+
+test(
+  'a supervisor that gets no processor: what should have died meanwhile does not live on by a later word, unless that was given in time',
+  { skip },
+  async (t) => {
+    const { run, executor } = bench(t);
+    executor.setFenceDeadline(performance.now() + 60_000);
+    for (const inTime of [true, false]) {
+      const pids = pidFile(t);
+      const script = `echo $$ >> ${pids}; while [ -e ${pids} ]; do sleep 0.05; done`;
+      const running = run(command(script, { spec: { effectful: true } }));
+      assert.ok(await until(() => pidsIn(pids).length === 1));
+      process.kill(executor.supervisorPid ?? 0, 'SIGSTOP');
+      const deadline = performance.now() + 200;
+      executor.setFenceDeadline(deadline);
+      if (inTime) executor.setFenceDeadline(deadline + 60_000);
+      assert.ok(await until(() => performance.now() > deadline));
+      executor.setFenceDeadline(deadline + 60_000);
+      process.kill(executor.supervisorPid ?? 0, 'SIGCONT');
+      // The supervisor reads the deadlines before it starts this command.
+      await run(command('true'));
+      rmSync(pids);
+      assert.equal((await running).error?.code, inTime ? undefined : 'MODULE_FENCED');
+    }
+  },
+);
+
+test(
+  'the supervisor is killed: its modules die and say so, and the next one starts a new supervisor',
+  { skip },
+  async (t) => {
+    const { run, executor, notes } = bench(t);
+    const pids = pidFile(t);
+    const running = run(
+      command(`echo $$ >> ${pids}; ${SETSID} sleep 1000 & echo $! >> ${pids}; wait`),
+    );
+    const inPool = run(
+      bundled('export const run = () => new Promise((done) => setTimeout(done, 60_000));', 'run'),
+    );
+    assert.ok(await until(() => pidsIn(pids).length === 2));
+    process.kill(executor.supervisorPid ?? 0, 'SIGKILL');
+    const outcome = await running;
+    assert.equal(outcome.error?.code, 'SUPERVISOR_LOST');
+    assert.match(outcome.error?.message ?? '', /the supervisor exited unexpectedly \(SIGKILL\)/);
+    assert.equal((await inPool).error?.code, 'SUPERVISOR_LOST');
+    assert.deepEqual(pidsIn(pids).filter(lives), []);
+    assert.ok(notes.some((note) => note.event === 'supervisor-ended'));
+    assert.equal((await run(command('echo again'))).tail, 'again\n');
+  },
+);
+
+test(
+  'what is started while a dead supervisor is cleared away waits, and can be cancelled',
+  { skip },
+  async (t) => {
+    const { run, executor } = bench(t);
+    const running = run(command('sleep 1000'));
+    await run(command('true'));
+    process.kill(executor.supervisorPid ?? 0, 'SIGKILL');
+    assert.ok(await until(() => executor.supervisorPid === undefined));
+    const cancelled = command('echo no');
+    const [waiting, dropped] = [run(command('echo yes')), run(cancelled)];
+    executor.cancel(cancelled.fence, 'grace', 'MODULE_CANCELLED');
+    assert.equal((await dropped).error?.code, 'MODULE_CANCELLED');
+    assert.equal((await waiting).tail, 'yes\n');
+    assert.equal((await running).error?.code, 'SUPERVISOR_LOST');
+  },
+);
+
+test(
+  'signals of a terminal and of a service manager do not end the supervisor',
+  { skip },
+  async (t) => {
+    const { run, executor } = bench(t);
+    const running = run(command('sleep 0.5; echo through'));
+    await run(command('true'));
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+      process.kill(executor.supervisorPid ?? 0, signal);
+    assert.equal((await running).tail, 'through\n');
+  },
+);
+
+test('a work folder that cannot be made is a reason, not a crash', async (t) => {
+  const file = join(temporaryFolder(t), 'file');
+  writeFileSync(file, '');
+  const { run } = bench(t, { workDir: join(file, 'work') });
+  const outcome = await run(command('true'));
+  assert.equal(outcome.error?.code, 'NODE_EXHAUSTED');
+  assert.match(outcome.error?.message ?? '', /could not be started: ENOTDIR/);
+});
+
+test(
+  'the work folder is removed: what fails for it is handed back, but an effectful module is not done again',
+  { skip },
+  async (t) => {
+    const workDir = temporaryFolder(t);
+    const { run } = bench(t, { workDir });
+    const failing = 'touch here; until ! test -e here; do sleep 0.05; done; echo done; exit 3';
+    const plain = run(command(failing));
+    const effectful = run(command(failing, { spec: { effectful: true } }));
+    const isBegun = (): boolean =>
+      readdirSync(workDir, { recursive: true }).filter((path) => String(path).endsWith('here'))
+        .length > 2;
+    assert.ok(await until(isBegun));
+    for (const name of readdirSync(workDir)) rmSync(join(workDir, name), { recursive: true });
+    assert.equal((await plain).error?.code, 'NODE_EXHAUSTED');
+    const { code, message } = (await effectful).error!;
+    assert.equal(code, 'MODULE_EXIT');
+    assert.match(message, /exit code 3; the node's work directory was deleted/);
+  },
+);
+
+test(
+  'whoever stops a service signals all of its processes: what ends by that is handed back, and functions go on',
+  { skip },
+  async (t) => {
+    const { run, executor } = bench(t);
+    const pids = pidFile(t);
+    const began = `echo $$ >> ${pids};`;
+    const plain = run(command(`${began} sleep 1000`));
+    const tidy = run(command(`${began} trap 'exit 3' TERM; while true; do sleep 0.1; done`));
+    const go = join(temporaryFolder(t), 'go');
+    const done = run(
+      command(`trap '' TERM; ${began} while [ ! -e ${go} ]; do sleep 0.1; done; echo through`),
+    );
+    const pooled = run(
+      bundled(
+        `import { appendFileSync, existsSync } from 'node:fs';
+        export async function run() {
+          appendFileSync(${JSON.stringify(pids)}, process.pid + '\\n');
+          while (!existsSync(${JSON.stringify(go)})) await new Promise((done) => setTimeout(done, 50));
+          return { through: 1 };
+        }`,
+        'run',
+      ),
+    );
+    assert.ok(await until(() => pidsIn(pids).length === 4));
+    // Signal the modules first, so that they may exit before the supervisor gets its signal.
+    for (const pid of pidsIn(pids)) process.kill(pid, 'SIGTERM');
+    process.kill(executor.supervisorPid ?? 0, 'SIGTERM');
+    assert.equal((await plain).error?.code, 'NODE_STOPPING');
+    assert.equal((await tidy).error?.code, 'NODE_STOPPING');
+    writeFileSync(go, '');
+    assert.equal((await done).tail, 'through\n');
+    assert.deepEqual((await pooled).values, { through: 1 });
+    const later = await run(command('kill -TERM $$'));
+    assert.equal(later.error?.code, 'MODULE_SIGNAL', 'what begins afterwards got no signal');
+  },
+);
+
+test(
+  'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start',
+  {
+    skip:
+      spawnSync('prlimit', ['--pid', String(process.pid)]).status !== 0 &&
+      "needs util-linux's prlimit",
+  },
+  async (t) => {
+    // Disable launchers, because a ready one needs no new descriptors.
+    const { run, executor } = bench(t, { maxLaunchers: 0 });
+    await run(command('true'));
+    const pids = pidFile(t);
+    const spec = { timeoutMs: 3_000 };
+    const running = Array.from({ length: 8 }, () =>
+      run(command(`echo $$ >> ${pids}; setsid sleep 1000 & sleep 1000`, { spec })),
+    );
+    assert.ok(await until(() => pidsIn(pids).length === 8));
+    const supervisor = executor.supervisorPid ?? 0;
+    const open = readdirSync(`/proc/${supervisor}/fd`).length;
+    execFileSync('prlimit', ['--pid', String(supervisor), `--nofile=${open}:`]);
+    const refused = await run(command('true'));
+    assert.equal(refused.error?.code, 'NODE_EXHAUSTED');
+    assert.match(refused.error?.message ?? '', /ulimit -n/);
+    for (const { error } of await Promise.all(running)) assert.equal(error?.code, 'MODULE_TIMEOUT');
+    assert.deepEqual(pidsIn(pids).filter(lives), []);
+    assert.ok((await run(command('true'))).ok);
+  },
+);

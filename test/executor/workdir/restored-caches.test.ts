@@ -1,0 +1,236 @@
+/** Real build tools do the right work with a restored cache. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type TestContext } from 'node:test';
+import type { Cid } from '../../../src/core/lib/ids.ts';
+import { packCache, unpackCache } from '../../../src/executor/workdir/cache-archive.ts';
+import { readOrigin } from '../../../src/executor/workdir/cache-origin.ts';
+import type { Execution, ExecutionCache } from '../../../src/ports/executor.ts';
+import { bench, bundled, command, temporaryFolder, until } from '../harness.ts';
+import type { Bench, ExecutionOptions } from '../harness.ts';
+import { blobStore, inputOf, without } from './fixtures.ts';
+
+/** A project with one cache, which each run restores and, unless it is a hit, replaces. */
+class Project {
+  readonly store: ReturnType<typeof blobStore>;
+  node: Bench;
+  archive: Cid | undefined;
+  problem = '';
+  isSubstitute = false;
+  readonly #t: TestContext;
+
+  constructor(t: TestContext) {
+    this.#t = t;
+    this.store = blobStore(t);
+    this.node = bench(t, { files: this.store });
+  }
+
+  cache(hit = false, keep: ExecutionCache['keep'] = 'on_success'): ExecutionCache {
+    this.problem = '';
+    return {
+      paths: ['made'],
+      archive: this.archive,
+      hit: hit && this.archive !== undefined,
+      keep,
+      kept: ({ cid }, isSubstitute = false) => {
+        [this.archive, this.isSubstitute] = [cid, isSubstitute];
+      },
+      failed: (why) => {
+        this.problem = why;
+      },
+    };
+  }
+
+  /** Returns the command's output on one line, after checking that it explains a miss. */
+  async run(script: string, source = {}, { hit = false, inputs = {} } = {}): Promise<string> {
+    const all = [await inputOf(this.store, source), await inputOf(this.store, inputs, 'IN')];
+    const outcome = await this.node.run(
+      command(script, { inputs: all, caches: [this.cache(hit)] }),
+    );
+    assert.ok(outcome.ok, outcome.tail);
+    const isRefused = this.problem.startsWith('not restored') && !outcome.tail.startsWith('true');
+    const notice = isRefused ? `skein: the cache of made was ${this.problem}\n` : '';
+    assert.ok(outcome.tail.startsWith(notice), outcome.tail);
+    return outcome.tail.slice(notice.length).trim().replaceAll('\n', ' ');
+  }
+
+  /** Replaces the cache by an archive of one file, without a record of its origin. */
+  async saveAsEarlierVersion(name: string, text: string): Promise<void> {
+    const folder = temporaryFolder(this.#t);
+    mkdirSync(join(folder, 'made'));
+    writeFileSync(join(folder, 'made', name), text);
+    this.archive = (
+      await this.store.takeBytes(execFileSync('tar', ['-c', '-f', '-', '-C', folder, './made']))
+    ).cid;
+  }
+}
+
+const Makefile = `all: made/a made/b
+made/%: %.txt
+\t@mkdir -p made && cp $< $@ && echo built-$*
+made/in: $(IN)/file
+\t@mkdir -p made && cp $< $@ && echo built-in
+`;
+const noMake = without('make', '--version');
+const build = 'make -s; cat made/a made/b';
+const texts = (a: number, b: number): object => ({
+  Makefile,
+  'a.txt': `${a}\n`,
+  'b.txt': `${b}\n`,
+});
+
+test(
+  'make rebuilds exactly the sources that differ from the cache [full]',
+  { skip: noMake },
+  async (t) => {
+    const project = new Project(t);
+    assert.equal(await project.run(build, texts(1, 1)), 'built-a built-b 1 1');
+    assert.equal(await project.run(build, texts(1, 1)), '1 1');
+    assert.equal(await project.run(build, texts(2, 1)), 'built-a 2 1');
+    assert.equal(await project.run(build, texts(1, 1)), 'built-a 1 1', 'reverted');
+    assert.equal(await project.run('make -s made/a', texts(1, 3)), '');
+    assert.equal(await project.run(build, texts(1, 3)), 'built-b 1 3', 'left out of date');
+    await project.run('sleep 0.02; echo 9 > a.txt; make -s', texts(1, 3));
+    assert.equal(await project.run(build, texts(1, 3)), 'built-a 1 3', 'changed by the module');
+    await project.run('touch -t 209901010000 made/a', texts(1, 3));
+    assert.equal(await project.run(build, texts(4, 3)), 'built-a 4 3', 'cached in the future');
+    await project.run('true', { ...texts(4, 3), extra: '' });
+    assert.equal(await project.run(build, texts(4, 3)), 'built-a built-b 4 3', 'a removed file');
+  },
+);
+
+test(
+  'make sees a changed input, and an archive of an earlier version',
+  { skip: noMake },
+  async (t) => {
+    const project = new Project(t);
+    const run = (file: string): Promise<string> =>
+      project.run('make -s made/in; cat made/in', { Makefile }, { inputs: { file } });
+    assert.deepEqual(
+      [await run('1'), await run('1'), await run('2')],
+      ['built-in 1', '1', 'built-in 2'],
+    );
+    await project.saveAsEarlierVersion('a', 'stale\n');
+    assert.equal(
+      await project.run(`cat made/a; ${build}`, texts(1, 1)),
+      'stale built-a built-b 1 1',
+    );
+  },
+);
+
+test('a cache neither overwrites a changed source nor brings back a removed one', async (t) => {
+  const project = new Project(t);
+  await project.run('echo 1 > made/own', { 'made/a': 'old\n', 'made/gone': '' });
+  assert.equal(await project.run('cat made/a; ls made', { 'made/a': 'new\n' }), 'new a own');
+});
+
+test('an archive with a record of several megabytes unpacks completely', async (t) => {
+  const [work, target] = [temporaryFolder(t), temporaryFolder(t)];
+  const [archive, content] = [join(work, 'archive'), randomBytes(3e6)];
+  writeFileSync(join(work, 'made'), content);
+  const files = [['work/file', randomBytes(2e6).toString('base64'), 1] as const];
+  assert.equal(await packCache({ path: work, work }, ['made'], files, archive, t.signal), '');
+  await unpackCache(target, archive, t.signal);
+  assert.ok(readFileSync(join(target, 'made')).equals(content));
+  assert.deepEqual(readOrigin(archive), { directory: work, isBound: false, files });
+});
+
+const recordPath = '[ "$SKEIN_CACHE_HIT" = true ] || { mkdir made; pwd > made/path; }';
+const checkPath = `${recordPath}; [ "$(cat made/path)" = "$PWD" ]; echo "$SKEIN_CACHE_HIT"`;
+
+test('a cache that mentions its directory gets that path again, or is replaced once [full]', async (t) => {
+  const project = new Project(t);
+  const run = (): Promise<string> => project.run(checkPath, {}, { hit: true });
+  assert.deepEqual([await run(), await run()], ['false', 'true']);
+
+  const { executor, workDir } = project.node;
+  await new Promise<void>((resolve) => executor.stop(resolve));
+  assert.deepEqual(
+    readdirSync(workDir).filter((name) => name.startsWith('c-')),
+    [],
+  );
+  project.node = bench(t, { files: project.store, workDir });
+  assert.equal(await run(), 'true', 'after a restart');
+
+  project.node = bench(t, { files: project.store });
+  assert.equal(await run(), 'false');
+  assert.match(project.problem, /^not restored, .* which this node does not have$/);
+  assert.deepEqual([project.isSubstitute, await run()], [true, 'true']);
+
+  await project.saveAsEarlierVersion('path', '/data/work/s-0a1b2c3d/x17/work\n');
+  assert.equal(await run(), 'false');
+  assert.match(project.problem, /a working directory that is gone$/);
+  assert.equal(await run(), 'true');
+});
+
+test('while its path is in use, such a cache is a miss and is not replaced', async (t) => {
+  const project = new Project(t);
+  await project.run(checkPath);
+  const { archive } = project;
+  const flag = join(temporaryFolder(t), 'flag');
+  const waiting = `touch ${flag}; until [ -e ${flag}.go ]; do sleep 0.05; done; ${checkPath}`;
+  const first = project.run(waiting, {}, { hit: true });
+  assert.ok(await until(() => existsSync(flag)));
+  assert.equal(await project.run(`${checkPath}; touch ${flag}.go`, {}, { hit: true }), 'false');
+  assert.match(project.problem, /which another module is using$/);
+  assert.deepEqual([await first, project.archive], ['true', archive]);
+});
+
+const noVenv = without('python3', '-c', 'import venv');
+test('a cached virtualenv works [full]', { skip: noVenv }, async (t) => {
+  const project = new Project(t);
+  const script = `[ "$SKEIN_CACHE_HIT" = true ] || python3 -m venv --without-pip made
+    . made/bin/activate; echo "$SKEIN_CACHE_HIT"; python3 -c 'import sys; print(sys.prefix != sys.base_prefix)'`;
+  assert.equal(await project.run(script, {}, { hit: true }), 'false True');
+  assert.equal(await project.run(script, {}, { hit: true }), 'true True');
+});
+
+const noCMake = noMake || without('cmake', '--version');
+test('a cached CMake directory builds incrementally [full]', { skip: noCMake }, async (t) => {
+  const project = new Project(t);
+  const list = `cmake_minimum_required(VERSION 3.10)
+    project(copy NONE)
+    add_custom_command(OUTPUT copy DEPENDS \${CMAKE_SOURCE_DIR}/text COMMAND cp \${CMAKE_SOURCE_DIR}/text copy)
+    add_custom_target(everything ALL DEPENDS copy)`;
+  const script = `cmake -S . -B made > log; cmake --build made > log; grep -c Generating log || true; cat made/copy`;
+  const run = (text: string): Promise<string> =>
+    project.run(script, { 'CMakeLists.txt': list, text });
+  assert.deepEqual([await run('a'), await run('a'), await run('b')], ['1 a', '0 a', '1 b']);
+});
+
+const functions = `import { mkdirSync, writeFileSync } from 'node:fs';
+  const write = () => { mkdirSync('made', { recursive: true }); writeFileSync('made/report', 'x'); };
+  export const hang = () => { write(); return new Promise(() => setInterval(() => {}, 1000)); };
+  export const exit = () => { write(); process.exit(3); };
+  export const load = async ({ workDir }) => { write(); return { text: (await import(workDir + '/text.mjs')).default }; };`;
+
+test('a function at a stable path does not get the imports of an earlier one [full]', async (t) => {
+  const project = new Project(t);
+  for (const text of ['first', 'second']) {
+    const inputs = [await inputOf(project.store, { 'text.mjs': `export default '${text}'` })];
+    const call = bundled(functions, 'load', { inputs, caches: [project.cache()] });
+    assert.deepEqual((await project.node.run(call)).values, { text });
+  }
+});
+
+test('a function that times out or exits keeps its outputs and caches [full]', async (t) => {
+  const project = new Project(t);
+  const files = { inputs: [], outputs: [{ name: 'report', pattern: 'made/report' }] };
+  const call = (name: string, spec: ExecutionOptions['spec']): Execution =>
+    bundled(functions, name, {
+      caches: [project.cache(false, 'on_failure')],
+      spec: { files, outputsOnFailure: true, ...spec },
+    });
+  for (const [name, code, spec] of [
+    ['exit', 'MODULE_EXIT', {}],
+    ['hang', 'MODULE_TIMEOUT', { timeoutMs: 3000, graceMs: 2000 }],
+  ] as const) {
+    project.archive = undefined;
+    const outcome = await project.node.run(call(name, spec));
+    assert.deepEqual([outcome.error?.code, outcome.files?.['report']?.name], [code, 'report']);
+    assert.notEqual(project.archive, undefined);
+  }
+});

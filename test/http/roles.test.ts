@@ -1,0 +1,101 @@
+/** Calls every route with every role, and compares the outcome with the list below. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { accessCluster, createToken, OWNER } from './access-cluster.ts';
+
+/**
+ * The routes that each role adds. This list is written by hand and not derived from the
+ * declarations. A route that it does not name must be refused to everybody but an admin.
+ */
+const granted = {
+  anyone: `
+    GET /livez /readyz /healthz /health /api/health ~/health /client/skein.py
+    POST ~/session`,
+  viewer: `
+    GET ~/runs ~/runs/{run} ~/runs/{run}/table ~/runs/{run}/explain ~/runs/{run}/progress
+    GET ~/runs/{run}/artifacts ~/runs/{run}/files ~/runs/{run}/spec ~/runs/{run}/pipeline ~/runs/{run}/log
+    GET ~/runs/{run}/results ~/runs/{run}/events ~/runs/{run}/modules ~/runs/{run}/modules/{module}
+    GET ~/runs/{run}/modules/{module}/executions ~/runs/{run}/modules/{module}/explain
+    GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
+    GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain
+    GET ~/runs/{run}/modules/{module}/log/outline
+    GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
+    GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
+    GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
+    GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
+    GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
+    GET ~/workers ~/workers/{worker}
+    GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
+    GET /api/distributed/health /api/distributed/execute/{run}
+    GET ~/session
+    POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
+  worker: `
+    POST ~/workers ~/nodes ~/workers/{worker}/heartbeat ~/nodes/{worker}/heartbeat ~/claims
+    POST ~/claims/{claim}:progress ~/claims/{claim}:complete ~/claims/{claim}:fail
+    GET ~/claims/{claim}/inputs/{path}
+    PUT ~/claims/{claim}/outputs/{path}
+    GET /jobs/next
+    POST /nodes/register /nodes/{worker}/heartbeat /results
+    POST /api/distributed/workers/register /api/distributed/workers/{worker}/heartbeat
+    DELETE ~/workers/{worker} /api/distributed/workers/{worker}`,
+  runner: `
+    POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject
+    POST ~/runs/{run}/events/{event}:signal
+    POST ~/runs ~/runs:preview ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
+    POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
+    POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
+    POST /jobs /api/distributed/execute ~/triggers:compile
+    DELETE ~/triggers/{trigger}
+    GET ~/uploads/{upload} ~/secrets`,
+};
+
+function routesOf(...lists: readonly string[]): string[] {
+  return lists
+    .flatMap((list) => list.trim().split('\n'))
+    .flatMap((row) => {
+      const [method, ...paths] = row.trim().replaceAll('~', '/api/v1').split(' ');
+      return paths.map((path) => `${method} ${path}`);
+    })
+    .sort();
+}
+
+test('each role can call exactly its own routes', async () => {
+  const { servers } = accessCluster('roles', 1);
+  const call = servers[0]!;
+  const document = await call(OWNER, 'GET /api/v1/openapi.json');
+  const all = Object.entries(document.json<{ paths: Record<string, object> }>().paths)
+    .flatMap(([path, item]) => Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`))
+    // No role is enough for a webhook, which needs a signature (test/e2e/automation/webhooks.e2e.ts).
+    .filter((route) => route !== 'POST /hooks/{trigger}')
+    .sort();
+  const expected = {
+    nobody: routesOf(granted.anyone),
+    worker: routesOf(granted.anyone, granted.worker),
+    viewer: routesOf(granted.anyone, granted.viewer),
+    runner: routesOf(granted.anyone, granted.viewer, granted.runner),
+    admin: all,
+  };
+  for (const [role, routes] of Object.entries(expected)) {
+    const token = role === 'nobody' ? '' : await createToken(call, role, role);
+    const allowed: string[] = [];
+    for (const route of all) {
+      // The invalid query and body stop most requests right after the guard.
+      const url = `${route.replaceAll(/\{\w+\}/g, 'x')}?after=invalid`;
+      const { statusCode } = await call(token, url, {
+        headers: { 'content-type': 'application/json' },
+        ...(route.startsWith('GET') ? {} : { payload: '{' }),
+      });
+      if (statusCode !== (role === 'nobody' ? 401 : 403)) allowed.push(route);
+    }
+    assert.deepEqual(allowed, routes, role);
+  }
+});
+
+test('an escaped or repeated verb does not get past the guard', async () => {
+  const { servers } = accessCluster('verbs', 1);
+  const call = servers[0]!;
+  const viewer = await createToken(call, 'eve', 'viewer');
+  for (const path of ['blobs/x:fetch:pin', 'blobs/x%3Apin', 'blobs/x:p%69n', 'queue:pause?:read'])
+    assert.equal((await call(viewer, `POST /api/v1/${path}`)).statusCode, 403, path);
+  assert.equal((await call(viewer, 'HEAD /api/v1/tokens')).statusCode, 403);
+});

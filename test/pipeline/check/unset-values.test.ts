@@ -1,0 +1,37 @@
+/** Goal: a misspelt output name is reported, but an output that has a fallback is not. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { describeUnsetOutputs } from '../../../src/pipeline/check/unset-values.ts';
+
+const needs = {
+  a: { outputs: { version: 7, size: '' } },
+  'b/c': { outputs: {} },
+  gone: { outputs: {}, result: 'skipped' },
+};
+const read = (...expressions: string[]): string =>
+  describeUnsetOutputs(
+    Object.fromEntries(expressions.map((text, at) => [`V${at}`, `x \${{ ${text} }}`])),
+    needs,
+  );
+
+test('a value that is taken as it is, and was not given, is named with those that were', () => {
+  assert.equal(
+    read('needs.a.outputs.verison', "format('{0}', (needs['b/c'].outputs.x))"),
+    'needs.a.outputs.verison was empty: a set only version, size; needs.b/c.outputs.x was empty: b/c set no outputs',
+  );
+});
+
+test('nothing is said of what is there, has another value, is compared, or comes of what was not executed', () => {
+  assert.equal(
+    read(
+      'needs.a.outputs.size',
+      'needs.a.outputs.width || 640',
+      "needs.a.outputs.width == ''",
+      'toJSON(needs.a.outputs)',
+      'needs.a.result',
+      'needs.gone.outputs.x',
+      'params.needs',
+    ),
+    '',
+  );
+});

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
+import { withheldWarnings } from '../../../src/pipeline/compile/strict-cache.ts';
+import type { Bundle } from '../../../src/pipeline/files/bundle.ts';
+import { module, spec } from '../../core/cell/support/cells.ts';
+
+function warningsOf(source: string, more: Partial<ModuleSpec> = {}): string {
+  const action = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f' } as const;
+  const train = module('train', [], { cache: true, strictCache: true, action, ...more });
+  const bundles = new Map([['f', { source } as Bundle]]);
+  return withheldWarnings({ ...spec([train]), params: { rate: 2 } }, bundles).join('\n');
+}
+
+test('warns when a strict function takes all parameters but is not given them', () => {
+  for (const code of ['{**defaults, **ctx.params}', '{ ...params }', 'ctx.params.items()']) {
+    assert.match(warningsOf(code), /`train` may read all parameters, .* withholds rate;/);
+    assert.equal(warningsOf(code, { env: { RATE: '${{ params.rate }}' } }), '');
+  }
+});
+
+test('does not warn about reads of single parameters, which throw', () => {
+  for (const code of ['ctx.params["rate"]', 'ctx.params.get("rate")', 'ctx.params?.rate'])
+    assert.equal(warningsOf(code), '');
+});
+
+test('warns when a function lists or copies the `params` that it took from its context', () => {
+  for (const code of [
+    'Object.entries(params)',
+    'Object.assign({}, defaults, params)',
+    'JSON.stringify(params, null, 2)',
+  ])
+    assert.match(warningsOf(code), /may read all parameters/);
+  for (const code of ['Object.keys(params.grid)', 'JSON.stringify(hyperparams)'])
+    assert.equal(warningsOf(code), '');
+});

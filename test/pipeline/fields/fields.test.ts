@@ -1,0 +1,62 @@
+/** Goal: the fields, the builder's types and the documentation of the keys agree with each other. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type {
+  ModuleDefinition,
+  PipelineDefinition,
+  RetryEnd,
+} from '../../../src/pipeline/builder.ts';
+import * as orders from '../../../src/pipeline/fields/module/order.ts';
+import { moduleFields, moduleKeys } from '../../../src/pipeline/fields/module/registry.ts';
+import type { retryErrors } from '../../../src/pipeline/fields/module/retry.ts';
+import { pipelineKeys } from '../../../src/pipeline/fields/pipeline/registry.ts';
+import type { Key, Keys } from '../../../src/pipeline/fields/value-types.ts';
+import { problemsOf } from '../helpers.ts';
+
+/** The members that only one of two unions has. */
+type Difference<A, B> = Exclude<A, B> | Exclude<B, A>;
+/** Fails to compile, naming the offending members, unless the union is empty. */
+type None<Members extends never> = Members;
+
+export type BuilderMatchesFields = [
+  None<Difference<keyof ModuleDefinition, keyof typeof moduleKeys>>,
+  None<Difference<keyof PipelineDefinition | 'jobs' | '$schema', keyof typeof pipelineKeys>>,
+  None<Difference<Exclude<RetryEnd, number>, (typeof retryErrors)[number]>>,
+];
+
+function withNested(keys: Keys): [string, Key][] {
+  return Object.entries(keys).flatMap(([name, key]) => [
+    [name, key],
+    ...withNested(key.type.keys ?? {}),
+  ]);
+}
+
+test('each order visits every field once', () => {
+  for (const [name, order] of Object.entries(orders)) {
+    assert.equal(order.length, moduleFields.length, name);
+    assert.deepEqual(new Set(order), new Set(moduleFields), name);
+  }
+});
+
+test('a field is read after the fields that it depends on', () => {
+  for (const [at, { dependsOn = [], keys }] of orders.readOrder.entries())
+    for (const other of dependsOn)
+      assert.ok(orders.readOrder.slice(0, at).includes(other), Object.keys(keys).join());
+});
+
+test('every key is described in sentences, and a required key has no default', () => {
+  for (const [name, key] of [...withNested(pipelineKeys), ...withNested(moduleKeys)]) {
+    assert.match(key.description, /^[A-Z`].*\.$/, name);
+    assert.ok(key.required === undefined || key.default === undefined, name);
+  }
+});
+
+test('a misplaced expression is refused with the keys that accept one', async () => {
+  const [top, module] = await problemsOf(
+    'source: "${{ params.x }}"\nmodules: { a: { run: a, checkpoint: "${{ params.x }}" } }',
+  );
+  for (const key of ['env', 'concurrency']) assert.ok(top?.message.includes(`\`${key}\``), key);
+  for (const key of ['run', 'env', 'if', 'inputs', 'with', 'services', 'cache', 'foreach'])
+    assert.ok(module?.message.includes(`\`${key}\``), key);
+  assert.ok(module?.message.split('only in')[1]?.includes('`checkpoint`') === false);
+});

@@ -1,0 +1,224 @@
+/**
+ * Tests that many small blobs are transferred in packs, with individual fetches as the fallback.
+ */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { nodeId, type Cid } from '../../../../src/core/lib/ids.ts';
+import type { BlobMessage } from '../../../../src/protocol/blob-codec.ts';
+import { BLOB_BYTES_MAX } from '../../../../src/protocol/limits.ts';
+import {
+  RESPONSE_STALL_MS,
+  PACK_FILE_BYTES_MAX,
+  PACK_BACKOFF_MS,
+  PACKS_MAX,
+  PACKS_RESERVED,
+} from '../../../../src/runtime/blobs/limits.ts';
+import { RateLimit } from '../../../../src/runtime/blobs/transfer/rate-limit.ts';
+import { BlobServer } from '../../../../src/runtime/blobs/transfer/server.ts';
+import type { SimNode } from '../../../../sim/sim-node.ts';
+import { file, Lab, MIB, type File } from '../blob-lab.ts';
+import { FakeContext } from '../../fake-context.ts';
+
+const COUNT = 600;
+
+class PackLab extends Lab {
+  readonly files: readonly File[];
+  /** The number of messages that `wanter` sent, by type. */
+  readonly said = new Map<BlobMessage['type'], number>();
+  readonly wanter: SimNode;
+
+  constructor(
+    seed: string,
+    holders: readonly number[] = [0],
+    sizeOf: (i: number) => number = (i) => 1000 + i,
+    count = COUNT,
+  ) {
+    super(seed, 3);
+    this.files = Array.from({ length: count }, (_, i) => file(sizeOf(i)));
+    for (const at of holders) for (const one of this.files) this.put(this.cluster.nodes[at]!, one);
+    this.wanter = this.cluster.nodes[2]!;
+    this.#listen();
+  }
+
+  #listen(): void {
+    const { context } = this.wanter.runtime!;
+    const send = context.sendBlob.bind(context);
+    context.sendBlob = (to, message) => {
+      this.said.set(message.type, (this.said.get(message.type) ?? 0) + 1);
+      return send(to, message);
+    };
+  }
+
+  fetchAll(): { ended: boolean; error: Error | undefined }[] {
+    return this.files.map(({ cid }) => this.fetch(this.wanter, cid));
+  }
+
+  assertAll(
+    fetches: readonly { readonly ended: boolean; readonly error: Error | undefined }[],
+    withinMs: number,
+  ): void {
+    this.until('all of them', () => fetches.every(({ ended }) => ended), withinMs, 5);
+    assert.deepEqual(
+      fetches.flatMap(({ error }) => error ?? []),
+      [],
+    );
+    for (const one of this.files) this.assertWhole(this.wanter, one);
+  }
+}
+
+test('small files come in packs, a tenth of the questions', () => {
+  const lab = new PackLab('packs');
+  lab.assertAll(lab.fetchAll(), 20_000);
+  // The first blobs are fetched individually, until a source is known.
+  assert.ok((lab.said.get('wantPack') ?? 0) > 0);
+  assert.ok((lab.said.get('want') ?? 0) < COUNT / 4, JSON.stringify([...lab.said]));
+});
+
+test('what is not there, too large or damaged comes from others, or alone', () => {
+  const lab = new PackLab('gaps', [0, 1], (i) => (i % 50 === 7 ? 200_000 + i : 1000 + i));
+  const [a] = lab.cluster.nodes as [SimNode];
+  for (const [i, { cid }] of lab.files.entries()) {
+    if (i % 20 === 3) a.blobs.flip(cid, 5);
+    // The holder has not noticed the loss.
+    if (i % 20 === 5) a.blobs.lose(cid);
+  }
+  lab.assertAll(lab.fetchAll(), 60_000);
+  lab.run(2000);
+  assert.ok(
+    lab.files.some(({ cid }, i) => i % 20 === 3 && !a.blobs.whole.has(cid)),
+    'whose copies were doubted, has looked at them',
+  );
+});
+
+test('the holder dies in the middle, another one goes on', () => {
+  const lab = new PackLab('dies', [0, 1]);
+  const [a] = lab.cluster.nodes as [SimNode];
+  const fetches = lab.fetchAll();
+  lab.until('some of them', () => fetches.filter(({ ended }) => ended).length > 80, 20_000, 0.1);
+  lab.crash(a, 'power');
+  lab.assertAll(fetches, 60_000);
+});
+
+test('a node that gives no pack gives its files one by one, and is asked for packs again later', () => {
+  const lab = new PackLab('silent', [0]);
+  const { blobs } = lab.cluster.nodes[0]!.runtime!;
+  const receive = blobs.receive.bind(blobs);
+  let silent = true;
+  blobs.receive = (from, message) =>
+    void (!(silent && message.type === 'wantPack') && receive(from, message));
+  lab.assertAll(lab.fetchAll(), RESPONSE_STALL_MS + 10_000);
+  const asked = lab.said.get('wantPack') ?? 0;
+  assert.ok(asked <= PACKS_MAX, 'asked once, not again');
+  silent = false;
+  lab.run(PACK_BACKOFF_MS);
+  const more = Array.from({ length: 200 }, (_, i) => file(5000 + i));
+  for (const one of more) lab.put(lab.cluster.nodes[0]!, one);
+  const fetches = more.map(({ cid }) => lab.fetch(lab.wanter, cid));
+  lab.until('the others', () => fetches.every(({ ended }) => ended), 10_000);
+  assert.ok(lab.said.get('wantPack')! > asked);
+});
+
+test('a node that is said to have what it has not is not asked for one pack after the other', () => {
+  const lab = new PackLab('hearsay', [0], undefined, 3000);
+  const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+  let came = 0;
+  lab.wanter.incarnation?.process.run(() => {
+    const done = (error?: Error): void => void (error === undefined && came++);
+    for (const { cid } of lab.files)
+      lab.wanter.runtime!.blobs.fetch(cid, done, { holders: [a.id, b.id] });
+  });
+  lab.until('all of them', () => came === lab.files.length, 20_000, 5);
+  assert.ok(lab.said.get('want')! < lab.files.length / 3, JSON.stringify([...lab.said]));
+});
+
+test('what somebody waits for does not wait for packs of what nobody waits for', () => {
+  const lab = new PackLab('urgent');
+  const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+  const { blobs } = a.runtime!;
+  const receive = blobs.receive.bind(blobs);
+  blobs.receive = (from, message) => void (message.type !== 'wantPack' && receive(from, message));
+  lab.wanter.incarnation?.process.run(() => {
+    for (const { cid } of lab.files)
+      lab.wanter.runtime!.blobs.fetch(cid, () => undefined, {
+        urgency: 'background',
+        holders: [a.id],
+      });
+  });
+  lab.until(
+    'packs are on their way',
+    () => lab.said.get('wantPack') === PACKS_MAX - PACKS_RESERVED,
+    20_000,
+    0.1,
+  );
+  const waited = Array.from({ length: 200 }, (_, i) => file(5000 + i));
+  for (const one of waited) lab.put(b, one);
+  let came = 0;
+  lab.wanter.incarnation?.process.run(() => {
+    for (const { cid } of waited)
+      lab.wanter.runtime!.blobs.fetch(cid, (error) => void (error === undefined && came++), {
+        holders: [b.id],
+      });
+  });
+  lab.until('what is waited for', () => came === waited.length, RESPONSE_STALL_MS / 2);
+});
+
+test('whoever asks for many packs or manifests has one of them in memory', () => {
+  const asker = nodeId('asker');
+  const sent: Extract<BlobMessage, { type: 'piece' }>[] = [];
+  const fake = new FakeContext();
+  let loaded = 0;
+  const server = new BlobServer({
+    context: fake.context,
+    store: {
+      read: (
+        _cid: Cid,
+        _offset: number,
+        length: number,
+        done: (error: undefined, bytes: Uint8Array) => void,
+      ) => {
+        loaded++;
+        done(undefined, new Uint8Array(length));
+      },
+      manifest: (_cid: Cid, done: (error: undefined, bytes: Uint8Array) => void) => {
+        loaded++;
+        done(undefined, new Uint8Array(MIB));
+      },
+    } as never,
+    // Nothing is sent after the first piece.
+    rate: new RateLimit(1),
+    send: (_to, message) => message.type === 'piece' && sent.push(message) > 0,
+    size: (_cid, chunk) => (chunk === 0 && packs ? PACK_FILE_BYTES_MAX : BLOB_BYTES_MAX),
+    unread: () => assert.fail('all can be read'),
+    manifest: () => undefined,
+  });
+  let packs = true;
+  for (let id = 0; id < 20; id++)
+    server.wantedPack(asker, { type: 'wantPack', id, cids: [file(1000 + id).cid], zstd: false });
+  fake.pass(1000);
+  assert.ok(loaded <= 2, `${loaded} packs`);
+  loaded = 0;
+  packs = false;
+  for (let id = 20; id < 40; id++)
+    server.wanted(asker, { type: 'want', id, cid: file(1000 + id).cid, chunk: -1, zstd: false });
+  fake.pass(1000);
+  assert.ok(loaded <= 2, `${loaded} manifests`);
+});
+
+test('what is taken back is not stored, and what is wished for again comes', () => {
+  const lab = new PackLab('back');
+  const { blobs } = lab.wanter.runtime!;
+  const takeBack = new Map<Cid, () => void>();
+  lab.wanter.incarnation?.process.run(() => {
+    for (const { cid } of lab.files)
+      takeBack.set(
+        cid,
+        blobs.fetch(cid, () => undefined),
+      );
+  });
+  lab.until('a pack is on its way', () => lab.said.has('wantPack'), 20_000, 0.1);
+  lab.wanter.incarnation?.process.run(() => takeBack.forEach((giveUp) => giveUp()));
+  lab.run(2000);
+  const stored = lab.wanter.blobs.whole.size;
+  assert.ok(stored < COUNT / 2, `${stored} of ${COUNT} are here`);
+  lab.assertAll(lab.fetchAll(), 20_000);
+});

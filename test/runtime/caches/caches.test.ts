@@ -1,0 +1,273 @@
+/**
+ * Goal: a cache saved on one node is found by any other, as long as one of its holders is
+ * reachable.
+ */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { MUSL_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
+import type { NodeId } from '../../../src/core/lib/ids.ts';
+import type { Execution, ExecutionCache } from '../../../src/ports/executor.ts';
+import { Caches } from '../../../src/runtime/caches/caches.ts';
+import { restoreCaches, type RestoredCaches } from '../../../src/runtime/caches/module-caches.ts';
+import { run, wait, type Flow } from '../../../src/runtime/flow.ts';
+import { chooseCache, withoutDeleted, type SeenCache } from '../../../src/runtime/caches/choose.ts';
+import type { SimNode } from '../../../sim/sim-node.ts';
+import { file, Lab, MIB, type File } from '../blobs/blob-lab.ts';
+
+const self = 'a' as NodeId;
+const { cid } = file(1);
+
+function seen(key: string, ageMs: number, more: Partial<SeenCache> = {}): SeenCache {
+  const node = 'b' as NodeId;
+  return { key, ageMs, scope: 's', about: '', cid, size: 1, node, name: node, ...more };
+}
+
+const choices: readonly (readonly [what: string, keys: string, seen: string, found: string])[] = [
+  ['the very key, however old', 'npm-1', 'npm-12 npm-1 npm-2', 'npm-1!'],
+  ['else the newest that begins with the key', 'npm-1', 'npm-2 npm-12 npm-13', 'npm-12'],
+  [
+    'else the first of the others for which there is one',
+    'npm-1 x- npm- n',
+    'n npm-3 npm-2',
+    'npm-3',
+  ],
+  ['of each the very key comes first', 'npm-1 npm-', 'npm-2 npm-', 'npm-'],
+  ['nothing begins so', 'npm-1 npm-', 'yarn-1 np', ''],
+];
+for (const [what, keys, there, found] of choices)
+  test(`a cache is chosen as GitHub does: ${what}`, () => {
+    const all = there.split(' ').map((key, age) => seen(key, age));
+    const chosen = chooseCache(keys.split(' '), all, self);
+    assert.equal(chosen === undefined ? '' : chosen.cache.key + (chosen.hit ? '!' : ''), found);
+  });
+
+test('the own copy is taken where there is one, and all that have it can be asked', () => {
+  const all = [seen('k', 5), seen('k', 5, { node: self })];
+  const chosen = chooseCache(['k'], all, self);
+  assert.equal(chosen?.cache.node, self);
+  assert.deepEqual(chosen?.holders, ['b', self]);
+});
+
+test('a key that was removed is gone until it is kept again', () => {
+  const all = [seen('old', 9), seen('new', 2), seen('other', 9)];
+  const removed = ['old', 'new'].map((key) => ({ key, ageMs: 5 }));
+  assert.deepEqual(
+    withoutDeleted(all, removed).map(({ key }) => key),
+    ['new', 'other'],
+  );
+});
+
+class Caching extends Lab {
+  keep(node: SimNode, key: string, archive: File, ageMs = 0): void {
+    this.put(node, archive);
+    const entry = { key, scope: 's', about: 'linux/x64: a', cid: archive.cid, ageMs };
+    this.#on(node, () => node.runtime!.caches.keep({ ...entry, size: archive.bytes.byteLength }));
+  }
+
+  find(node: SimNode, ...keys: readonly string[]): string {
+    return this.#ask(node, (done) =>
+      node.runtime!.caches.find('s', keys, (found) =>
+        done(found === undefined ? 'nothing' : `${found.cache.key} on ${found.cache.name}`),
+      ),
+    );
+  }
+
+  /** Looks up the key `venv` as an execution does. */
+  restore(node: SimNode): ExecutionCache {
+    const cache = { key: 'venv', restoreKeys: [], paths: ['a'], policy: 'pull-push' };
+    const execution = {
+      spec: { caches: [cache], requires: { tools: {} } },
+    } as unknown as Execution;
+    const { context, caches, blobs } = node.runtime!;
+    const fetch = (blob: File['cid']): Flow<boolean> =>
+      wait((done) => blobs.fetch(blob, (error) => done(error === undefined)));
+    let restored: RestoredCaches | undefined;
+    this.#on(node, () =>
+      run(restoreCaches(context, caches, execution, fetch), {
+        done: (all) => {
+          restored = all;
+        },
+      }),
+    );
+    this.until('a lookup', () => restored !== undefined, 5000, 1);
+    return restored!.caches[0]!;
+  }
+
+  /** Runs a module for a few seconds that saves `archive` under the key `venv`. */
+  save(node: SimNode, archive: File, isSubstitute: boolean): void {
+    const cache = this.restore(node);
+    this.run(3000);
+    this.put(node, archive);
+    this.#on(node, () =>
+      cache.kept({ cid: archive.cid, size: archive.bytes.length }, isSubstitute),
+    );
+  }
+
+  remove(node: SimNode, ...keys: readonly string[]): string {
+    return this.#ask(node, (done) =>
+      node.runtime!.caches.remove(keys, (gone) => done(gone.map(({ name }) => name).join())),
+    );
+  }
+
+  #ask(node: SimNode, ask: (done: (answer: string) => void) => void): string {
+    let answer: string | undefined;
+    this.#on(node, () =>
+      ask((said) => {
+        answer = said;
+      }),
+    );
+    this.until('an answer', () => answer !== undefined, 2000, 1);
+    return answer!;
+  }
+
+  #on(node: SimNode, work: () => void): void {
+    node.incarnation!.process.run(work);
+  }
+}
+
+function caching(seed: string): { lab: Caching; nodes: [SimNode, SimNode, SimNode] } {
+  const lab = new Caching(seed, 3);
+  return { lab, nodes: lab.cluster.nodes as [SimNode, SimNode, SimNode] };
+}
+
+test('it is found on other nodes, after a restart too, and not when its node is dead', () => {
+  const {
+    lab,
+    nodes: [a, b, c],
+  } = caching('found');
+  lab.keep(a, 'npm-1', file(MIB));
+  lab.keep(b, 'npm-2', file(MIB + 1), 60_000);
+  assert.equal(lab.find(c, 'npm-3', 'npm-'), `npm-1 on ${a.name}`);
+  lab.run(100);
+  lab.crash(a, 'process');
+  assert.equal(lab.find(c, 'npm-3', 'npm-'), `npm-2 on ${b.name}`);
+  lab.boot(a);
+  lab.run(5000);
+  assert.equal(lab.find(c, 'npm-1'), `npm-1 on ${a.name}`);
+});
+
+test('what is removed while a node is away does not come back with it', () => {
+  const {
+    lab,
+    nodes: [a, b, c],
+  } = caching('removed');
+  const archive = file(MIB);
+  lab.keep(a, 'k', archive);
+  lab.keep(b, 'k', archive);
+  lab.run(100);
+  lab.crash(a, 'process');
+  lab.run(100);
+  assert.equal(lab.remove(c, 'k'), b.name);
+  assert.equal(b.blobs.whole.has(archive.cid), false);
+  lab.boot(a);
+  lab.run(5000);
+  assert.equal(lab.find(c, 'k'), 'nothing');
+  lab.keep(c, 'k', archive);
+  assert.equal(lab.find(b, 'k'), `k on ${c.name}`);
+});
+
+test('a node that hangs is not waited for longer than a second, and one whose file is gone has nothing', () => {
+  const {
+    lab,
+    nodes: [a, b, c],
+  } = caching('hangs');
+  const archive = file(MIB);
+  lab.keep(a, 'k', archive);
+  lab.keep(b, 'k', archive, 10);
+  lab.cut(c, a);
+  assert.equal(lab.find(c, 'k'), `k on ${b.name}`);
+  b.incarnation!.process.run(() => b.runtime!.blobs.remove(archive.cid, () => undefined));
+  lab.run(100);
+  assert.equal(lab.find(c, 'k'), 'nothing');
+});
+
+/** A stub that finds a cache on another node. */
+class Finding extends Caches {
+  found: SeenCache | undefined;
+
+  override find(...[, keys, done]: Parameters<Caches['find']>): void {
+    done(this.found && chooseCache(keys, [this.found], self));
+  }
+}
+
+test('one that is larger than all may be together is used and not kept, and no other goes for it', () => {
+  const {
+    lab,
+    nodes: [node],
+  } = caching('quota');
+  const { context, blobs } = node.runtime!;
+  const caches = new Finding(context, blobs, 3 * MIB);
+  const on = (work: () => void): void => node.incarnation!.process.run(work);
+  const sizeOf = (archive: File): { cid: File['cid']; size: number } => {
+    lab.put(node, archive);
+    return { cid: archive.cid, size: archive.bytes.byteLength };
+  };
+  const keep = (key: string, archive: File): void => {
+    const entry = { key, scope: 's', about: '', ...sizeOf(archive), ageMs: 0 };
+    on(() => assert.equal(caches.keep(entry), ''));
+    lab.run(10);
+  };
+  const [first, second, third] = [file(MIB), file(MIB + 1), file(2 * MIB)];
+  keep('first', first);
+  keep('second', second);
+  keep('the same', second);
+  assert.deepEqual([...caches.blobs()], [first.cid, second.cid]);
+
+  const [fetched, packed] = [file(4 * MIB), file(5 * MIB)];
+  caches.found = seen('k-1', 5, sizeOf(fetched));
+  const cache = { restoreKeys: ['k-'], paths: ['deps'], policy: 'pull-push', when: 'always' };
+  const own = ['k-2', 'k-1'].map((key) => ({ ...cache, key }));
+  const execution = { spec: { caches: own, requires: { tools: {} } } } as unknown as Execution;
+  const fetch = function* (): Flow<boolean> {
+    return yield* wait<boolean>((done) => done(true));
+  };
+  let taken: RestoredCaches | undefined;
+  on(() =>
+    run(restoreCaches(context, caches, execution, fetch), {
+      done: (all) => {
+        taken = all;
+      },
+    }),
+  );
+  const [one, hit] = taken!.caches;
+  assert.deepEqual([hit!.hit, hit!.keep], [true, 'always'], 'kept if it cannot be unpacked');
+  assert.equal(one!.archive, fetched.cid);
+  assert.ok(blobs.get(fetched.cid) !== undefined, 'it is there to be unpacked');
+  on(() => one!.kept(sizeOf(packed)));
+  assert.equal(blobs.get(packed.cid), undefined);
+  const why = "exceeds this node's cache quota of 3 MiB (--cache-quota)";
+  assert.deepEqual(taken!.statusLines(), [
+    `cache k-2 not found, but k-1 found on b, 4 MiB; not kept: 5 MiB ${why}`,
+    'cache k-1 found on b, 4 MiB',
+  ]);
+  assert.deepEqual([...caches.blobs()], [first.cid, second.cid]);
+
+  keep('third', third);
+  assert.deepEqual([...caches.blobs()], [third.cid]);
+});
+
+test('nodes on which a cache does not work keep their own substitutes, until it is saved anew', () => {
+  const { lab, nodes } = caching('substitutes');
+  const archives = [file(1000), file(1001), file(1002)];
+  for (const [at, node] of nodes.entries()) lab.save(node, archives[at]!, at > 0);
+  const restored = (): unknown[] => nodes.map((node) => lab.restore(node).archive);
+  const own = archives.map((archive) => archive.cid);
+  assert.deepEqual([restored(), restored()], [own, own]);
+  const newer = file(1003);
+  lab.save(nodes[0], newer, false);
+  assert.deepEqual(restored(), [newer.cid, newer.cid, newer.cid]);
+});
+
+test('a cache that was saved with musl is restored only with musl', () => {
+  const { lab, nodes } = caching('musl');
+  for (const node of nodes.slice(0, 2)) {
+    const { context } = node.runtime!;
+    context.capabilities = { ...context.capabilities, tools: { [MUSL_TOOL]: '' } };
+  }
+  const archive = file(1000);
+  lab.save(nodes[0], archive, false);
+  assert.deepEqual(
+    nodes.map((node) => lab.restore(node).archive),
+    [archive.cid, archive.cid, undefined],
+  );
+});

@@ -1,0 +1,49 @@
+/** Tests that the leader removes finished runs faster than a cluster can finish them. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { FINISHED_RUNS_MAX } from '../../../src/core/cell/spec/limits.ts';
+import type { Command } from '../../../src/core/cell/spec/types.ts';
+import { Retirement } from '../../../src/runtime/leader/retirement.ts';
+import type { ProposalDone } from '../../../src/runtime/member/proposals.ts';
+import type { Replica } from '../../../src/runtime/member/replica.ts';
+
+const TICK_MS = 100;
+const RUNS_PER_TICK = 300;
+
+test('at 3,000 runs a second, the retained runs exceed the limit by at most one second', () => {
+  const finished = new Map<number, unknown>();
+  const replica = {
+    state: { finished, finishedModules: 0, finishedBytes: 0 },
+    ages: { of: () => 0 },
+    stamp: () => 0,
+    propose: (command: Command, done?: ProposalDone) => {
+      assert.equal(command.type, 'retire');
+      for (const run of command.runs) finished.delete(run);
+      done?.({ reply: { type: 'ok' }, index: 1 });
+    },
+  };
+  const retirement = new Retirement(replica as unknown as Replica);
+  const run = { finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  let number = 0;
+  for (let now = 0; now < 15_000; now += TICK_MS) {
+    for (let i = 0; i < RUNS_PER_TICK; i++) finished.set(++number, { ...run, number });
+    retirement.tick(now);
+    assert.ok(finished.size <= FINISHED_RUNS_MAX + 3000, `${finished.size} runs at ${now} ms`);
+  }
+  assert.ok(finished.size >= FINISHED_RUNS_MAX);
+});
+
+test('runs are not proposed again while their removal waits for its commit', (t) => {
+  const run = { finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
+  const runs = Array.from({ length: FINISHED_RUNS_MAX + 1 }, (_, number) => ({ ...run, number }));
+  const finished = new Map(runs.map((each) => [each.number, each]));
+  const propose = t.mock.fn((_command: Command, _done: ProposalDone) => {});
+  const state = { finished, finishedModules: 0, finishedBytes: 0 };
+  const replica = { state, ages: { of: () => 0 }, stamp: () => 0, propose };
+  const retirement = new Retirement(replica as unknown as Replica);
+  for (const now of [0, 2000, 4000]) retirement.tick(now);
+  assert.equal(propose.mock.callCount(), 1);
+  propose.mock.calls[0]!.arguments[1](undefined);
+  retirement.tick(6000);
+  assert.equal(propose.mock.callCount(), 2);
+});

@@ -1,0 +1,109 @@
+/** The commit mark is cheap to write, and survives a power failure during a write. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Prng } from '../../../sim/kernel/prng.ts';
+import { SimDisk, type DiskFault, type DiskOperation } from '../../../sim/ports/disk.ts';
+import type { CellId } from '../../../src/core/lib/ids.ts';
+import type { Raft } from '../../../src/core/raft/raft.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { CommitMark } from '../../../src/runtime/member/commit-mark.ts';
+import { FakeContext } from '../fake-context.ts';
+
+const CELL = 'c'.repeat(32) as CellId;
+
+/** A member whose log has only entries of term 1. */
+class Member {
+  readonly operations: DiskOperation['type'][] = [];
+  fault: (operation: DiskOperation) => DiskFault | undefined = () => undefined;
+  readonly #random: Prng;
+  readonly #raft = { commitIndex: 0, termAt: () => 1 };
+  #disk: SimDisk | undefined;
+  #fake!: FakeContext;
+  #mark!: CommitMark;
+
+  constructor(seed = 'mark') {
+    this.#random = new Prng(seed);
+    this.restart();
+  }
+
+  /** Cuts the power, starts again and returns the index that was found on disk. */
+  restart(cell = CELL): number {
+    this.#disk?.crash({ tornChance: 1 });
+    this.fault = () => undefined;
+    this.#fake = new FakeContext({ disk: (clock) => this.#open(clock) });
+    this.#raft.commitIndex = 0;
+    this.#mark = new CommitMark(this.#fake.context, cell, this.#raft as unknown as Raft);
+    return this.#mark.index;
+  }
+
+  commit(...indexes: number[]): void {
+    for (const index of indexes) {
+      this.#raft.commitIndex = index;
+      this.#mark.advance();
+      this.#fake.pass(1000);
+    }
+  }
+
+  #open(clock: Clock): SimDisk {
+    const fault = (operation: DiskOperation) => {
+      this.operations.push(operation.type);
+      return this.fault(operation);
+    };
+    const init = { clock, random: this.#random, fault };
+    return (this.#disk = this.#disk?.reopen(init) ?? new SimDisk(init));
+  }
+}
+
+function stallSyncs({ type }: DiskOperation): DiskFault | undefined {
+  return type === 'sync' ? { type: 'stall' } : undefined;
+}
+
+test('a restart finds the last mark, also where the encoded index gets longer', () => {
+  const indexes = [1, 2, 3, 23, 24, 25, 26, 255, 256, 257, 70_000];
+  for (const [at, last] of indexes.entries()) {
+    const member = new Member();
+    member.commit(...indexes.slice(0, at + 1));
+    assert.equal(member.restart(), last);
+  }
+});
+
+test('once both files exist, a mark takes one write and one sync', () => {
+  const member = new Member();
+  member.commit(30, 31);
+  member.operations.length = 0;
+  member.commit(32, 33);
+  assert.deepEqual(member.operations, ['write', 'sync', 'write', 'sync']);
+});
+
+test('a power failure during a write keeps the previous mark', () => {
+  const found = new Set<number>();
+  for (let seed = 0; seed < 50; seed += 1) {
+    const member = new Member(`${seed}`);
+    member.commit(...[30, 31, 32, 33].slice(seed % 2));
+    member.fault = stallSyncs;
+    member.commit(34);
+    found.add(member.restart());
+  }
+  assert.deepEqual(found, new Set([33, 34]));
+});
+
+test('after a failed write, the next one leaves the intact file alone', () => {
+  for (let seed = 0; seed < 50; seed += 1) {
+    const member = new Member(`${seed}`);
+    member.commit(30, 31, 32);
+    member.fault = () => ({ type: 'error', error: new Error('EIO') });
+    member.commit(33);
+    member.fault = stallSyncs;
+    member.commit(34);
+    assert.ok(member.restart() >= 32, `seed ${seed}`);
+  }
+});
+
+test("another cell's longer marks are ignored and replaced", () => {
+  const other = 'd'.repeat(32) as CellId;
+  const member = new Member();
+  member.commit(70_000, 70_001);
+  assert.equal(member.restart(other), 0);
+  member.commit(1, 2, 3);
+  assert.equal(member.restart(other), 3);
+});

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { nodeId } from '../../../src/core/lib/ids.ts';
+import type { NodeContext } from '../../../src/runtime/context.ts';
+import { StallWatch } from '../../../src/runtime/notifications/stall-watch.ts';
+import { TestCell } from '../../core/cell/support/cells.ts';
+
+/** Returns what a node sends once it has been cut off from the server for long enough. */
+function notificationOf(rejecting: string): string {
+  const cell = new TestCell();
+  for (const node of ['a', 'b']) cell.open(node);
+  const sent: unknown[] = [];
+  const context = {
+    init: { name: 'laptop', stallTarget: { url: 'http://127.0.0.1/' } },
+    timing: { electionMs: 1, stalledMs: 0 },
+    ports: {
+      clock: { wall: () => 0 },
+      notifier: { send: (_target: unknown, notification: unknown) => sent.push(notification) },
+      isRejectedBy: (node: string) => node === nodeId(rejecting),
+    },
+    now: () => 0,
+    nameOf: () => 'server',
+    after: () => undefined,
+    onStop: () => undefined,
+  };
+  new StallWatch(context as unknown as NodeContext, {
+    state: () => cell.state,
+    lacksLeader: () => true,
+    isCutOff: () => true,
+    cutOffFrom: () => [nodeId('a')],
+  }).tick();
+  return JSON.stringify(sent);
+}
+
+test('a stall notification does not advise vouching for a node that rejects the handshake', () => {
+  assert.match(notificationOf('c'), /--vouch/);
+  assert.match(notificationOf('a'), /server is rejecting connections.*`skein join` on the other/);
+  assert.doesNotMatch(notificationOf('a'), /vouch/);
+});
+
+test('a stall notification ignores a rejection by a node that it does not wait for', () => {
+  assert.match(notificationOf('b'), /--vouch/);
+});

@@ -1,0 +1,159 @@
+/** Tests when results that wait for replication are sent, and what they contain. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { HOLDERS_MAX, UNABLE_MAX } from '../../../src/core/cell/spec/limits.ts';
+import { nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
+import type { ResultItem } from '../../../src/core/cell/spec/types.ts';
+import { cidOf } from '../../../src/protocol/cid.ts';
+import { decodeWork, encodeWork } from '../../../src/protocol/work-codec.ts';
+import { AwaitingCopies } from '../../../src/runtime/worker/awaiting-copies.ts';
+import type { CopyOutcome, CopyRequest } from '../../../src/runtime/blobs/copy-requests.ts';
+import {
+  COMMIT_AGAIN_MS,
+  COPY_REPORT_MS,
+  COPY_WAIT_MS,
+  EMPTY_COPY_TRUSTED_MS,
+} from '../../../src/runtime/blobs/limits.ts';
+import { cellName, succeeded } from '../../core/cell/support/cells.ts';
+import { FakeContext } from '../fake-context.ts';
+
+const ORIGIN = 'zip in run r1';
+
+const item: ResultItem = {
+  run: 1,
+  module: 0,
+  generation: 1,
+  fence: 7,
+  inputsHash: '00112233445566778899aabbccddeeff',
+  outcome: {
+    ...succeeded(),
+    files: {
+      o: { kind: 'file', cid: cidOf('raw', new Uint8Array(32)), name: 'o', size: 1, count: 1 },
+    },
+  },
+};
+
+class Bench {
+  readonly fake = new FakeContext();
+  readonly asked: NodeId[] = [];
+  readonly sent: ResultItem[] = [];
+  /** How often the `waits` hook was called. */
+  waits = 0;
+  readonly awaitingCopies: AwaitingCopies;
+
+  constructor(nodes: number, end: (request: CopyRequest) => CopyOutcome) {
+    const others = Array.from({ length: nodes }, (_, at) => nodeId(`n${at}`));
+    this.awaitingCopies = new AwaitingCopies(this.fake.context, {
+      others: () => others,
+      requests: {
+        ask: (request) => {
+          this.asked.push(request.node);
+          this.fake.context.defer(() => request.done(end(request)));
+          return () => undefined;
+        },
+      },
+      send: (result) => void this.sent.push(result),
+      waits: () => void this.waits++,
+    });
+  }
+
+  /** Returns the last result as the leader would decode it. */
+  heard(): ResultItem {
+    const message = decodeWork(
+      encodeWork({ type: 'results', cell: cellName, id: 1, items: [this.sent.at(-1)!] }, LEVEL),
+    );
+    assert.ok(message.type === 'results');
+    return message.items[0]!;
+  }
+}
+
+test('a flock in which nobody has room: the result names as many as may be named, and can be read', () => {
+  const bench = new Bench(UNABLE_MAX + 40, () => 'full');
+  bench.awaitingCopies.add(item, 2, ORIGIN);
+  bench.fake.pass(1000);
+  assert.equal(bench.sent.length, 1);
+  assert.deepEqual([bench.heard().unable?.length, bench.heard().holders], [UNABLE_MAX, ['self']]);
+  assert.equal(bench.asked.length, UNABLE_MAX);
+});
+
+test('sent back again and again: its own node is always named, and those that were asked last', () => {
+  const bench = new Bench(20, () => 'whole');
+  bench.awaitingCopies.add(item, 2, ORIGIN);
+  for (let round = 0; round < 12; round++) {
+    bench.fake.pass(1000);
+    assert.equal(bench.sent.length, round + 1);
+    const { holders = [] } = bench.heard();
+    assert.equal(holders[0], 'self');
+    assert.ok(holders.length <= HOLDERS_MAX && holders.at(-1) === bench.asked.at(-1));
+    bench.awaitingCopies.again(item.fence, []);
+  }
+});
+
+test('who is to have a copy is gone: the leader is asked again soon, as it may have closed the session meanwhile', () => {
+  const bench = new Bench(0, () => 'silent');
+  const gone = nodeId('gone');
+  bench.awaitingCopies.add(item, 2, ORIGIN);
+  bench.fake.pass(100);
+  assert.equal(bench.sent.length, 1, 'nobody else is known here');
+  for (const round of [1, 2, 3]) {
+    bench.awaitingCopies.again(item.fence, [gone]);
+    bench.fake.pass(2 * COMMIT_AGAIN_MS);
+    assert.equal(bench.asked.length, round, 'and it is asked anew each time: it may be back');
+    assert.equal(bench.sent.length, round + 1);
+    assert.equal(bench.heard().unable, undefined, 'it may come back yet');
+  }
+});
+
+test('who is there for the leader and does not answer here counts as one that cannot, in the end', () => {
+  const bench = new Bench(1, () => 'silent');
+  bench.awaitingCopies.add(item, 2, ORIGIN);
+  for (
+    let ms = 0;
+    ms <= COPY_WAIT_MS && bench.sent.at(-1)?.unable === undefined;
+    ms += COMMIT_AGAIN_MS
+  ) {
+    const { length } = bench.sent;
+    bench.fake.pass(COMMIT_AGAIN_MS);
+    if (bench.sent.length > length && bench.sent.at(-1)!.unable === undefined)
+      bench.awaitingCopies.again(item.fence, [nodeId('n0')]);
+  }
+  assert.deepEqual(bench.heard().unable, ['n0']);
+  assert.match(
+    bench.fake.notes.find(({ event }) => event === 'copy-not-made')!.message,
+    /^n0 could not store a copy of the artifacts of zip in run r1;/,
+  );
+  assert.ok(bench.sent.length <= COPY_WAIT_MS / COMMIT_AGAIN_MS + 1);
+});
+
+test('the leader hears of copies that take long, once for all of them, and not of those that are made at once', () => {
+  const quick = new Bench(1, () => 'whole');
+  quick.awaitingCopies.add(item, 2, ORIGIN);
+  quick.fake.pass(2 * COPY_REPORT_MS);
+  assert.deepEqual([quick.sent.length, quick.waits], [1, 0]);
+  const slow = new Bench(1, () => 'whole');
+  // No node responds.
+  slow.fake.context.defer = () => undefined;
+  for (const fence of [7, 8]) slow.awaitingCopies.add({ ...item, fence }, 2, ORIGIN);
+  slow.fake.pass(COPY_REPORT_MS - 1);
+  assert.equal(slow.waits, 0);
+  slow.fake.pass(2 * COPY_REPORT_MS);
+  assert.equal(slow.waits, 1);
+});
+
+test('a confirmed copy of the empty file list briefly counts for other results without files', () => {
+  const o = { ...item.outcome.files!['o']!, kind: 'tree', size: 0, count: 0 } as const;
+  const empty = { ...item, outcome: { ...item.outcome, files: { o } } };
+  const bench = new Bench(1, () => 'whole');
+  let fence = 0;
+  const requestsFor = (result: ResultItem): number => {
+    const before = bench.asked.length;
+    bench.awaitingCopies.add({ ...result, fence: ++fence }, 2, ORIGIN);
+    bench.fake.pass(1);
+    assert.deepEqual([bench.heard().fence, bench.heard().holders], [fence, ['self', 'n0']]);
+    return bench.asked.length - before;
+  };
+  assert.deepEqual([item, empty, empty, item].map(requestsFor), [1, 1, 0, 1]);
+  bench.fake.pass(EMPTY_COPY_TRUSTED_MS);
+  assert.deepEqual([empty, empty].map(requestsFor), [1, 0]);
+});

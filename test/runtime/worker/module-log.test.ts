@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { MODULES_LOGGED_PER_SECOND_MAX } from '../../../src/runtime/limits.ts';
+import { ModuleLog } from '../../../src/runtime/worker/module-log.ts';
+import { ownFailure } from '../../../src/core/cell/rules/outcome.ts';
+import type { RunId } from '../../../src/core/lib/ids.ts';
+
+const execution = { runId: 'r' as RunId, runName: 'ci', attempt: 1, spec: { name: 'build' } };
+const failure = ownFailure('MODULE_TIMEOUT', 'a message that quotes a secret');
+const success = { ...failure, ok: true, error: null };
+
+function fixture() {
+  const world = { now: 0, lines: [] as string[], timers: [] as (() => void)[] };
+  const log = new ModuleLog({
+    now: () => world.now,
+    note: (_level, _event, message) => void world.lines.push(message),
+    after: (_ms, callback) => {
+      world.timers.push(callback);
+      return { cancel: () => undefined };
+    },
+  });
+  return { world, log };
+}
+
+test('a module is logged when it starts and when it ends', () => {
+  const { world, log } = fixture();
+  const end = log.started({ ...execution, attempt: 2 });
+  world.now = 1500;
+  end(failure);
+  assert.deepEqual(world.lines, [
+    'module build of ci (attempt 2) started',
+    'module build of ci (attempt 2) failed after 1.5 s',
+  ]);
+  assert.equal(world.timers.length, 0);
+});
+
+test('beyond the rate, modules are summarised, except for the end of a long one', () => {
+  const { world, log } = fixture();
+  for (let i = 0; i < MODULES_LOGGED_PER_SECOND_MAX + 1000; i++) log.started(execution)(success);
+  log.started(execution)(failure);
+  const endLong = log.started(execution);
+  assert.equal(world.lines.splice(0).length, 2 * MODULES_LOGGED_PER_SECOND_MAX);
+  world.now = 10_000;
+  for (const timer of world.timers) timer();
+  endLong(success);
+  log.started(execution);
+  assert.deepEqual(world.lines, [
+    'modules not logged individually in the last 10 s: 1002 started, 1000 succeeded, 1 failed, 0 stopped',
+    'module build of ci succeeded after 10.0 s',
+    'module build of ci started',
+  ]);
+});

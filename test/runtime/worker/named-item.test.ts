@@ -1,0 +1,44 @@
+/** Goal: the error of a failed `foreach` item names its file or value. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Json } from '../../../src/core/cell/spec/types.ts';
+import type { Cid } from '../../../src/core/lib/ids.ts';
+import { namingItem } from '../../../src/runtime/worker/named-item.ts';
+import { failed, module, succeeded } from '../../core/cell/support/cells.ts';
+import { over } from '../../core/cell/support/foreach-cells.ts';
+
+const file = { path: 'north/harbour.jpg', cid: 'c' as Cid, size: 7, executable: false };
+const spec = module('test');
+const exit = { ...failed(), error: { code: 'MODULE_EXIT', message: 'exit code 1' } };
+const said = (value: Json): string | undefined =>
+  namingItem(exit, { spec, item: { index: 4, value, file: null } }).error?.message;
+
+test('a failure names the file or the value that the item is', () => {
+  const ofFile = namingItem(exit, { spec, item: { index: 4, value: null, file } });
+  assert.deepEqual(ofFile.error, {
+    code: 'MODULE_EXIT',
+    message: 'north/harbour.jpg: exit code 1',
+  });
+  assert.equal(said('3.10'), '3.10: exit code 1');
+  assert.equal(said({ edge: 90 }), '90: exit code 1');
+  assert.equal(said('x'.repeat(9000))?.length, 200 + ': exit code 1'.length);
+});
+
+test('nothing is said of an item that did well, of a module without a list, or when the node is to blame', () => {
+  const item = { spec, item: { index: 4, value: null, file } };
+  assert.equal(namingItem(succeeded(), item).error, null);
+  assert.equal(namingItem(exit, { spec }), exit);
+  const stopping = { ...exit, error: { code: 'NODE_STOPPING', message: 'the node stops' } };
+  assert.equal(namingItem(stopping, item), stopping);
+});
+
+test('values of a combination stand in the order in which they were written', () => {
+  const value = { node: 22, os: 'linux' };
+  const matrix = module(
+    'test',
+    [],
+    over({ type: 'list', values: [value], fields: ['os', 'node'] }),
+  );
+  const { error } = namingItem(exit, { spec: matrix, item: { index: 0, value, file: null } });
+  assert.equal(error?.message, 'linux, 22: exit code 1');
+});

@@ -1,0 +1,47 @@
+/** A file list's blobs are checked once for a burst of modules, and again when in doubt. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { FilesRef, FileTree } from '../../../src/core/cell/spec/types.ts';
+import type { Cid } from '../../../src/core/lib/ids.ts';
+import {
+  RECENT_TREE_CHECK_MS,
+  RECENT_TREE_FILES_MIN,
+  RecentTrees,
+} from '../../../src/runtime/worker/recent-trees.ts';
+
+const cid = 'list' as Cid;
+const ref: FilesRef = { kind: 'tree', cid, name: '', size: 0, count: 0 };
+const tree: FileTree = {
+  files: Array.from({ length: RECENT_TREE_FILES_MIN }, (_, i) => ({
+    path: `${i}`,
+    cid,
+    size: 0,
+    executable: false,
+  })),
+  folders: [],
+};
+
+test('a list is shared, and its check lapses with time, a removal or a missing blob', () => {
+  const world = { now: 0, removals: 0 };
+  const context = { now: () => world.now, after: () => ({ cancel: () => {} }) };
+  const recent = new RecentTrees(context, world);
+  recent.add(ref, tree);
+  assert.equal(recent.add(ref, { ...tree }), tree);
+  assert.equal(recent.get({ ...ref, details: { cid, digest: '' } }), undefined);
+  const doubts = [
+    () => void (world.now += RECENT_TREE_CHECK_MS),
+    () => void world.removals++,
+    () => recent.distrust(),
+  ];
+  for (const doubt of doubts) {
+    recent.beginCheck([tree], 'run')();
+    assert.deepEqual(
+      [recent.isChecked(tree, 'run'), recent.isChecked(tree, 'other')],
+      [true, false],
+    );
+    const endCheck = recent.beginCheck([tree], 'run');
+    doubt();
+    endCheck();
+    assert.equal(recent.isChecked(tree, 'run'), false);
+  }
+});

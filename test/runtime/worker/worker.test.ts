@@ -1,0 +1,759 @@
+/**
+ * Goal: a worker starts only its current claims, each once, and starts an effectful module only
+ * with a valid lease.
+ */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import {
+  nodeId,
+  type Cid,
+  type Fence,
+  type NodeId,
+  type RunId,
+} from '../../../src/core/lib/ids.ts';
+import type { FilesRef, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { ENGINE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
+import type { Execution, Executor } from '../../../src/ports/executor.ts';
+import type { WantedTool } from '../../../src/core/lib/wanted-tool.ts';
+import type { ToolFinder } from '../../../src/ports/tools.ts';
+import type { AssignItem, LeaderHint, WorkMessage } from '../../../src/protocol/messages.ts';
+import { SkeinError } from '../../../src/errors.ts';
+import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
+import type { Caches } from '../../../src/runtime/caches/caches.ts';
+import type { Blobs, FetchDone } from '../../../src/runtime/blobs/blobs.ts';
+import type { CopyRequest } from '../../../src/runtime/blobs/copy-requests.ts';
+import type { ClaimImages } from '../../../src/runtime/pins/claim-images.ts';
+import { InputGate } from '../../../src/runtime/worker/input-gate.ts';
+import { Backoff } from '../../../src/runtime/worker/backoff.ts';
+import { Worker } from '../../../src/runtime/worker/worker.ts';
+import { cellName, failed, module, spec, succeeded } from '../../core/cell/support/cells.ts';
+import { FakeContext } from '../fake-context.ts';
+
+const leader = nodeId('leader');
+const hint: LeaderHint = { cell: cellName, node: leader, addresses: [] };
+const RUN = 5;
+const runId = 'run-5' as RunId;
+
+const NO_CLOCKS = { wall: 0, agreeing: 0, asked: 0 };
+
+class FakeExecutor implements Executor {
+  readonly started = new Map<
+    Fence,
+    { readonly execution: Execution; readonly done: (outcome: Outcome) => void }
+  >();
+  readonly cancelled: string[] = [];
+  deadline = -Infinity;
+
+  start(execution: Execution, done: (outcome: Outcome) => void): void {
+    assert.ok(!this.started.has(execution.fence), 'a fence is executed once');
+    this.started.set(execution.fence, { execution, done });
+  }
+
+  cancel(fence: Fence, mode: string, code: string): void {
+    this.cancelled.push(`${fence} ${mode} ${code}`);
+  }
+
+  largest(done: (fence: Fence | undefined) => void): void {
+    done([...this.started.keys()].at(-1));
+  }
+
+  setFenceDeadline(monotonicMs: number): void {
+    this.deadline = monotonicMs;
+  }
+
+  running(): Fence[] {
+    return [...this.started.keys()];
+  }
+
+  progress(): undefined {
+    return undefined;
+  }
+
+  readLog(): void {
+    assert.fail('nobody reads logs here');
+  }
+
+  stop(done: () => void): void {
+    done();
+  }
+}
+
+class Fixture {
+  readonly executor = new FakeExecutor();
+  /** The tools installed on the node. */
+  readonly installed = new Map<string, string>();
+  readonly toolFinder: ToolFinder = {
+    find: (tools, done) =>
+      this.fake.context.defer(() =>
+        done(
+          new Map([...this.installed].filter(([name]) => tools.some((one) => one.name === name))),
+        ),
+      ),
+  };
+  readonly fake = new FakeContext({ executor: this.executor, toolFinder: this.toolFinder });
+  spec: RunSpec = spec([module('plain'), module('effect', [], { effectful: true })]);
+  /** Whether this node holds the log. */
+  known = true;
+  /** The callbacks of requested inputs, which the test completes. */
+  readonly fetched: FetchDone[] = [];
+  /** The copy requests made. `others` lists the candidate nodes. */
+  readonly asked: CopyRequest[] = [];
+  others: NodeId[] = [];
+  readonly worker: Worker;
+
+  hasRoom = true;
+
+  constructor() {
+    this.fake.connected.add(leader);
+    this.worker = new Worker(this.fake.context, {
+      inputs: new InputGate(
+        this.fake.context,
+        {
+          fetch: (_cid: Cid, done: FetchDone) => (this.fetched.push(done), () => undefined),
+        } as Partial<Blobs> as Blobs,
+        {} as Caches,
+        {} as ClaimImages,
+      ),
+      requests: { ask: (request) => (this.asked.push(request), () => undefined) },
+      lostBlobs: () => 0,
+      receiveBytesPerSecond: () => 0,
+      others: () => this.others,
+      specOf: () => (this.known ? { runId, spec: this.spec } : undefined),
+      hinted: () => undefined,
+      answered: () => undefined,
+      member: () => '',
+      checkSuspended: () => undefined,
+      hasRoom: () => this.hasRoom,
+      place: (_claims, done) => done([]),
+      refused: () => undefined,
+    });
+    this.worker.follow(cellName, leader);
+  }
+
+  take<T extends WorkMessage['type']>(type: T): Extract<WorkMessage, { type: T }>[] {
+    this.fake.pass();
+    return this.fake
+      .takeWork()
+      .flatMap(({ message }) =>
+        message.type === type ? [message as Extract<WorkMessage, { type: T }>] : [],
+      );
+  }
+
+  receive(message: WorkMessage, from: NodeId = leader): void {
+    this.fake.process.run(() => this.worker.receive(from, message));
+  }
+
+  open(session = 7): void {
+    const [request] = this.take('sessionOpen').slice(-1);
+    assert.ok(request);
+    this.receive({
+      type: 'sessionReply',
+      id: request.id,
+      session,
+      error: '',
+      hint,
+      level: 0,
+      version: '',
+    });
+    assert.equal(this.worker.sessionId, session);
+  }
+
+  assign(fence: Fence, index: number, session = 7, inputs: AssignItem['inputs'] = []): void {
+    const item: AssignItem = {
+      run: RUN,
+      module: index,
+      fence,
+      generation: 1,
+      attempt: 1,
+      inputsHash: 'h',
+      needs: [],
+      inputs,
+      inputHolders: inputs.map(() => []),
+      checkpoint: null,
+      item: null,
+    };
+    this.receive({ type: 'assign', cell: cellName, session, items: [item] });
+  }
+
+  /** Replies to the newest keepalive as the leader. */
+  ack(
+    more: {
+      readonly known?: boolean;
+      readonly stop?: Fence[];
+      readonly from?: NodeId;
+      readonly tools?: readonly WantedTool[];
+    } = {},
+  ): void {
+    const [keepalive] = this.take('keepalive').slice(-1);
+    assert.ok(keepalive);
+    const { known = true, stop = [], from = leader, tools = [] } = more;
+    this.receive(
+      {
+        type: 'keepaliveReply',
+        cell: cellName,
+        session: keepalive.session,
+        sequence: keepalive.sequence,
+        known,
+        stop,
+        contacts: [],
+        voters: 0,
+        live: 0,
+        finished: 0,
+        ...NO_CLOCKS,
+        tools,
+      },
+      from,
+    );
+  }
+
+  runSpec(): void {
+    const bytes = encodeSpec(this.spec);
+    this.receive({
+      type: 'runSpec',
+      cell: cellName,
+      run: RUN,
+      runId,
+      offset: 0,
+      total: bytes.length,
+      bytes,
+    });
+  }
+
+  get started(): Fence[] {
+    return this.executor.running();
+  }
+}
+
+test('nothing is begun before a session is open, nor for another session or cell', () => {
+  const fixture = new Fixture();
+  fixture.assign(1, 0, 0);
+  fixture.assign(2, 0);
+  fixture.open();
+  fixture.assign(3, 0, 6);
+  fixture.receive({ type: 'assign', cell: 'other' as typeof cellName, session: 7, items: [] });
+  assert.deepEqual(fixture.started, []);
+  fixture.assign(4, 0);
+  fixture.assign(4, 0);
+  assert.deepEqual(fixture.started, [4]);
+});
+
+test('a session counts only when the node that was asked has answered', () => {
+  const fixture = new Fixture();
+  const [request] = fixture.take('sessionOpen');
+  fixture.receive(
+    { type: 'sessionReply', id: request!.id, session: 9, error: '', hint, level: 0, version: '' },
+    nodeId('stranger'),
+  );
+  assert.equal(fixture.worker.sessionId, 0);
+});
+
+test('an effectful module begins under a word of the leader that is younger than the fence time', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  const { selfFenceMs } = fixture.fake.context.timing;
+  assert.equal(
+    fixture.executor.deadline,
+    fixture.fake.context.now() + selfFenceMs,
+    'opening a session is such a word',
+  );
+  fixture.assign(1, 1);
+  assert.deepEqual(fixture.started, [1]);
+  fixture.fake.pass(selfFenceMs + 1);
+  fixture.assign(2, 1);
+  assert.deepEqual(fixture.started, [1]);
+  assert.deepEqual(
+    fixture.take('decline').flatMap(({ claims }) => claims.map(({ fence }) => fence)),
+    [2],
+  );
+  fixture.fake.pass(1000);
+  fixture.ack({ from: nodeId('stranger') });
+  fixture.assign(3, 1);
+  assert.deepEqual(fixture.started, [1], 'another node cannot say it');
+  fixture.fake.pass(1000);
+  fixture.ack();
+  fixture.assign(4, 1);
+  assert.deepEqual(fixture.started, [1, 4]);
+});
+
+test('a leader that is reached again is told at once that this session lives, so that nothing is fenced for a keepalive that is not due', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 1);
+  const { keepaliveMs, selfFenceMs } = fixture.fake.context.timing;
+  // Advance to just after a lost keepalive, with less than one keepalive interval left on the
+  // lease.
+  fixture.fake.pass(selfFenceMs - keepaliveMs / 2);
+  fixture.take('keepalive');
+  const reach = (peer: NodeId): void => fixture.fake.process.run(() => fixture.worker.peerUp(peer));
+  reach(nodeId('another'));
+  assert.deepEqual(fixture.take('keepalive'), []);
+  reach(leader);
+  const reachedAt = fixture.fake.context.now();
+  fixture.ack();
+  assert.equal(fixture.executor.deadline, reachedAt + selfFenceMs);
+});
+
+test('a node with a full disk offers nothing and begins nothing, until there is room', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.take('keepalive');
+  fixture.hasRoom = false;
+  fixture.fake.process.run(() => fixture.worker.offer());
+  assert.deepEqual(
+    fixture.take('keepalive').map(({ slots }) => slots),
+    [0],
+  );
+  fixture.assign(2, 0);
+  assert.equal(fixture.take('decline').length, 1);
+  assert.deepEqual([...fixture.executor.started.keys()], [1], 'what is executed goes on');
+  fixture.fake.process.run(() => fixture.worker.endLargest());
+  assert.deepEqual(fixture.executor.cancelled, ['1 now NODE_EXHAUSTED']);
+  fixture.hasRoom = true;
+  fixture.fake.process.run(() => fixture.worker.offer());
+  assert.ok((fixture.take('keepalive')[0]?.slots ?? 0) > 0);
+});
+
+test('a node that has no room for a module hands it back uncounted, and offers no slots before it may have room again', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.take('keepalive');
+  const { done } = fixture.executor.started.get(1)!;
+  fixture.fake.process.run(() => done({ ...failed('NODE_EXHAUSTED'), tail: '' }));
+  fixture.fake.pass();
+  const told = fixture.fake
+    .takeWork()
+    .map(({ message }) => message)
+    .filter(({ type }) => type !== 'sessionOpen');
+  const [keepalive, decline] = told;
+  assert.ok(
+    keepalive?.type === 'keepalive' && keepalive.slots === 0,
+    'first it offers nothing, so that the module does not come back',
+  );
+  assert.ok(decline?.type === 'decline' && decline.claims.length === 1 && !decline.needSpec);
+  assert.equal(told.filter(({ type }) => type === 'results').length, 0);
+  fixture.fake.pass(9000);
+  assert.equal(fixture.take('keepalive').at(-1)?.slots ?? 0, 0);
+  fixture.fake.pass(2000);
+  assert.notEqual(fixture.take('keepalive').at(-1)?.slots, 0);
+});
+
+test('after a suspend nothing of before counts: effectful modules are killed, old acks ignored, the session asked for anew', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.assign(2, 1);
+  fixture.fake.pass(1000);
+  const [keepalive] = fixture.take('keepalive').slice(-1);
+  fixture.fake.process.run(() => fixture.worker.suspended());
+  assert.deepEqual(fixture.executor.cancelled, ['2 now MODULE_FENCED']);
+  fixture.receive({
+    type: 'keepaliveReply',
+    cell: cellName,
+    session: 7,
+    sequence: keepalive!.sequence,
+    known: true,
+    stop: [],
+    contacts: [],
+    voters: 0,
+    live: 0,
+    finished: 0,
+    ...NO_CLOCKS,
+    tools: [],
+  });
+  fixture.assign(3, 1);
+  assert.deepEqual(fixture.started, [1, 2]);
+  fixture.open();
+  fixture.assign(3, 1);
+  assert.deepEqual(fixture.started, [1, 2, 3]);
+});
+
+test('a node looks for what runs require, tells what it finds in a new session, and goes on with its work', () => {
+  const fixture = new Fixture();
+  const tools = [{ name: 'gzip', withVersion: false }];
+  const opened = (): unknown =>
+    fixture
+      .take('sessionOpen')
+      .map(({ capabilities, running }) => [
+        Object.hasOwn(capabilities.tools, 'gzip'),
+        running.map(({ fence }) => fence),
+      ]);
+  const answered = (): void => {
+    fixture.fake.pass(1000);
+    fixture.ack({ tools });
+    fixture.fake.pass(0);
+  };
+  fixture.open();
+  fixture.assign(1, 0);
+  answered();
+  assert.deepEqual(opened(), [], 'it is not here');
+  fixture.installed.set('gzip', '');
+  answered();
+  assert.deepEqual(opened(), [], 'nobody looks all the time');
+  for (let second = 0; second < 4; second++) answered();
+  assert.deepEqual(opened(), [[true, [1]]]);
+});
+
+for (const { name, failing, isDown, offersSlots } of [
+  {
+    name: 'a node whose container engine is down offers its slots to other modules',
+    failing: [1],
+    isDown: true,
+    offersSlots: true,
+  },
+  {
+    name: 'a node backs off if a module with a container exhausts it while the engine answers',
+    failing: [1],
+    isDown: false,
+    offersSlots: false,
+  },
+  {
+    name: 'a dead engine does not end a back-off that another module has caused',
+    failing: [2, 1],
+    isDown: true,
+    offersSlots: false,
+  },
+]) {
+  test(name, () => {
+    const fixture = new Fixture();
+    const tools = [{ name: ENGINE_TOOL, withVersion: false }];
+    const requires = { tools: { [ENGINE_TOOL]: '*' } };
+    fixture.spec = spec([module('enclosed', [], { requires }), module('plain')]);
+    fixture.installed.set(ENGINE_TOOL, '');
+    fixture.open();
+    fixture.fake.pass(1000);
+    fixture.ack({ tools });
+    fixture.open(8);
+    fixture.assign(1, 0, 8);
+    fixture.assign(2, 1, 8);
+    if (isDown) fixture.installed.clear();
+    for (const fence of failing) {
+      const { done } = fixture.executor.started.get(fence)!;
+      fixture.fake.process.run(() => done({ ...failed('NODE_EXHAUSTED'), tail: '' }));
+    }
+    fixture.ack({ tools });
+    if (isDown) fixture.open(9);
+    fixture.fake.pass(1000);
+    const { slots } = fixture.take('keepalive').at(-1)!;
+    assert.equal(slots === fixture.fake.context.capabilities.slots, offersSlots);
+  });
+}
+
+test('a claim that waits for its specification is begun when that comes, and given up with its session', () => {
+  const fixture = new Fixture();
+  fixture.known = false;
+  fixture.open();
+  fixture.assign(1, 0);
+  assert.deepEqual(
+    fixture.take('decline').map(({ needSpec }) => needSpec),
+    [true],
+  );
+  fixture.runSpec();
+  assert.deepEqual(fixture.started, [1]);
+  const other = new Fixture();
+  other.known = false;
+  other.open();
+  other.assign(1, 1);
+  other.fake.pass(1000);
+  other.ack({ known: false });
+  assert.deepEqual(
+    other.take('sessionOpen').map(({ running }) => running),
+    [[]],
+  );
+  other.receive({
+    type: 'sessionReply',
+    id: 2,
+    session: 8,
+    error: '',
+    hint,
+    level: 0,
+    version: '',
+  });
+  other.runSpec();
+  assert.deepEqual(other.started, [], 'somebody else may have it now');
+});
+
+test('what runs goes along into the next session, and a result is kept until it is recorded', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.assign(2, 0);
+  fixture.fake.process.run(() => fixture.executor.started.get(1)!.done(succeeded()));
+  const [results] = fixture.take('results');
+  fixture.fake.pass(1000);
+  fixture.ack({ known: false });
+  const [open] = fixture.take('sessionOpen');
+  assert.deepEqual(open?.running.map(({ fence }) => fence).sort(), [1, 2]);
+  fixture.receive({
+    type: 'resultsReply',
+    id: results!.id,
+    verdicts: ['accepted'],
+    nodes: [],
+    hint,
+  });
+  fixture.assign(1, 0);
+  assert.deepEqual(fixture.started, [1, 2]);
+});
+
+test('a module that its node stopped is handed back and not begun again under that fence', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.fake.process.run(() =>
+    fixture.executor.started.get(1)!.done({ ...failed('NODE_STOPPING'), tail: '' }),
+  );
+  assert.deepEqual(
+    fixture.take('decline').flatMap(({ claims }) => claims.map(({ fence }) => fence)),
+    [1],
+  );
+  fixture.assign(1, 0);
+  assert.deepEqual(
+    fixture.take('decline').flatMap(({ claims }) => claims.map(({ fence }) => fence)),
+    [1],
+  );
+  assert.ok(fixture.worker.idle);
+});
+
+test('the supervisor of a node is lost: to the cell that is a new start of the node, which goes on with what is still executed', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  for (const fence of [1, 2, 3]) fixture.assign(fence, 0);
+  fixture.take('keepalive');
+  for (const fence of [1, 2])
+    fixture.fake.process.run(() =>
+      fixture.executor.started.get(fence)!.done({ ...failed('SUPERVISOR_LOST'), tail: '' }),
+    );
+  fixture.fake.pass();
+  const [opening, ...others] = fixture.take('sessionOpen');
+  assert.deepEqual(others, []);
+  assert.notEqual(opening?.bootId, fixture.fake.context.bootId);
+  assert.deepEqual(
+    opening?.running.map(({ fence }) => fence),
+    [3],
+  );
+  assert.deepEqual(
+    fixture.fake.context.troubles.list().map(({ code }) => code),
+    ['supervisor-lost'],
+  );
+});
+
+test('the supervisor of a node that leaves is lost: what had printed something is handed back, too', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.fake.process.run(() => fixture.worker.drain(false));
+  fixture.fake.process.run(() =>
+    fixture.executor.started.get(1)!.done({ ...failed('SUPERVISOR_LOST'), tail: 'half done' }),
+  );
+  fixture.fake.pass();
+  const [result] = fixture.take('results').flatMap(({ items }) => items);
+  assert.equal(result?.outcome.tail, 'half done');
+  assert.equal(result.outcome.error?.code, 'NODE_STOPPING');
+});
+
+test('a node whose trouble comes again takes longer rests, and offers what it executes meanwhile', () => {
+  const rest = new Backoff();
+  assert.equal(rest.begin('exhausted', 0, 3.5), 10_000);
+  assert.deepEqual(
+    [rest.slotsOf(8, 9_999), rest.slotsOf(2, 9_999), rest.slotsOf(8, 10_000)],
+    [3, 2, 8],
+  );
+  assert.equal(rest.begin('exhausted', 10_100, 0), 20_000);
+  assert.equal(rest.begin('exhausted', 20_100, 0), 10_000, 'the same rest');
+  assert.equal(rest.begin('exhausted', 30_200, 0), 40_000);
+  assert.equal(rest.begin('supervisor-lost', 200_000, 0), 1_000, 'that was long ago');
+  let [now, lengthMs] = [300_000, 0];
+  for (let time = 0; time < 12; time++) now += lengthMs = rest.begin('supervisor-lost', now, 0);
+  assert.equal(lengthMs, 300_000);
+});
+
+for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
+  test(`what a module printed that its node hands back with ${code} is told; of one that printed nothing there is no result`, () => {
+    const fixture = new Fixture();
+    fixture.open();
+    fixture.assign(1, 0);
+    fixture.assign(2, 0);
+    fixture.fake.process.run(() =>
+      fixture.executor.started.get(1)!.done({ ...failed(code), tail: 'half way\n' }),
+    );
+    const [result] = fixture.take('results').flatMap(({ items }) => items);
+    assert.deepEqual(
+      [result?.fence, result?.outcome.error?.code, result?.outcome.tail],
+      [1, code, 'half way\n'],
+    );
+    assert.deepEqual(fixture.take('decline'), []);
+    fixture.fake.process.run(() =>
+      fixture.executor.started.get(2)!.done({ ...failed(code), tail: '' }),
+    );
+    assert.deepEqual(
+      fixture.take('decline').flatMap(({ claims }) => claims.map(({ fence }) => fence)),
+      [2],
+    );
+  });
+}
+
+test('what another cell has of the same number is another module: it waits for the end of the one before, and is not told of it', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(9, 0);
+  const { done } = fixture.executor.started.get(9)!;
+  const other = 'other' as typeof cellName;
+  fixture.fake.process.run(() => fixture.worker.follow(other, leader));
+  fixture.open(8);
+  const assign = (): void =>
+    fixture.receive({
+      type: 'assign',
+      cell: other,
+      session: 8,
+      items: [
+        {
+          run: RUN,
+          module: 0,
+          fence: 9,
+          generation: 1,
+          attempt: 1,
+          inputsHash: 'h',
+          needs: [],
+          inputs: [],
+          inputHolders: [],
+          checkpoint: null,
+          item: null,
+        },
+      ],
+    });
+  assign();
+  assert.deepEqual(
+    fixture.take('decline').map(({ claims }) => claims.map(({ fence }) => fence)),
+    [[9]],
+  );
+  fixture.fake.process.run(() => done(failed()));
+  assert.deepEqual(fixture.take('results'), []);
+  assert.equal(fixture.worker.slotsUsed, 0);
+});
+
+test('another cell is another life: what ran is killed and its results go nowhere', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(1, 0);
+  fixture.fake.process.run(() => fixture.worker.follow('other' as typeof cellName, leader));
+  assert.deepEqual(fixture.executor.cancelled, ['1 now MODULE_CANCELLED']);
+  fixture.fake.process.run(() => fixture.executor.started.get(1)!.done(succeeded()));
+  fixture.fake.pass(3000);
+  assert.deepEqual(fixture.take('results'), []);
+  assert.ok(fixture.worker.idle);
+});
+
+test('a result told to a leader that had not begun is told again with its first answer, not a resend interval later', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.ack();
+  fixture.assign(1, 0);
+  const next = nodeId('next');
+  fixture.fake.connected.add(next);
+  fixture.fake.process.run(() => fixture.executor.started.get(1)!.done(succeeded()));
+  fixture.take('results');
+  fixture.fake.process.run(() => fixture.worker.follow(cellName, next));
+  assert.equal(fixture.take('results').length, 1);
+  fixture.fake.pass(15);
+  fixture.ack({ from: next });
+  assert.equal(fixture.take('results').length, 1);
+  fixture.fake.pass(100);
+  assert.equal(fixture.take('results').length, 0);
+});
+
+test('each Stop has an answer: what runs is ended, what never began is declined and never begins', () => {
+  const fixture = new Fixture();
+  fixture.open();
+  fixture.assign(4, 0);
+  fixture.take('decline');
+  fixture.receive({
+    type: 'stop',
+    cell: cellName,
+    session: 7,
+    fences: [4, 5],
+    reason: 'cancelled',
+  });
+  assert.deepEqual(
+    fixture.take('decline').map(({ claims, needSpec }) => [claims, needSpec]),
+    [[[{ run: 0, module: 0, fence: 5 }], false]],
+  );
+  fixture.assign(5, 0);
+  assert.ok(!fixture.started.includes(5));
+  assert.deepEqual(
+    fixture.take('decline').map(({ claims }) => claims.map(({ fence }) => fence)),
+    [[5]],
+    'its Assign came after the Stop',
+  );
+});
+
+test('an exclusive module whose inputs come after the leader was lost is not begun under its next word', () => {
+  const fixture = new Fixture();
+  const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
+  fixture.spec = spec([
+    module('plain'),
+    module('effect', [0], { effectful: true, files }),
+    module('pure', [0], { files }),
+  ]);
+  fixture.open();
+  fixture.ack();
+  const ref: FilesRef = { kind: 'file', cid: 'x' as Cid, name: 'x', size: 1, count: 1 };
+  fixture.assign(1, 1, 7, [[ref]]);
+  fixture.assign(2, 2, 7, [[ref]]);
+  assert.equal(fixture.fetched.length, 2);
+  fixture.fake.pass(fixture.fake.context.timing.selfFenceMs + 1);
+  fixture.ack();
+  const declined = fixture
+    .take('decline')
+    .flatMap(({ claims }) => claims.map(({ fence }) => fence));
+  // Fetching takes two rounds: first the file lists, then the files.
+  for (const round of [1, 2])
+    for (const done of fixture.fetched.splice(0))
+      fixture.fake.process.run(() => done(undefined, round));
+  assert.deepEqual([fixture.started, declined], [[2], [1]]);
+});
+
+test('nor without any next word', () => {
+  const fixture = new Fixture();
+  const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
+  fixture.spec = spec([module('plain'), module('effect', [0], { effectful: true, files })]);
+  fixture.open();
+  fixture.assign(1, 1, 7, [[{ kind: 'file', cid: 'x' as Cid, name: 'x', size: 1, count: 1 }]]);
+  fixture.fake.pass(fixture.fake.context.timing.selfFenceMs + 1);
+  for (const round of [1, 2]) {
+    for (const done of fixture.fetched.splice(0))
+      fixture.fake.process.run(() => done(undefined, round));
+    fixture.fake.pass();
+  }
+  assert.deepEqual(
+    [
+      fixture.started,
+      fixture.take('decline').flatMap(({ claims }) => claims.map(({ fence }) => fence)),
+    ],
+    [[], [1]],
+  );
+});
+
+test('a module whose inputs cannot be stored here is handed back, not failed', () => {
+  const fixture = new Fixture();
+  fixture.spec = spec([
+    module('plain'),
+    module('pure', [0], {
+      files: { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] },
+    }),
+  ]);
+  fixture.open();
+  for (const code of ['BLOB_DISK_FULL', 'BLOB_STORE_FAILED', 'LIMIT_EXCEEDED'] as const) {
+    const fence = fixture.fake.notes.length + 1;
+    fixture.assign(fence, 1, 7, [
+      [{ kind: 'file', cid: 'x' as Cid, name: 'x', size: 1, count: 1 }],
+    ]);
+    for (const done of fixture.fetched.splice(0))
+      fixture.fake.process.run(() => done(new SkeinError(code, 'no room'), 0));
+    assert.deepEqual(
+      fixture.take('decline').flatMap(({ claims }) => claims.map((claim) => claim.fence)),
+      [fence],
+      code,
+    );
+  }
+});

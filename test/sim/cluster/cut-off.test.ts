@@ -1,0 +1,128 @@
+/** What a node shows while it hears no majority: what it last knew, and of when that is. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Json } from '../../../src/core/cell/spec/types.ts';
+import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import type { SimNode } from '../../../sim/sim-node.ts';
+import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { Scene } from '../../../sim/scenarios/scene.ts';
+
+/** Connections are taken for alive for so long after a cut, as with libp2p's pings. */
+const NOTICED_MS = 10_000;
+
+function withOneRun(nodes: number): Stage {
+  const stage = new Stage(
+    { seed: 'cut off', mutants: new Set() },
+    { nodes, network: { cutNoticedMinMs: NOTICED_MS, cutNoticedMaxMs: NOTICED_MS } },
+  );
+  stage.form();
+  stage.submit(modulesOf(1, { kind: 'ok', durationMs: 10 }));
+  stage.until('the end of the run', () =>
+    [...stage.replica(stage.leader).state.runs.values()].some(({ phase }) => phase === 'succeeded'),
+  );
+  stage.run(2000);
+  return stage;
+}
+
+const apiOf = ({ runtime }: SimNode): RuntimeNodeApi => new RuntimeNodeApi(runtime!);
+
+/** @returns the answer that came within a second, or what failed. */
+function read(stage: Stage, node: SimNode, strong: boolean, withinMs = 1000): Json | Error {
+  let found: Json | Error = new Error('no answer in time');
+  node.incarnation!.process.run(() =>
+    node.runtime!.read('runs', { limit: 0, phase: '' }, strong, (error, value) => {
+      found = error ?? value!;
+    }),
+  );
+  stage.run(withinMs);
+  return found;
+}
+
+test('a leader that is cut off names no leader, instead of the one before it', () => {
+  const scene = new Scene({ seed: 'cut off', mutants: new Set() }, { nodes: 3 });
+  scene.form();
+  const first = scene.newLeader();
+  scene.isolate(first);
+  const second = scene.newLeader(scene.others(first));
+  scene.healAll();
+  scene.run(2000);
+  scene.isolate(second);
+  scene.run(8000);
+  assert.equal(apiOf(second).status().leaderId, '');
+});
+
+test('a takeover names only the nodes that cannot be reached', () => {
+  const stage = new Stage({ seed: 'cut off', mutants: new Set() }, { nodes: 5, takeover: 'two' });
+  stage.form();
+  const minority = stage.others(stage.leader).slice(0, 2);
+  const majority = stage.others(...minority);
+  let message = '';
+  stage.cluster.onNote = (_, note) => {
+    if (note.event === 'cell-succeeded') message ||= note.message;
+  };
+  for (const node of minority) stage.cut(node, ...majority);
+  stage.writeTo(...minority);
+  stage.until('a takeover', () => message !== '', 60_000, 100);
+  assert.deepEqual(
+    /^no leader, and (.*) cannot be reached;/.exec(message)?.[1]?.split(', ').sort(),
+    majority.map(({ name }) => name).sort(),
+  );
+});
+
+test('a voter that is cut off shows what it last knew, and how old that is', () => {
+  const stage = withOneRun(3);
+  const [voter] = stage.others(stage.leader) as [SimNode];
+  assert.equal(apiOf(voter).status().asOf, undefined);
+  assert.equal(apiOf(voter).asOf(), undefined);
+  const cutAt = voter.clock.wall(stage.cluster.kernel.now);
+  stage.isolate(voter);
+  stage.run(1500);
+  for (let second = 2; second < 25; second += 1) {
+    const { voters, runs, quorum, asOf = 0, cellId } = apiOf(voter).status();
+    const when = `after ${second} s`;
+    assert.deepEqual([voters.length, runs, quorum], [3, { live: 0, finished: 1 }, false], when);
+    assert.notEqual(cellId, '', when);
+    assert.ok(Math.abs(asOf - cutAt) <= 1500, `${when}: ${asOf - cutAt} ms off`);
+    const found = read(stage, voter, false);
+    assert.equal(Array.isArray(found) ? found.length : found, 1, when);
+  }
+  const strong = read(stage, voter, true, 11_000);
+  assert.match(strong instanceof Error ? strong.message : 'an answer', /majority/);
+
+  stage.heal(voter, ...stage.others(voter));
+  stage.run(15_000);
+  assert.equal(apiOf(voter).asOf(), undefined);
+  assert.equal(apiOf(voter).status().quorum, true);
+});
+
+test('a node without a log knows who votes and how many runs there are, also when it is cut off', () => {
+  const stage = withOneRun(9);
+  const worker = stage.cluster.nodes.find(({ replica }) => replica === undefined)!;
+  const known = (): unknown[] => {
+    const { voters, standbys, runs } = apiOf(worker).status();
+    return [voters.length, standbys.length, runs];
+  };
+  assert.deepEqual(known(), [5, 2, { live: 0, finished: 1 }]);
+  const roles = apiOf(worker)
+    .nodes()
+    .map(({ role }) => role);
+  assert.equal(roles.filter((role) => role === 'voter').length, 4);
+  assert.equal(roles.filter((role) => role === 'standby').length, 2);
+  stage.isolate(worker);
+  stage.run(7000);
+  assert.deepEqual(known(), [5, 2, { live: 0, finished: 1 }]);
+  assert.equal(apiOf(worker).status().quorum, false);
+  assert.ok((apiOf(worker).asOf() ?? 0) > 0);
+});
+
+test('a node that restarts without a quorum does not date its data to 1970', () => {
+  const stage = withOneRun(3);
+  const { cluster } = stage;
+  const [voter] = stage.others(stage.leader) as [SimNode];
+  const stoppedAt = voter.clock.wall(cluster.kernel.now);
+  for (const node of cluster.nodes) stage.crash(node);
+  stage.boot(voter);
+  stage.run(3000);
+  const asOf = apiOf(voter).asOf() ?? 0;
+  assert.ok(Math.abs(asOf - stoppedAt) < 10_000, `${asOf - stoppedAt} ms off`);
+});

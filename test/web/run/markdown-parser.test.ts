@@ -1,0 +1,28 @@
+/** Tests that Markdown artifacts become harmless elements. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import {
+  parseMarkdown,
+  type MarkdownNode,
+} from '../../../src/web/run/artifacts/markdown-parser.ts';
+
+const show = (node: MarkdownNode): string =>
+  typeof node === 'string' ? node : `${node.tag}(${node.children.map(show).join('')})`;
+
+test('Markdown is parsed into elements, and HTML and unsafe links stay text', () => {
+  for (const [source, tree] of [
+    ['# A *b*\ntext **c** `*d*` ~~e~~', 'h1(A em(b))p(text strong(c) code(*d*) del(e))'],
+    ['snake_case_name, _a_, 2 * 3 * 4 \\*', 'p(snake_case_name, em(a), 2 * 3 * 4 *)'],
+    ['- a\n  - b\n- c\n\n1. d', 'ul(li(p(a)ul(li(p(b))))li(p(c)))ol(li(p(d)))'],
+    ['```sh\n# a\n```\n> b\n\n---', 'pre(# a)blockquote(p(b))hr()'],
+    ['| a | b |\n|--|-:|\n| 1 | 2\\|3 |', 'table(thead(tr(th(a)th(b)))tbody(tr(td(1)td(2|3))))'],
+    ['<script>a</script>', 'p(<script>a</script>)'],
+    ['[a](https://a.test) [b](javascript:b) [c](/api) ![d](https://a.test/d.png)', 'p(a(a) b c d)'],
+  ] as const)
+    assert.equal(parseMarkdown(source).map(show).join(''), tree);
+});
+
+test('deep nesting does not exhaust the stack', () => {
+  for (const mark of ['>', '- a ', '1. '])
+    assert.equal(parseMarkdown(mark.repeat(20_000)).length, 1);
+});

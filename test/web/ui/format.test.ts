@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { ago, amount, bytes, duration, roughly, when } from '../../../src/web/ui/format.ts';
+
+test('durations have two parts at most', () => {
+  const cases: readonly (readonly [number, string])[] = [
+    [0, '0ms'],
+    [850, '850ms'],
+    [4200, '4.2s'],
+    [42_300, '42s'],
+    [59_999, '1m 00s'],
+    [185_000, '3m 05s'],
+    [7_500_000, '2h 05m'],
+    [3 * 86_400_000 + 4 * 3_600_000 + 61_000, '3d 4h'],
+  ];
+  assert.deepEqual(
+    cases.map(([ms]) => duration(ms)),
+    cases.map(([, text]) => text),
+  );
+});
+
+test('sizes and ages', () => {
+  assert.deepEqual([0, 999, 1000, 1_500_000, 123_456_789].map(bytes), [
+    '0 B',
+    '999 B',
+    '1.0 KB',
+    '1.5 MB',
+    '123 MB',
+  ]);
+  const at = '2026-03-01T12:00:00.000Z';
+  assert.equal(ago(at, Date.parse(at) + 90_400), '2 min ago');
+  assert.equal(ago(null, 0), '');
+});
+
+test('a time names its day unless it is today', () => {
+  const now = new Date(2026, 2, 10, 14, 32).getTime();
+  const times = [
+    new Date(2026, 2, 10, 9, 5),
+    new Date(2026, 2, 11, 2),
+    new Date(2026, 1, 3, 8),
+    new Date(2025, 1, 3),
+  ];
+  assert.deepEqual(
+    times.map((time) => when(time.getTime(), now)),
+    ['09:05', 'Wed 02:00', '3 Feb 08:00', '3 Feb 2025'],
+  );
+  assert.equal(when(null, now), '');
+});
+
+test('amounts are grouped by thousands', () => {
+  assert.deepEqual(
+    [0, 1, 999, 1000, 12_345, 1_234_567].map((count) => amount(count, 'module')),
+    [
+      '0 modules',
+      '1 module',
+      '999 modules',
+      '1,000 modules',
+      '12,345 modules',
+      '1,234,567 modules',
+    ],
+  );
+});
+
+test('the estimated time left is rounded', () => {
+  assert.deepEqual([12_345, 372_000].map(roughly), ['12 s', '6 min']);
+});
