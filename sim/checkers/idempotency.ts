@@ -3,7 +3,7 @@
  * module gets the same key, in any run and any cell, and no other execution gets it. A run
  * submitted before an upgrade keeps its old-style keys.
  */
-import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
+import { supports } from '../../src/core/cell/spec/level.ts';
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import { originsOf } from '../../src/core/cell/state/lineage.ts';
 import type { NodeId } from '../../src/core/lib/ids.ts';
@@ -31,7 +31,7 @@ export class IdempotencyChecker implements Checker {
       event.type === 'runSubmitted' ? (state.runs.get(event.run) ?? []) : [],
     );
     for (const { number, runId, requestKey, legacyKeyPrefix } of [...submitted, ...inherited]) {
-      const isLegacy = state.level < TABLES_LEVEL || legacyKeyPrefix !== '';
+      const isLegacy = !supports(state.level, 'requestIdempotency') || legacyKeyPrefix !== '';
       if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy });
       const ids = this.#ids.get(runId) ?? new Set<string>([runId]);
       for (const origin of originsOf(state, number)) ids.add(runIdOf(origin.cell, origin.number));
@@ -42,7 +42,7 @@ export class IdempotencyChecker implements Checker {
   #started({ runId, spec, item, idempotencyKey: key }: Execution, nodeLevel: number): void {
     const run = this.#runs.get(runId);
     // An older node that joins in the middle of a run computes keys in the old way.
-    if (run === undefined || (!run.isLegacy && nodeLevel < TABLES_LEVEL)) return;
+    if (run === undefined || (!run.isLegacy && !supports(nodeLevel, 'requestIdempotency'))) return;
     const module = `${run.requestKey} ${spec.name}`;
     const other = this.#moduleOfKey.get(key) ?? module;
     if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);

@@ -5,13 +5,13 @@
  *   not continue after a newer run of the group has made progress.
  * - S50: a run does not continue once its duplicate has succeeded.
  */
+import { supports } from '../../src/core/cell/spec/level.ts';
 import {
   cancelledFor,
   findRun,
   isRejected,
   moduleName,
 } from '../../src/core/cell/state/accessors.ts';
-import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
 import { countOf, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
 import type { CellId, RunId } from '../../src/core/lib/ids.ts';
 import type { Ledger } from '../ledger.ts';
@@ -72,7 +72,7 @@ export class MergeChecker implements Checker {
       if (event.phase === 'claimed' && command?.type === 'claimBatch') claimed.add(run);
     }
     if (
-      state.level < TABLES_LEVEL ||
+      !supports(state.level, 'tables') ||
       state.lineage.origins.size + state.lineage.former.length === 0
     )
       return;

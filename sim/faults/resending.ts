@@ -2,7 +2,7 @@
  * A fault that puts commands of every kind into the log a second time, immediately or some seconds
  * later.
  */
-import { TABLES_LEVEL } from '../../src/core/cell/spec/level.ts';
+import { supports } from '../../src/core/cell/spec/level.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
 import { writeIdOf } from '../../src/core/cell/state/writes.ts';
 import type { CellId } from '../../src/core/lib/ids.ts';
@@ -31,7 +31,7 @@ export function startResending(bench: FaultContext): void {
   };
   cluster.checkers.watch({
     applied({ node, cell, command, first }) {
-      if (!first || command === undefined || (node.replica?.state.level ?? 0) < TABLES_LEVEL)
+      if (!first || command === undefined || !supports(node.replica?.state.level ?? 0, 'writeIds'))
         return;
       // A command that was proposed just before the cell's feature level rose has no write ID, so
       // resending it would not be safe.

@@ -2,8 +2,8 @@
  * Messages for blob transfer. They use their own channel so that heartbeats never queue behind
  * them.
  */
+import { featureLevels } from '../core/cell/spec/level.ts';
 import { CACHE_KEY_LENGTH_MAX, HOLDERS_MAX } from '../core/cell/spec/limits.ts';
-import { SERVICE_LOGS_LEVEL } from '../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../core/lib/ids.ts';
 import { LOG_INDEX_PIECE_LENGTH } from '../core/lib/log-index.ts';
 import { readEntireList } from '../records/positional.ts';
@@ -77,13 +77,6 @@ const cache = struct({
   ageMs: count,
 });
 
-/** The first protocol level that supports `inventory`, its reply and the `repair` field. */
-export const INVENTORY_LEVEL = 5;
-/** The first protocol level at which logs have timestamps and step boundaries. */
-export const LOG_INDEX_LEVEL = 5;
-/** The first protocol level that supports the messages about container images. */
-export const IMAGES_LEVEL = 5;
-
 const imageName = text(IMAGE_NAME_LENGTH_MAX);
 /** The digest of an image's configuration (its ID) or of one of its layers. */
 const digest = text(NAME_LENGTH_MAX);
@@ -92,7 +85,7 @@ const digest = text(NAME_LENGTH_MAX);
  * Set if the blob is being fetched to restore a missing replica. Such a read does not mark the blob
  * as recently used.
  */
-const repair = added(INVENTORY_LEVEL, flag);
+const repair = added(featureLevels.inventory, flag);
 
 /**
  * All blob messages encoded as CBOR. Add new messages at the end, and send them only to nodes whose
@@ -154,9 +147,9 @@ const listed = union({
     offset: count,
     wait: flag,
     /** Also requests the log's index, from this character on. */
-    indexFrom: added(LOG_INDEX_LEVEL, count),
+    indexFrom: added(featureLevels.logIndex, count),
     /** Selects the log of this service instead of the module's. */
-    service: added(SERVICE_LOGS_LEVEL, text(SERVICE_NAME_LENGTH_MAX)),
+    service: added(featureLevels.serviceLogs, text(SERVICE_NAME_LENGTH_MAX)),
   }),
   /**
    * The reply to `readLog`. `over` means that the execution is not running on the replying node. If
@@ -168,7 +161,7 @@ const listed = union({
     offset: count,
     bytes: piece,
     /** The requested part of the index. It covers all of `bytes`. */
-    index: added(LOG_INDEX_LEVEL, text(LOG_INDEX_PIECE_LENGTH)),
+    index: added(featureLevels.logIndex, text(LOG_INDEX_PIECE_LENGTH)),
   }),
   kept: struct({
     cid,

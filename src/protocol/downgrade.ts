@@ -4,20 +4,20 @@
  * level 2 have no execution timings.
  */
 import { bareFiles, bareOutcome } from '../core/cell/spec/files.ts';
+import { supports } from '../core/cell/spec/level.ts';
 import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { Command, ResultItem, RunSpec } from '../core/cell/spec/types.ts';
 import { kindOf } from '../records/actions.ts';
 import { changed } from '../records/level.ts';
 import { specAtLevel } from '../records/run.ts';
 import type { AssignItem, WorkMessage } from './messages.ts';
-import { PACKS_LEVEL } from '../core/cell/spec/level.ts';
 import { LEGACY_VALUES_PER_MODULE_BYTES_MAX } from '../core/cell/spec/limits.ts';
 import { utf8Length } from '../core/lib/json-text.ts';
 import { withoutTypes } from '../core/lib/value-types.ts';
 
 /** Removes the fields of a command that a cell's log may not contain at this level. */
 export function commandAtLevel(given: Command, level: number): Command {
-  const command = level >= PACKS_LEVEL ? given : withoutLargeValues(given);
+  const command = supports(level, 'packs') ? given : withoutLargeValues(given);
   const recent = level >= 5 ? command : withoutLogDetails(withoutWriteId(command));
   const plain = level >= 6 ? recent : withoutPackages(recent);
   const known = level >= 3 ? plain : beforeLevel3(plain);
@@ -43,7 +43,7 @@ export function specForWorker(spec: RunSpec, level: number): RunSpec {
   return specAtLevel(modules === spec.modules ? spec : { ...spec, modules }, level);
 }
 
-/** Fails the results whose values may not fit into a log entry below `PACKS_LEVEL`. */
+/** Fails the results whose values may not fit into a log entry below level 6. */
 export function withoutLargeValues<M extends Command | WorkMessage>(message: M): M {
   if (message.type !== 'results') return message;
   const items = changed(message.items, resultWithoutLargeValues);

@@ -5,6 +5,7 @@
  * needs an Append and a reply per member, and a derived codec takes 20 to 67 % longer for these
  * messages.
  */
+import { supports } from '../core/cell/spec/level.ts';
 import type { CellId, MemberId, NodeId } from '../core/lib/ids.ts';
 import type { RaftMessage } from '../core/raft/types.ts';
 import { encodeMessage } from './message-bytes.ts';
@@ -41,17 +42,12 @@ const code = Object.fromEntries(types.map((type, index) => [type, index])) as Re
 >;
 
 /**
- * From this protocol level on, a member ID of the form `node/disk` may be abbreviated to `/disk`.
- */
-const DISK_ALONE_LEVEL = 3;
-
-/**
  * Strips the node IDs from the sender's and recipient's member IDs. The connection already
  * identifies both nodes, and their IDs would make up half of each heartbeat.
  * @param level The protocol level that both nodes support.
  */
 export function withoutNodes(envelope: RaftEnvelope, level: number): RaftEnvelope {
-  if (level < DISK_ALONE_LEVEL) return envelope;
+  if (!supports(level, 'shortMemberIds')) return envelope;
   const { cell, from, to, message } = envelope;
   return { cell, from: diskOf(from), to: diskOf(to), message };
 }

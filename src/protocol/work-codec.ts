@@ -1,5 +1,5 @@
 /** The codec for messages on the work channel. */
-import { LEVEL, PACKS_LEVEL } from '../core/cell/spec/level.ts';
+import { LEVEL, supports } from '../core/cell/spec/level.ts';
 import { atLevel } from '../records/level.ts';
 import {
   messageAtLevel0,
@@ -29,7 +29,7 @@ const known = Array.from({ length: LEVEL }, (_, level) => atLevel(workMessage, l
  * @param level The recipient's protocol level (`Transport.levelOf`).
  */
 export function encodeWork(given: WorkMessage, level: number): Uint8Array {
-  const message = level >= PACKS_LEVEL ? given : withoutLargeValues(given);
+  const message = supports(level, 'packs') ? given : withoutLargeValues(given);
   const keyed = level >= 5 ? message : withoutIdempotencyKeys(withoutLogDetails(message));
   const plain = level >= 6 ? keyed : withoutValueTypes(withoutPackages(keyed));
   const latest = level >= 3 ? plain : beforeLevel3(plain);

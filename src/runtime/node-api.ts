@@ -1,5 +1,6 @@
 /** Implements the promise-based `NodeApi` (api.ts) on top of the runtime's callbacks. */
 import { absentNodes } from '../core/cell/rules/diverged-cells.ts';
+import { supports } from '../core/cell/spec/level.ts';
 import type { NodeId, RunId } from '../core/lib/ids.ts';
 import { nodeOfMember } from '../core/lib/ids.ts';
 import { uuidV7 } from '../core/lib/uuid-v7.ts';
@@ -11,7 +12,6 @@ import { majorityOf } from '../core/raft/quorum.ts';
 import type { Json, RunPhase, RunSpec } from '../core/cell/spec/types.ts';
 import { needsNewer } from '../core/cell/spec/versioned-fields.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../errors.ts';
-import { INVENTORY_LEVEL } from '../protocol/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../protocol/limits.ts';
 import type { WriteRequest } from '../protocol/messages.ts';
 import { encodeSpec, type EncodedSpec } from '../protocol/spec-codec.ts';
@@ -82,8 +82,6 @@ import { requireValues } from '../core/cell/state/packs/unavailable.ts';
 /** The delay before retrying the lookup of a run to follow. */
 const RETRY_MS = 1000;
 
-/** The level from which a leader answers the query `dryRun`. */
-const DRY_RUN_LEVEL = 6;
 /** The run of a dry run must fit into one message to the leader, at up to twice its size. */
 const DRY_RUN_BYTES_MAX = 1536 * 1024;
 
@@ -134,7 +132,8 @@ export class RuntimeNodeApi implements NodeApi {
     const { self, ports } = this.#runtime.context;
     const leader = this.#runtime.leaderHint().node;
     const isPeer = leader !== '' && leader !== self && ports.transport.isConnected(leader);
-    if (isPeer && ports.transport.levelOf(leader) < DRY_RUN_LEVEL) throw needsNewer('a dry run');
+    if (isPeer && !supports(ports.transport.levelOf(leader), 'dryRun'))
+      throw needsNewer('a dry run');
     const bytes = 'bytes' in spec ? spec.bytes : encodeSpec(spec);
     if (bytes.length > DRY_RUN_BYTES_MAX)
       throw new SkeinError(
@@ -990,7 +989,7 @@ export class RuntimeNodeApi implements NodeApi {
     // The leader has not reported the counts yet. Show them as being checked, so that a newly
     // joined node does not claim that all files are replicated.
     const { level, runs } = current.state;
-    return level < INVENTORY_LEVEL ? undefined : { ...NOT_COUNTED, checking: runs.size > 0 };
+    return supports(level, 'inventory') ? { ...NOT_COUNTED, checking: runs.size > 0 } : undefined;
   }
 
   #apart(): Pick<ClusterStatus, 'apart'> {

@@ -3,11 +3,11 @@
  * healthy node still has it. This covers artifacts, module logs, result packs and submitted files.
  */
 import { submittedBlobs } from '../../../src/core/cell/spec/files.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { decodeTree } from '../../../src/protocol/tree-codec.ts';
-import { INVENTORY_LEVEL } from '../../../src/protocol/blob-codec.ts';
 import type { Cluster } from '../../cluster.ts';
 import type { Core } from '../../runner/core-heal.ts';
 import { isCorruptBlob } from '../../workload/files.ts';
@@ -37,7 +37,7 @@ export function demandRepair(cluster: Cluster, core: Pick<Core, 'nodes' | 'broke
   const isRepaired = (): boolean => {
     const state = cluster.leader(alive)?.replica?.state;
     // Repair starts only after all members are upgraded, and some seeds end before that.
-    if (state !== undefined && state.level < INVENTORY_LEVEL) return true;
+    if (state !== undefined && !supports(state.level, 'inventory')) return true;
     problem = state === undefined ? 'there is no leader' : singleCopyIn(state, core.nodes, alive);
     return problem === '';
   };

@@ -2,7 +2,7 @@
  * S102: once an acknowledged cancel has reached a cell, no run of that request continues there. The
  * cancelled run does not end up as failed either, unless it was rejected or had been aborted.
  */
-import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
@@ -34,7 +34,7 @@ export class CancelChecker implements Checker {
       const isResent = command.write !== undefined && this.#writes.has(command.write);
       if (command.write) this.#writes.add(command.write);
       const run = state.runs.get(command.run);
-      if (run !== undefined && !isResent && state.level >= MERGE_FACTS_LEVEL) {
+      if (run !== undefined && !isResent && supports(state.level, 'mergeFacts')) {
         const { requestKey: key, runId } = run;
         this.#cancels.set(key, [
           ...(this.#cancels.get(key) ?? []),

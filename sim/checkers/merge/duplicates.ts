@@ -7,7 +7,7 @@
  *   running, and waits for a live duplicate that is not held. S41, S49 and S62 rely on this.
  * - S107: no request is lost. A run gives way only after a duplicate has ended for another reason.
  */
-import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import {
   countOf,
   isRunFinal,
@@ -36,7 +36,7 @@ export class DuplicateChecker implements Checker {
     const { node, cell, reply, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    const isCurrent = state.level >= MERGE_FACTS_LEVEL;
+    const isCurrent = supports(state.level, 'mergeFacts');
     for (const run of this.#knowledge.affected) {
       const key = `${cell} ${run.requestKey}`;
       this.#numbers.set(key, (this.#numbers.get(key) ?? new Set<RunNumber>()).add(run.number));

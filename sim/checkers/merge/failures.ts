@@ -3,7 +3,7 @@
  * completed, with the same inputs. A failure stands once an effectful clean-up has started, or
  * the failed run has been rerun.
  */
-import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import { cancelledFor, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import { FAILURE } from '../../../src/core/cell/state/conditions.ts';
 import { producersOf } from '../../../src/core/cell/state/foreach.ts';
@@ -55,7 +55,7 @@ export class FailureChecker implements Checker {
       const before = state.runs.get(rerunOf);
       if (before?.phase === 'failed') this.#rerun.add(before.requestKey);
     }
-    if (state.level < MERGE_FACTS_LEVEL) return;
+    if (!supports(state.level, 'mergeFacts')) return;
     if (command?.type === 'close' && reply?.type === 'ok')
       for (const run of state.runs.values()) {
         const failure = this.#imported.get(`${command.senior} ${cell} ${this.#idOf(run)}`);

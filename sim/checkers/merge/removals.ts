@@ -3,7 +3,7 @@
  * expired run had succeeded, no copy or duplicate repeats its effects.
  * S35: a merge removes no other run.
  */
-import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { findRun, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
@@ -124,7 +124,7 @@ export class RemovalChecker implements Checker, LogListener {
 
   #knownTo(cell: CellId, { requestKey }: RunRecord): Removal[] {
     return (this.#removals.get(requestKey) ?? []).filter(
-      (removal) => removal.level >= MERGE_FACTS_LEVEL && this.#knowledge.knows(cell, removal),
+      (removal) => supports(removal.level, 'mergeFacts') && this.#knowledge.knows(cell, removal),
     );
   }
 }

@@ -2,7 +2,7 @@
  * S105: a scheduled time that came after the removal of its trigger, or during a pause, starts no
  * module in a cell that the removal or pause has reached.
  */
-import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import type { Command } from '../../../src/core/cell/spec/types.ts';
 import { moduleName } from '../../../src/core/cell/state/accessors.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
@@ -83,7 +83,7 @@ export class WithdrawnTimeChecker implements Checker, LogListener {
     const id = action === 'remove' ? row : (write.write ?? keyOf(write));
     if (this.#writes.has(id)) return;
     this.#writes.add(id);
-    if (level < MERGE_FACTS_LEVEL) return;
+    if (!supports(level, 'mergeFacts')) return;
     const after = Math.max(wall, this.#fired.get(row) ?? 0);
     this.#withdrawals.push({ ...position, write, after, earlier: new Set(this.#appliedResumes) });
   }

@@ -2,7 +2,7 @@
  * Checks the invariants for claims and results (S16 to S20, S22). It examines the events of each
  * log entry when the first replica applies that entry.
  */
-import { MERGE_FACTS_LEVEL } from '../../../src/core/cell/spec/level.ts';
+import { supports } from '../../../src/core/cell/spec/level.ts';
 import { SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import { isRejected, moduleName, specOf } from '../../../src/core/cell/state/accessors.ts';
 import {
@@ -173,7 +173,7 @@ export class ClaimChecker implements Checker {
     const { cell } = applied;
     const key = `${cell} ${run.number}`;
     this.#cells.add(cell);
-    const mayReopen = (applied.node.replica?.state.level ?? 0) >= MERGE_FACTS_LEVEL;
+    const mayReopen = supports(applied.node.replica?.state.level ?? 0, 'mergeFacts');
     if (isRunFinal(run.phase)) this.#finalRuns.set(key, run.phase);
     else this.#specs.set(key, run.spec);
     if (mayReopen && !isRunFinal(run.phase)) this.#continued(key, run);

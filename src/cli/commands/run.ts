@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
 import { submittedBlobs } from '../../core/cell/spec/files.ts';
-import { LEVEL, NEWEST_ACTIONS_LEVEL } from '../../core/cell/spec/level.ts';
+import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
 import { needsNewer, reducedTo, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -318,7 +318,7 @@ export async function sendSpec<T>(spec: RunSpec, send: (spec: RunSpec) => Promis
       if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
       // A node refuses a kind of action that it does not know as an invalid `type`.
       const newAction = /action\.type\b/.test(error.message)
-        ? unknownAt(NEWEST_ACTIONS_LEVEL - 1, spec)
+        ? unknownAt(featureLevels.newestActions - 1, spec)
         : undefined;
       if (newAction !== undefined) throw needsNewer(newAction);
       if (!/Unrecognized key/.test(error.message)) throw error;

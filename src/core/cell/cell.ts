@@ -20,7 +20,7 @@ import { cancelRun } from './rules/finish.ts';
 import { removeRun, retire } from './rules/retention.ts';
 import { hedgeBatch } from './rules/hedges.ts';
 import { invalidate } from './rules/invalidate.ts';
-import { TABLES_LEVEL } from './spec/level.ts';
+import { supports } from './spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX, NOW_MAX_MS } from './spec/limits.ts';
 import { raiseLevel } from './merge/migration.ts';
 import { nodeDrain, queuePause, runPause } from './rules/pause.ts';
@@ -152,7 +152,7 @@ const refusedWhenClosed: ReadonlySet<Command['type']> = new Set([
  */
 function isRefusedWhenClosed({ level }: CellState, { type }: Command): boolean {
   const writesRow = type === 'put' || type === 'nodeDrain' || type === 'queuePause';
-  return refusedWhenClosed.has(type) || (writesRow && level >= TABLES_LEVEL);
+  return refusedWhenClosed.has(type) || (writesRow && supports(level, 'tables'));
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import type { TriggerHold } from '../../records/automation/trigger.ts';
 import { apply } from './cell.ts';
-import { MERGE_FACTS_LEVEL } from './spec/level.ts';
+import { featureLevels, supports } from './spec/level.ts';
 import { specOf } from './state/accessors.ts';
 import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/state.ts';
 import { hasEffects, holdTrigger } from './triggers/holds.ts';
@@ -44,8 +44,12 @@ export function holdEffects(
       if (on.webhook !== undefined && hasEffects(decodeStoredRun(spec))) webhooks.add(name);
       if (on.schedule.length === 0 && on.files === undefined) continue;
       // A missed time fires before the leader would raise the level.
-      if (state.level < MERGE_FACTS_LEVEL)
-        apply(state, state.appliedIndex + 1, { type: 'level', now, level: MERGE_FACTS_LEVEL });
+      if (!supports(state.level, 'mergeFacts'))
+        apply(state, state.appliedIndex + 1, {
+          type: 'level',
+          now,
+          level: featureLevels.mergeFacts,
+        });
       // A trigger without effects gets a hold too, because a lost edit may be made again.
       holdTrigger(state, id, { until: now, cause });
       if (hasEffects(decodeStoredRun(spec))) triggers.add(name);

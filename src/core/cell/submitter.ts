@@ -1,14 +1,13 @@
 /** Identifies who started a run, so that nodes keep the processes of different submitters apart. */
 import { Hasher } from '../lib/hash.ts';
+import { supports } from './spec/level.ts';
 import { originOf } from './state/lineage.ts';
 import type { CellState, RunRecord } from './state/state.ts';
-
-const TOKEN_IDS_LEVEL = 6;
 
 /** Returns the value of `RunRecord.tokenId` for a run that this actor submits now. */
 export function tokenIdOf({ level, tables }: CellState, actorName: string): string {
   const rows = tables.tokens.rows.get(actorName);
-  return level >= TOKEN_IDS_LEVEL && rows?.length === 1 ? rows[0]!.id : '';
+  return supports(level, 'tokenIds') && rows?.length === 1 ? rows[0]!.id : '';
 }
 
 /**

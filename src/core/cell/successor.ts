@@ -8,10 +8,10 @@ import type { CellId, LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
+import { supports } from './spec/level.ts';
 import { forgetPredecessors, advanceEvents, renameUncertain } from './state/lineage.ts';
 import { raiseLevel } from './merge/migration.ts';
 import { addAbsent } from './rules/diverged-cells.ts';
-import { MERGE_FACTS_LEVEL } from './spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord, type Writable } from './state/state.ts';
 import { settleHeld } from './rules/requests/duplicates.ts';
 
@@ -52,7 +52,7 @@ export function succeed(state: CellState, succession: Succession): void {
   state.closedFor = '';
   raiseLevel(state, succession.level);
   lineage.mergingInto = '';
-  if (state.level >= MERGE_FACTS_LEVEL) lineage.earlierLeader = succession.earlierLeader ?? '';
+  if (supports(state.level, 'mergeFacts')) lineage.earlierLeader = succession.earlierLeader ?? '';
   leapFences(state);
   advanceEvents(state, 0);
   // Decide which cell will be the target of a later merge. If the successor leaves the runs to the

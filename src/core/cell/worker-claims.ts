@@ -4,7 +4,7 @@
  */
 import type { Fence, LogIndex } from '../lib/ids.ts';
 import { holderOf, workerIdOf } from '../lib/worker-ids.ts';
-import { TABLES_LEVEL } from './spec/level.ts';
+import { supports } from './spec/level.ts';
 import { ok, type Applied } from './spec/reply.ts';
 import type { CellEvent, Command } from './spec/types.ts';
 import { isForWorkers, openNeeds } from './state/accessors.ts';
@@ -35,7 +35,8 @@ type CommandOf<Type> = Extract<Command, { type: Type }>;
 
 function mayClaim(state: CellState, module: ModuleRecord, id: string, key: string): boolean {
   const worker = workerOf(state, id);
-  if (worker === undefined || state.level < TABLES_LEVEL || !isForWorkers(module)) return false;
+  if (worker === undefined || !supports(state.level, 'httpWorkers') || !isForWorkers(module))
+    return false;
   const held = claimsOfWorker(state, id);
   return (
     module.phase === 'ready' &&

@@ -10,8 +10,6 @@ import { KEY_MESSAGE_BYTES_MAX, KEY_REQUEST_TIMEOUT_MS } from './limits.ts';
 import type { SkeinLibp2p } from './node.ts';
 import type { PrivateNetwork } from './protector.ts';
 
-export const KEY_CHANNEL_LEVEL = 5;
-
 export interface KeyHandlers {
   /** Answers a peer's request. It throws if the request is malformed. */
   readonly answer: (request: unknown) => unknown;

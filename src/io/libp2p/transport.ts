@@ -5,7 +5,7 @@
  */
 import type { Connection, IdentifyResult, PrivateKey } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { LEVEL } from '../../core/cell/spec/level.ts';
+import { LEVEL, supports } from '../../core/cell/spec/level.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { nodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
@@ -58,18 +58,13 @@ import { channels, protocolOf, versionsFromIdentify } from './channels/link.ts';
 import { startLibp2p, type ListenOptions, type SkeinLibp2p } from './node.ts';
 import type { Family } from './discovery/multicast.ts';
 import { TransportLog } from './transport-log.ts';
-import {
-  KEY_CHANNEL_LEVEL,
-  Libp2pKeyChannel,
-  type KeyChannel,
-  type KeyChannelInit,
-} from './key-channel.ts';
+import { Libp2pKeyChannel, type KeyChannel, type KeyChannelInit } from './key-channel.ts';
 import type { PrivateNetwork } from './protector.ts';
 import { LinkMeter } from './bench/link-meter.ts';
 import { PeerTable } from './peer-table.ts';
 import { listensAt } from './port-probe.ts';
 import { redial } from './redial.ts';
-import { Relay, RELAY_LEVEL } from './relay/relay.ts';
+import { Relay } from './relay/relay.ts';
 
 export interface Libp2pTransportInit {
   /** The Ed25519 key that identifies the node. */
@@ -167,9 +162,9 @@ export async function createLibp2pTransport(init: Libp2pTransportInit): Promise<
   }
   const settings = { ...init, bootstrap, announce };
   const transport = new TransportOnLibp2p(settings, node, network, listening, gate.resolve);
-  if ((init.level ?? LEVEL) >= KEY_CHANNEL_LEVEL) await transport.keys.listen();
+  if (supports(init.level ?? LEVEL, 'keyChannel')) await transport.keys.listen();
   await transport.links.listen();
-  if ((init.level ?? LEVEL) >= RELAY_LEVEL) await transport.relay.listen();
+  if (supports(init.level ?? LEVEL, 'relay')) await transport.relay.listen();
   return transport;
 }
 
@@ -258,9 +253,9 @@ class TransportOnLibp2p implements Libp2pTransport {
     this.relay = new Relay({
       node,
       upgrader: node.services.parts.upgrader,
-      peers: () => ((init.level ?? LEVEL) >= RELAY_LEVEL ? this.peers() : []),
+      peers: () => (supports(init.level ?? LEVEL, 'relay') ? this.peers() : []),
       connectionTo: (peer) =>
-        this.levelOf(peer) >= RELAY_LEVEL
+        supports(this.levelOf(peer), 'relay')
           ? this.#running?.table.primary(peer)?.connection
           : undefined,
       hasLink: (peer) => this.#running?.table.hasLink(peer) ?? true,

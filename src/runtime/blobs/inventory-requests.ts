@@ -3,8 +3,9 @@
  * the final response arrives, and fails if the node is unresponsive or makes no progress.
  */
 import type { BlobRef } from '../../core/cell/spec/files.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import { INVENTORY_LEVEL, type BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
@@ -58,7 +59,7 @@ export class InventoryRequests {
   canAsk(node: NodeId): boolean {
     const { self, level, ports } = this.#context;
     const theirs = node === self ? level : ports.transport.levelOf(node);
-    return Math.min(level, theirs) >= INVENTORY_LEVEL;
+    return supports(Math.min(level, theirs), 'inventory');
   }
 
   /**

@@ -3,6 +3,7 @@
  * caches, and a lookup queries all nodes. A cache is therefore found as long as one of its nodes is
  * reachable, even without a leader, and adds nothing to the log.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
 import type { Timer } from '../../ports/clock.ts';
@@ -12,9 +13,6 @@ import type { NodeContext } from '../context.ts';
 import { chooseCache, withoutDeleted, type ChosenCache, type SeenCache } from './choose.ts';
 import { CACHE_QUERY_TIMEOUT_MS } from './limits.ts';
 import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
-
-/** The first protocol level that supports the cache messages. */
-const LEVEL_OF_CACHES = 3;
 
 type Message<T extends CacheMessage['type']> = Extract<CacheMessage, { readonly type: T }>;
 
@@ -147,7 +145,9 @@ export class Caches {
   ): void {
     const { transport } = this.#context.ports;
     const id = ++this.#id;
-    const peers = transport.peers().filter((peer) => transport.levelOf(peer) >= LEVEL_OF_CACHES);
+    const peers = transport
+      .peers()
+      .filter((peer) => supports(transport.levelOf(peer), 'dependencyCaches'));
     const asked: Asked = {
       waiting: new Set([this.#context.self, ...peers]),
       seen: [],

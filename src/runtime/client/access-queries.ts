@@ -1,5 +1,5 @@
 /** Answers the queries for tokens and for the audit log. */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { auditEntries, type AuditEntry } from '../../core/cell/state/audit.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
@@ -27,7 +27,7 @@ export interface AuditFilter {
 export function accessUnavailable(): SkeinError {
   return new SkeinError(
     'VERSION_MISMATCH',
-    `tokens and the audit log need protocol level ${TABLES_LEVEL}, which the cluster has not reached`,
+    `tokens and the audit log need protocol level ${featureLevels.access}, which the cluster has not reached`,
     { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
   );
 }
@@ -37,7 +37,7 @@ export function accessUnavailable(): SkeinError {
  * @param sha256 The digest of the token to find, or null for all tokens.
  */
 export function listTokens(state: CellState, sha256: Json): Token[] | SkeinError {
-  if (state.level < TABLES_LEVEL) return accessUnavailable();
+  if (!supports(state.level, 'access')) return accessUnavailable();
   const tokens: Token[] = [];
   for (const [name, rows] of state.tables.tokens.rows)
     for (const { id, at, versions } of rows) {
@@ -52,7 +52,7 @@ export function listTokens(state: CellState, sha256: Json): Token[] | SkeinError
 
 /** Answers the query `audit`, newest first. */
 export function listAudit(state: CellState, filter: Json): AuditEntry[] | SkeinError {
-  if (state.level < TABLES_LEVEL) return accessUnavailable();
+  if (!supports(state.level, 'access')) return accessUnavailable();
   const { limit, since, by, action } = (filter ?? {}) as Readonly<Record<string, Json>>;
   const matches = (entry: AuditEntry): boolean =>
     (typeof since !== 'number' || entry.at >= since) &&

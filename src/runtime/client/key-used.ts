@@ -2,6 +2,7 @@
  * Detects a request key that is reused for a different run. Without this check, the client would
  * mistake the first request's run for its own.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import type { RunRecord } from '../../core/cell/state/state.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { Slice } from '../../core/lib/slice.ts';
@@ -19,7 +20,9 @@ export const keyUsed: Extract<Reply, { type: 'error' }> = {
  * Adapts a reply for the receiver's protocol level. REQUEST_KEY_USED does not exist before level 1.
  */
 export function replyAt(level: number, reply: Reply | null): Reply | null {
-  return reply === keyUsed && level < 1 ? { ...keyUsed, code: 'REQUEST_INVALID' } : reply;
+  return reply === keyUsed && !supports(level, 'keyUsedError')
+    ? { ...keyUsed, code: 'REQUEST_INVALID' }
+    : reply;
 }
 
 /**

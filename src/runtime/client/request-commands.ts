@@ -1,5 +1,5 @@
 /** Turns a client's request into the log commands that record it. */
-import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
@@ -29,7 +29,7 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
       return [{ ...request, now, wall: leader.wall() }];
     case 'fire': {
       const { fileTimes: _, ...released } = request;
-      const fields = leader.level >= MERGE_FACTS_LEVEL ? request : released;
+      const fields = supports(leader.level, 'fileTimes') ? request : released;
       return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader) }];
     }
     case 'drain':
@@ -60,7 +60,7 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
 
 /** Removes the actor from a request for a new run if `level` cannot record it. */
 export function requestAtLevel(request: ClientRequest, level: number): ClientRequest {
-  if (level >= TABLES_LEVEL || (request.type !== 'submit' && request.type !== 'rerun'))
+  if (supports(level, 'tables') || (request.type !== 'submit' && request.type !== 'rerun'))
     return request;
   const { by: _by, ...rest } = request;
   return rest;
@@ -71,5 +71,7 @@ export function requestAtLevel(request: ClientRequest, level: number): ClientReq
  * executions of a module must get the same key, whichever node runs them.
  */
 function keyScheme(leader: Leader): { readonly legacyKeys?: true } {
-  return leader.level >= TABLES_LEVEL && leader.hasOlderWorker ? { legacyKeys: true } : {};
+  return supports(leader.level, 'requestIdempotency') && leader.hasOlderWorker
+    ? { legacyKeys: true }
+    : {};
 }

@@ -3,7 +3,7 @@
  * answers reads.
  */
 import type { LogIndex, NodeId } from '../../core/lib/ids.ts';
-import { LEVEL, TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
 import { ok } from '../../core/cell/spec/reply.ts';
 import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
@@ -22,7 +22,6 @@ import { RequestIntake } from './request-intake.ts';
 import { specBytesAt } from './spec-bytes.ts';
 import { storedRunAt } from '../../core/cell/triggers/stored-run.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
-import { REPEATS_LEVEL } from '../../core/cell/cache/bypass.ts';
 import { isClientWrite } from './request-origin.ts';
 
 const encoder = new TextEncoder();
@@ -258,13 +257,13 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
 
 /** Returns the lowest protocol level that supports this kind of request. */
 function levelOf(request: ClientRequest): number {
-  if (request.type === 'answer') return TABLES_LEVEL;
+  if (request.type === 'answer') return featureLevels.tables;
   if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
-    return TABLES_LEVEL;
-  if (request.type === 'rerun' && request.noCache === true) return REPEATS_LEVEL;
-  if (request.type === 'rerun' && request.keepFailed === true) return TABLES_LEVEL;
-  if (request.type === 'trigger' || request.type === 'fire') return TABLES_LEVEL;
-  if (request.type === 'forgetFiles' || request.type === 'watcher') return TABLES_LEVEL;
+    return featureLevels.tables;
+  if (request.type === 'rerun' && request.noCache === true) return featureLevels.repeats;
+  if (request.type === 'rerun' && request.keepFailed === true) return featureLevels.tables;
+  if (request.type === 'trigger' || request.type === 'fire') return featureLevels.tables;
+  if (request.type === 'forgetFiles' || request.type === 'watcher') return featureLevels.tables;
   if (isOfCells(request)) return 3;
   return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
     ? 1

@@ -2,7 +2,8 @@
  * Reassembles the requests that other nodes forward to this one. A large request that cannot
  * succeed is rejected at its first slice, so that the sender does not transmit the rest.
  */
-import { LARGE_MERGE_LEVEL, MERGE_CHUNK_BYTES_MAX } from '../../core/cell/spec/limits.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import { MERGE_CHUNK_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/lib/size-text.ts';
@@ -103,7 +104,7 @@ export function chunkRefusal(
       code: 'REQUEST_TOO_LARGE',
       message: `the run exceeds the limit of ${sizeText(MERGE_CHUNK_BYTES_MAX)}; cancel it if it has not finished, and remove it with \`skein runs rm\``,
     };
-  if (bytes <= RUN_BYTES_MAX || level >= LARGE_MERGE_LEVEL) return undefined;
+  if (bytes <= RUN_BYTES_MAX || supports(level, 'largeMerges')) return undefined;
   return {
     type: 'error',
     code: 'VERSION_MISMATCH',

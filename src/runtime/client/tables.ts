@@ -1,5 +1,5 @@
 /** Reads the replicated tables for clients. Writes are the requests `put` and `delete`. */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
@@ -10,7 +10,7 @@ import type { RowView } from '../api.ts';
 export function tablesUnavailable(): SkeinError {
   return new SkeinError(
     'VERSION_MISMATCH',
-    `replicated tables need protocol level ${TABLES_LEVEL}, which the cluster has not reached`,
+    `replicated tables need protocol level ${featureLevels.tables}, which the cluster has not reached`,
     { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
   );
 }
@@ -23,7 +23,7 @@ export function listRows(state: CellState, argument: Json): RowView[] | SkeinErr
       'REQUEST_INVALID',
       `there is no table ${JSON.stringify(table)}; tables: ${tableNames.join(', ')}`,
     );
-  if (state.level < TABLES_LEVEL) return tablesUnavailable();
+  if (!supports(state.level, 'tables')) return tablesUnavailable();
   const keys = typeof key === 'string' ? [key] : [...state.tables[table].rows.keys()].sort();
   return keys.flatMap((one) => rowViews(state, table, one));
 }

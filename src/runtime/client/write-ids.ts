@@ -4,7 +4,7 @@
  * the target is a run. The run ID is not hashed, because a repeated request may no longer resolve
  * to it: the run may have been removed, or `latest` may refer to a newer one.
  */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 
@@ -25,7 +25,7 @@ export function writeId(requestKey: string, operation: readonly string[], runId 
  * the cell does not record writes yet.
  */
 export function acceptedWrites(state: CellState, prefix: string): string[] | null {
-  if (state.level < TABLES_LEVEL) return null;
+  if (!supports(state.level, 'writeIds')) return null;
   const found: string[] = [];
   for (const [id, reply] of state.writes)
     if (reply.type === 'ok' && id.startsWith(prefix)) found.push(id.slice(prefix.length));

@@ -3,9 +3,9 @@
  * closing and switching cells. It consumes beacons and leader hints, and drives the worker and the
  * cell host. See docs/internals/leases.md and docs/internals/merges.md.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { outranks } from '../../core/cell/merge/rank.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Timer } from '../../ports/clock.ts';
@@ -17,7 +17,7 @@ import type { NodeContext } from '../context.ts';
 import type { Replica } from '../member/replica.ts';
 import type { Discovery } from './discovery.ts';
 import { KnownCell } from './known-cell.ts';
-import { MERGE_LEVEL, type MergeSource } from './merge-source.ts';
+import type { MergeSource } from './merge-source.ts';
 import { LogTransition } from './log-transition.ts';
 import type { Worker } from '../worker/worker.ts';
 import type { CutOff, DueTakeover } from './cut-off.ts';
@@ -224,7 +224,7 @@ export class CellFinder {
       ...(lineage.former.length === 0
         ? {}
         : { former: lineage.former.slice(-BEACON_FORMER_CELLS_MAX) }),
-      ...(level < TABLES_LEVEL ? {} : { level }),
+      ...(supports(level, 'tables') ? { level } : {}),
     };
   }
 
@@ -527,7 +527,7 @@ export class CellFinder {
         .filter((voter) => !anew.has(voter) && !hasPassedOn(voter) && this.#isThere(voter));
       return voters.length > 0 && 2 * there.length <= voters.length;
     });
-    return lacksMajority && (replica.levelInLog >= MERGE_LEVEL || this.#isReplaced(replica));
+    return lacksMajority && (supports(replica.levelInLog, 'merges') || this.#isReplaced(replica));
   }
 
   /**
@@ -537,11 +537,11 @@ export class CellFinder {
   #isReplaced({ cell, config }: Replica): boolean {
     const { discovery } = this.#parts();
     const { init, level } = this.#context;
-    if (level < MERGE_LEVEL || mutant(init, 'old-log-ignores-successor')) return false;
+    if (!supports(level, 'merges') || mutant(init, 'old-log-ignores-successor')) return false;
     if (discovery.successorOf(cell) !== undefined) return true;
     const hasMoved = (voter: NodeId): boolean => {
       const other = discovery.node(voter)?.beacon.cell?.id ?? cell;
-      return other !== cell && (discovery.leaderOf(other)?.level ?? 0) >= MERGE_LEVEL;
+      return other !== cell && supports(discovery.leaderOf(other)?.level ?? 0, 'merges');
     };
     return [config.voters, config.outgoing].some(
       (voters) =>
@@ -588,7 +588,8 @@ export class CellFinder {
     if (init.takeover === 'never' || replica === undefined || !isMember) return undefined;
     const { voters } = replica.config;
     const lost = voters.filter((voter) => offline.includes(nodeOfMember(voter)));
-    if (2 * lost.length < voters.length || replica.levelInLog < MERGE_LEVEL) return undefined;
+    if (2 * lost.length < voters.length || !supports(replica.levelInLog, 'merges'))
+      return undefined;
     const inMs = Math.max(0, timing.stalledMs - this.#silentMs(this.#context.now()));
     return { inMs, yields: this.#wouldYield() };
   }

@@ -4,7 +4,7 @@
  * Meanwhile it answers reads from its own log. See docs/internals/merges.md.
  */
 import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
-import { MERGE_FACTS_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -127,7 +127,7 @@ export class CutOff {
   /** Whether no awaited node is missing, or a visible node depends on this one having a leader. */
   #isNeededByNodes({ awaited }: DueTakeover): boolean {
     const context = this.#context;
-    if (context.level < MERGE_FACTS_LEVEL || mutant(context.init, 'minority-founds-at-once'))
+    if (!supports(context.level, 'standIns') || mutant(context.init, 'minority-founds-at-once'))
       return true;
     if (awaited.every((node) => this.#isVisible(node))) return true;
     const discovery = this.#hooks.discovery();
@@ -137,7 +137,7 @@ export class CutOff {
       // Only a leader can merge with another cell, or admit a node that has none.
       if (cell?.id !== this.#hooks.cell()) return true;
       // An older node sends its clients' requests only to a leader.
-      if (context.isThere(node) && context.ports.transport.levelOf(node) < MERGE_FACTS_LEVEL)
+      if (context.isThere(node) && !supports(context.ports.transport.levelOf(node), 'standIns'))
         return true;
     }
     return false;

@@ -3,7 +3,7 @@
  * less frequent. No timeout changes, so nothing has to wake before the cell can work again. See
  * docs/internals/leases.md.
  */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
@@ -87,7 +87,7 @@ export class IdleWatch {
   /** Whether every visible node is in this cell, is responding, and understands the `idle` flag. */
   #isComplete(leader: Leader, replica: Replica): boolean {
     const { context, discovery } = this.#node;
-    if (leader.level < TABLES_LEVEL || !replica.mayPlan()) return false;
+    if (!supports(leader.level, 'idleCells') || !replica.mayPlan()) return false;
     // Replies stand in for beacons, so they must be at least as frequent.
     if (context.idleKeepaliveMs > context.timing.beaconMs) return false;
     const overdueAt = context.now() - this.#overdueMs;

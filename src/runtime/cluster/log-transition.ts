@@ -3,6 +3,7 @@
  * the next. This class decides whether to keep the old log, when to delete it, and when to restore
  * it. See docs/internals/raft.md and docs/internals/merges.md.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import type { CellId, NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { Contact } from '../../protocol/messages.ts';
@@ -10,7 +11,6 @@ import type { CellHost } from '../cell-host.ts';
 import type { NodeContext } from '../context.ts';
 import type { PreviousLog } from '../storage/previous-log.ts';
 import type { Discovery } from './discovery.ts';
-import { MERGE_LEVEL } from './merge-source.ts';
 import type { DueTakeover } from './cut-off.ts';
 
 /**
@@ -72,7 +72,7 @@ export class LogTransition {
         target,
         targetNodes: [...new Set([...previous.targetNodes, ...targetNodes])],
       };
-    if (replica === undefined || !host.holdsRuns || replica.levelInLog < MERGE_LEVEL)
+    if (replica === undefined || !host.holdsRuns || !supports(replica.levelInLog, 'merges'))
       return undefined;
     if (mutant(this.#context.init, 'previous-log-wiped')) return undefined;
     return { cell: replica.cell, agreed: replica.commitMark.index, target, targetNodes };

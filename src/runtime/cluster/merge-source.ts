@@ -4,6 +4,7 @@
  * sent, and the cell closes once the merge target has it all. If the target disappears before that,
  * this cell resumes unchanged. See docs/internals/merges.md.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import { hasExclusiveDivergedCell } from '../../core/cell/state/remote-executions.ts';
 import { specOf } from '../../core/cell/state/accessors.ts';
 import {
@@ -16,7 +17,6 @@ import {
   WITH_VALUES,
 } from '../../core/cell/merge/chunks.ts';
 import { originOf } from '../../core/cell/state/lineage.ts';
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
 import { isExclusive, modulePolicy } from '../../core/cell/spec/policy.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../core/cell/state/state.ts';
 import type { Command, Reply } from '../../core/cell/spec/types.ts';
@@ -37,8 +37,6 @@ import type { PackAccess } from '../packs/pack-store.ts';
 import { withReadableValues } from '../packs/filled.ts';
 import { tombstoneHorizon } from '../../core/cell/state/tombstones.ts';
 
-/** The first protocol level that supports importing another cell. */
-export const MERGE_LEVEL = 3;
 /**
  * The limits on the number and total size of runs in transit. A single run may exceed the size
  * limit.
@@ -103,11 +101,11 @@ export class MergeSource {
     const { mergeClient } = this.#hooks;
     if (mergeClient.hasLargeRequest()) return this.#attempts.watch(mergeClient.bytesLeft());
     if (level === undefined) return this.#attempts.unconnected();
-    if (Math.min(state.level, level) < MERGE_LEVEL)
-      return this.#attempts.tooOld(level < MERGE_LEVEL);
+    if (!supports(Math.min(state.level, level), 'merges'))
+      return this.#attempts.tooOld(!supports(level, 'merges'));
     // Do not merge into a cell of a lower level. Its members may not be able to decode this cell's
     // runs, and would continue them by other rules.
-    if (state.level >= TABLES_LEVEL && (senior.level ?? 0) < state.level) {
+    if (supports(state.level, 'tables') && (senior.level ?? 0) < state.level) {
       if (state.lineage.mergingInto !== '') this.#takeBack(leader, () => undefined);
       return this.#attempts.targetIsOlder();
     }

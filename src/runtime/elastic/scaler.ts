@@ -3,7 +3,7 @@
  * has one node run `--on-backlog` for the rest. Each action is committed before it is taken, so a
  * new leader neither repeats it nor resets its count.
  */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { fits } from '../../core/cell/spec/matching.ts';
 import { nodeProblem } from '../../core/cell/state/node-capacity.ts';
 import { allSleepers, isResting } from '../../core/cell/tables/sleepers.ts';
@@ -60,7 +60,7 @@ export class Scaler {
   /** Whether any node uses the feature. A cell that is merging into another decides nothing. */
   #isActive(): boolean {
     const { level, lineage, closedFor, tables } = this.#init.replica.state;
-    if (level < TABLES_LEVEL || closedFor !== '' || lineage.mergingInto !== '') return false;
+    if (!supports(level, 'elastic') || closedFor !== '' || lineage.mergingInto !== '') return false;
     if (tables.sleepers.rows.size > 0) return true;
     return [...this.#init.sessions.all()].some(({ elastic }) => elastic !== undefined);
   }

@@ -1,5 +1,5 @@
 /** Sends Wake-on-LAN packets. Routers do not forward them, so a node in the subnet must do it. */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { isInNetwork } from '../../core/elastic/wake.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import type { WakeAddress } from '../../records/automation/elastic.ts';
@@ -23,7 +23,7 @@ export function sendersFor(
   const { self, ports } = context;
   const found = peers
     .filter(({ nodeId }) => context.isThere(nodeId))
-    .filter(({ nodeId }) => nodeId === self || ports.transport.levelOf(nodeId) >= TABLES_LEVEL)
+    .filter(({ nodeId }) => nodeId === self || supports(ports.transport.levelOf(nodeId), 'elastic'))
     .filter(({ addresses }) => addresses.some((address) => isInNetwork(address, network)))
     .map(({ nodeId }) => nodeId);
   return found.length > 0 ? found : [self];

@@ -2,7 +2,7 @@
  * The leader's side of HTTP workers. It answers the calls of all nodes, and ends the claims of
  * workers that have gone silent. See docs/internals/http-workers.md.
  */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../../core/cell/spec/limits.ts';
 import type { CellEvent, Command, Json } from '../../core/cell/spec/types.ts';
 import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
@@ -116,7 +116,7 @@ export class WorkerDesk {
     const call = readCall(argument);
     if (typeof call === 'string') return done(new SkeinError('REQUEST_INVALID', call));
     if (this.#state.closedFor !== '') return done(undefined);
-    if (this.#state.level < TABLES_LEVEL) return done(needsNewer('an HTTP worker'));
+    if (!supports(this.#state.level, 'httpWorkers')) return done(needsNewer('an HTTP worker'));
     run(this.#perform(call), { done: (answer) => done(answer as Json | SkeinError | undefined) });
   }
 

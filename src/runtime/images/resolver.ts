@@ -1,9 +1,9 @@
 /** Finds the image that a name refers to in the cluster, and has it pulled if no node has it. */
+import { supports } from '../../core/cell/spec/level.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { ImageFailure, ImageId, ResolvedImage } from '../../ports/images.ts';
-import { IMAGES_LEVEL } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { all, wait, type Flow } from '../flow.ts';
 import { imageArchitecture, newest, possiblyNewer, ranked, type NodeReport } from './choose.ts';
@@ -118,7 +118,7 @@ export class ImageResolver {
     const { self, ports } = this.#context;
     const peers = ports.transport
       .peers()
-      .filter((peer) => ports.transport.levelOf(peer) >= IMAGES_LEVEL);
+      .filter((peer) => supports(ports.transport.levelOf(peer), 'images'));
     const answers = yield* all([self, ...peers].map((node) => this.#ask(node, name, image)));
     const [own] = answers;
     // An image that cannot be read may be the newest, so no other is chosen in its place.

@@ -14,6 +14,7 @@ import {
   submittedBlobs,
   type BlobRef,
 } from '../../core/cell/spec/files.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { logRefs } from '../../core/cell/state/blob-refs.ts';
 import {
   isFinal,
@@ -23,7 +24,6 @@ import {
   type RunRecord,
 } from '../../core/cell/state/state.ts';
 import type { NodeId, RunNumber } from '../../core/lib/ids.ts';
-import { INVENTORY_LEVEL } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
@@ -256,7 +256,10 @@ function* everything(state: CellState): Generator<Wanted | undefined> {
     const isOver = state.finished.has(run.number);
     // Skip finished runs if background repair is active. `Repair` copies their files, and does so
     // without evicting other files.
-    if (isOver && (state.level >= INVENTORY_LEVEL || run.finishedAt < state.now - LOGS_SETTLE_MS)) {
+    if (
+      isOver &&
+      (supports(state.level, 'inventory') || run.finishedAt < state.now - LOGS_SETTLE_MS)
+    ) {
       yield undefined;
       continue;
     }

@@ -2,9 +2,10 @@
  * Requests log output from the node that runs a module. Each request completes exactly once, with a
  * piece of the log or with undefined if there was no response.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import type { Timer } from '../../ports/clock.ts';
-import { LOG_INDEX_LEVEL, type BlobMessage } from '../../protocol/blob-codec.ts';
+import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { LOG_RESPONSE_MS } from './limits.ts';
 
@@ -73,8 +74,9 @@ export class LogRequests {
 
   #hasIndexes(node: NodeId): boolean {
     const { self, level, ports } = this.#context;
-    return (
-      Math.min(level, node === self ? level : ports.transport.levelOf(node)) >= LOG_INDEX_LEVEL
+    return supports(
+      Math.min(level, node === self ? level : ports.transport.levelOf(node)),
+      'logIndex',
     );
   }
 

@@ -1,7 +1,7 @@
 /**
  * Lists where the output of each execution of a module is stored, according to the cell's state.
  */
-import { SERVICE_LOGS_LEVEL } from '../../core/cell/spec/level.ts';
+import { supports } from '../../core/cell/spec/level.ts';
 import { logOf } from '../../core/cell/state/execution-log.ts';
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
@@ -59,7 +59,7 @@ export function moduleLogs(state: CellState, module: ModuleRecord): ModuleLogs {
 /** Returns the names of a module's services, or none while the cell cannot keep their logs. */
 function declaredServices(state: CellState, module: ModuleRecord): readonly string[] {
   const { action } = specOf(module);
-  if (state.level < SERVICE_LOGS_LEVEL) return [];
+  if (!supports(state.level, 'serviceLogs')) return [];
   // The script of a command or of steps begins with the stored form of its services.
   const command = scriptOf(action) ?? '';
   return decodeServices({ command, env: {} }).services.map(({ name }) => name);

@@ -4,6 +4,7 @@
  * acknowledged before the write it depends on is synced. Planning, sessions and clients use the
  * state through the hooks.
  */
+import { supports } from '../../core/cell/spec/level.ts';
 import { assert } from '../../core/lib/assert.ts';
 import type { CellId, LogIndex, MemberId, Term } from '../../core/lib/ids.ts';
 import type { Applied, CellState } from '../../core/cell/cell.ts';
@@ -45,7 +46,6 @@ import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { areAllRunsParked } from '../../core/cell/waits/status.ts';
 import { withLookups } from '../../core/cell/lookups/lookups.ts';
-import { PACKS_LEVEL } from '../../core/cell/spec/level.ts';
 import { isDivisible } from '../../core/cell/packs/parts.ts';
 
 export interface ReplicaHooks {
@@ -379,7 +379,7 @@ export class Replica {
     const data = encodeCommand(command);
     if (mayDelay && this.delays?.(command, () => this.propose(given, done, false))) return;
     const isLarge = data.length > ENTRY_DATA_BYTES_MAX;
-    if (isLarge && isDivisible(command) && this.state.level >= PACKS_LEVEL) {
+    if (isLarge && isDivisible(command) && supports(this.state.level, 'packs')) {
       const head = {
         type: 'commandPart',
         now: command.now,

@@ -1,5 +1,5 @@
 /** Answers the query `secrets`, which describes the secrets without their values. */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
 import { SkeinError } from '../../errors.ts';
@@ -25,14 +25,14 @@ export interface SecretView extends SecretVersion {
 export function secretsUnavailable(): SkeinError {
   return new SkeinError(
     'VERSION_MISMATCH',
-    `secrets need protocol level ${TABLES_LEVEL}, which the cluster has not reached`,
+    `secrets need protocol level ${featureLevels.secrets}, which the cluster has not reached`,
     { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
   );
 }
 
 /** @param only A name, or null for all secrets. */
 export function listSecrets(state: CellState, only: unknown): SecretView[] | SkeinError {
-  if (state.level < TABLES_LEVEL) return secretsUnavailable();
+  if (!supports(state.level, 'secrets')) return secretsUnavailable();
   const { rows } = state.tables.secrets;
   return (typeof only === 'string' ? [only] : [...rows.keys()].sort()).flatMap((name) =>
     (rows.get(name) ?? []).map(({ id, versions: [current, ...conflicts] }) => ({

@@ -1,5 +1,5 @@
 /** Implements `TriggerApi` on any node. */
-import { TABLES_LEVEL } from '../../core/cell/spec/level.ts';
+import { featureLevels } from '../../core/cell/spec/level.ts';
 import { specProblem } from '../../core/cell/spec/run-spec.ts';
 import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
@@ -218,7 +218,7 @@ export function occasionId(text: string): string {
 
 /** Explains why the cluster's protocol level is too low for a request that brings `spec`. */
 function unsupported(spec: RunSpec | undefined): SkeinError {
-  const feature = spec && unknownAt(TABLES_LEVEL, spec);
+  const feature = spec && unknownAt(featureLevels.triggers, spec);
   return feature === undefined ? triggersUnavailable() : needsNewer(feature);
 }
 

@@ -1,4 +1,5 @@
 /** Answers the queries `triggers` and `trigger`. */
+import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import { parseRunId } from '../../core/cell/spec/run-id.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
@@ -6,7 +7,7 @@ import { occasionKey, triggerIdOf } from '../../core/cell/state/trigger-runs.ts'
 import type { Row } from '../../core/cell/tables/table.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
 import { progressOf } from '../../core/cell/triggers/progress.ts';
-import { TRIGGERS_LEVEL, triggerValueOf } from '../../core/cell/triggers/rows.ts';
+import { triggerValueOf } from '../../core/cell/triggers/rows.ts';
 import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
@@ -17,7 +18,7 @@ import { watchView } from './watch-queries.ts';
 export function triggersUnavailable(): SkeinError {
   return new SkeinError(
     'VERSION_MISMATCH',
-    `triggers need protocol level ${TRIGGERS_LEVEL}, which the cluster has not reached`,
+    `triggers need protocol level ${featureLevels.triggers}, which the cluster has not reached`,
     { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
   );
 }
@@ -54,7 +55,7 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
 }
 
 export function listTriggers(state: CellState): TriggerSummary[] | SkeinError {
-  if (state.level < TRIGGERS_LEVEL) return triggersUnavailable();
+  if (!supports(state.level, 'triggers')) return triggersUnavailable();
   const { rows } = state.tables.triggers;
   const live = liveRuns(state);
   return [...rows.keys()]
@@ -64,7 +65,7 @@ export function listTriggers(state: CellState): TriggerSummary[] | SkeinError {
 
 /** Returns the triggers with a name, or else the one with this ID. */
 export function findTriggers(state: CellState, wanted: Json): TriggerView[] | SkeinError {
-  if (state.level < TRIGGERS_LEVEL) return triggersUnavailable();
+  if (!supports(state.level, 'triggers')) return triggersUnavailable();
   if (typeof wanted !== 'string') return [];
   const { rows } = state.tables.triggers;
   const found =

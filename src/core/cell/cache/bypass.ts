@@ -2,9 +2,6 @@
 import type { RunSpec } from '../spec/types.ts';
 import type { ModuleRecord } from '../state/state.ts';
 
-/** The level from which a run can bypass the result cache, and records its given parameters. */
-export const REPEATS_LEVEL = 6;
-
 type Repeats = NonNullable<RunSpec['repeats']>;
 
 const repeatsByModule = new WeakMap<Repeats, ReadonlyMap<number, ReadonlySet<number> | 'all'>>();

@@ -12,14 +12,9 @@ import { level5Scope, PARAMS_FILE, PIPELINE_FILE } from '../cache/released/scope
 import { hashParts, ownParts, sharedParts, silentNeeds } from '../cache/run-parts.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { usesImages } from '../images/pins.ts';
-import {
-  isCached,
-  LOOKUPS_LEVEL,
-  platformText,
-  releasedHits,
-  type CacheHit,
-} from '../rules/cache.ts';
+import { isCached, platformText, releasedHits, type CacheHit } from '../rules/cache.ts';
 import { secretsVersion } from '../secrets/lookup.ts';
+import { supports } from '../spec/level.ts';
 import { declaredParams } from '../spec/source.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -219,7 +214,7 @@ export function hitsOf(
   if (state.cache.size === 0) return [];
   const platform = platformText(state, session.capabilities, module.requirement);
   const released = releasedHits(state, module, platform, facts.images);
-  if (state.level < LOOKUPS_LEVEL) return released;
+  if (!supports(state.level, 'lookups')) return released;
   const keys = keysOf(state, module, session, facts);
   if (keys === undefined) return [];
   const hits: CacheHit[] = [];

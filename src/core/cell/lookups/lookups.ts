@@ -6,10 +6,11 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { REUSE_REQUESTED } from '../images/pins.ts';
-import { basisOf, isCached, LOOKUPS_LEVEL, platformText } from '../rules/cache.ts';
+import { basisOf, isCached, platformText } from '../rules/cache.ts';
 import { isResumed } from '../rules/resume.ts';
 import { canTake, resultForImages } from '../rules/reuse.ts';
 import { REPLACED_KEYS_MAX, type Lookup } from '../spec/commands.ts';
+import { supports } from '../spec/level.ts';
 import type { ClaimItem, Command, ResultItem } from '../spec/types.ts';
 import { sessionOf, specOf } from '../state/accessors.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -39,7 +40,7 @@ const undecided: Lookup = { at: 0, basis: '', key: '', earlier: 'none', source: 
 
 /** Adds the lookups to a command that is about to be proposed. */
 export function withLookups(state: CellState, command: Command): Command {
-  if (state.level < LOOKUPS_LEVEL) return command;
+  if (!supports(state.level, 'lookups')) return command;
   const { type } = command;
   if (type !== 'results' && type !== 'claimBatch' && type !== 'reuse' && type !== 'workerClaim')
     return command;
@@ -155,15 +156,16 @@ export function hasReusableResult(
   session: SessionRecord,
   images: readonly ImagePin[],
 ): boolean {
-  const lookup =
-    state.level < LOOKUPS_LEVEL ? undefined : lookUp(state, module, session, { images });
+  const lookup = supports(state.level, 'lookups')
+    ? lookUp(state, module, session, { images })
+    : undefined;
   return resultForImages(state, module, session, images, lookup) !== undefined;
 }
 
 /** Returns the digests of the installed packages with which a claimed module need not start. */
 export function reusablePackages(state: CellState, module: ModuleRecord, fence: Fence): string[] {
   const spec = specOf(module);
-  if (state.level < LOOKUPS_LEVEL || !isCached(spec) || !usesPackages(spec)) return [];
+  if (!supports(state.level, 'lookups') || !isCached(spec) || !usesPackages(spec)) return [];
   const session = sessionOfFence(state, module, fence);
   if (session === undefined || mustExecute(module)) return [];
   return storedPackages(state, module)

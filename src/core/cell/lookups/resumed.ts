@@ -8,8 +8,8 @@ import { ALL_CONTEXT_BITS, isIndexUnread } from '../cache/context-bits.ts';
 import type { CachePart } from '../cache/parts.ts';
 import { receivedParts } from '../cache/run-parts.ts';
 import { mayUseIndex } from '../cache/scope.ts';
-import { LOOKUPS_LEVEL } from '../rules/cache.ts';
 import { earlierResult, entryOf, type EarlierResult } from '../rules/resume.ts';
+import { supports } from '../spec/level.ts';
 import { specOf } from '../state/accessors.ts';
 import { itemsOf } from '../state/foreach.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -24,7 +24,7 @@ export function resumedResult(
 ): EarlierResult {
   const entry = entryOf(module);
   if (entry === undefined) return undefined;
-  if (state.level < LOOKUPS_LEVEL) return earlierResult(state, module, images);
+  if (!supports(state.level, 'lookups')) return earlierResult(state, module, images);
   const { run, template } = module;
   const source = earlierResult(state, module, images, ({ outcome }) =>
     mayUseIndex(run.spec, template, isIndexUnread(outcome)),

@@ -39,7 +39,7 @@ export interface Sender {
   /** The log time at which the source cell split from its predecessor, or 0 if it never did. */
   readonly partedAt: number;
   /**
-   * The level of the source cell. Versions below `TABLES_LEVEL` neither send nor read this field.
+   * The level of the source cell. Versions below level 5 neither send nor read this field.
    */
   readonly level: number;
 }

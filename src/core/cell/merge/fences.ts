@@ -4,6 +4,7 @@
  */
 import { CLAIMS_PER_BATCH_MAX } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { supports } from '../spec/level.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 
 /**
@@ -11,7 +12,6 @@ import type { CellState, RunRecord } from '../state/state.ts';
  * before its fences collide with those of the new cell.
  */
 const FENCE_GAP = 2 ** 28;
-const SPREAD_LEVEL = 4;
 
 /** Moves the fences of a cell created by a takeover far ahead of the old cell's fences. */
 export function leapFences(state: CellState): void {
@@ -28,7 +28,7 @@ export function raiseFences(state: CellState, { modules }: RunRecord): void {
   let highest = 0;
   for (const { fence, hedge } of modules) highest = Math.max(highest, fence, hedge?.fence ?? 0);
   // If the merge is aborted, the source cell continues from its highest fence, so leave a gap.
-  const beyond = 1 + (level >= SPREAD_LEVEL ? spreadOf(state) : 0);
+  const beyond = 1 + (supports(level, 'fenceSpread') ? spreadOf(state) : 0);
   const shift = Math.floor(highest / CLAIMS_PER_BATCH_MAX) + beyond - appliedIndex;
   lineage.fenceShift = Math.max(lineage.fenceShift, shift);
 }

@@ -9,7 +9,7 @@ import { runOfEntry, type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
-import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellEvent, Command, Reply } from '../spec/types.ts';
 import { mergeAuditLog, readAuditEntries } from '../state/audit.ts';
@@ -106,7 +106,7 @@ function unpack(
   const what = reader.text();
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
-  if (what === 'tables' && state.level >= TABLES_LEVEL)
+  if (what === 'tables' && supports(state.level, 'tables'))
     takeTables(state, command.cell, reader, events);
   else if (what === 'run') {
     const refusal = takeRun(state, command, sender, reader, events);
@@ -126,13 +126,13 @@ function takeHeader(
 ): Reply {
   if (
     key === HEADER_KEYS.changedRuns &&
-    sender.level >= MERGE_FACTS_LEVEL &&
+    supports(sender.level, 'mergeFacts') &&
     hasExpiredRunOf(state, header)
   )
     return refuse('RUN_NOT_FOUND', 'runs have expired here, so all runs must be sent');
   trackSource(state, cell, header, events);
-  if (state.level < MERGE_FACTS_LEVEL) takeReleasedKeys(state, header, events);
-  else if (sender.level < MERGE_FACTS_LEVEL) {
+  if (!supports(state.level, 'mergeFacts')) takeReleasedKeys(state, header, events);
+  else if (!supports(sender.level, 'mergeFacts')) {
     rememberForeignKeys(state, migrateForeignKeys(state, header.requests), header.requestHorizon);
     removeObsolete(state, events);
     for (const run of state.runs.values()) guardEffects(state, run, events);
@@ -142,7 +142,7 @@ function takeHeader(
   }
   for (const [node, name] of header.nodeNames)
     if (!state.nodeNames.has(node)) state.nodeNames.set(node, name);
-  if (Math.min(sender.level, state.level) < TABLES_LEVEL)
+  if (!supports(Math.min(sender.level, state.level), 'tables'))
     takeLegacyFlags(state, sender, header, events);
   advanceEvents(state, sender.position);
   return ok;
@@ -161,7 +161,7 @@ function takeTables(
   settleProgress(state);
   rememberWrites(state, writes);
   state.sharedRevision = state.appliedIndex;
-  if (state.level < MERGE_FACTS_LEVEL) return;
+  if (!supports(state.level, 'mergeFacts')) return;
   for (const { triggers } of importsFrom(state, cell))
     for (const id of triggerIds(state)) if (!ownTriggers.has(id)) triggers.add(id);
   for (const run of state.runs.values()) pauseReruns(state, run, events);
@@ -189,11 +189,12 @@ function takeRun(
   // A run from before the partition has its time from this cell's clock, so that needs no shift.
   const { submittedAt } = run;
   if (!mutant(state.hooks, 'foreign-times-kept')) shiftTimes(run, state.now - sender.now);
-  if (state.level < MERGE_FACTS_LEVEL) return takeReleasedRun(state, sender, homes, run, events);
+  if (!supports(state.level, 'mergeFacts'))
+    return takeReleasedRun(state, sender, homes, run, events);
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
   migrateImported(state, sender, run, own);
-  if (sender.level < MERGE_FACTS_LEVEL) {
+  if (!supports(sender.level, 'mergeFacts')) {
     deriveFacts(state, run);
     Object.assign(run, { earlierRuns: own?.earlierRuns ?? earlierInLog(state, run, homes[0]) });
   }

@@ -5,7 +5,7 @@
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { editRun } from '../state/mutate.ts';
 import {
@@ -30,8 +30,10 @@ import { migrateRemovedRuns } from './released/removed-runs.ts';
 export function raiseLevel(state: CellState, level: number): CellEvent[] {
   const before = state.level;
   state.level = Math.max(before, level);
-  if (before < TABLES_LEVEL && level >= TABLES_LEVEL) migrateToTables(state);
-  return before < MERGE_FACTS_LEVEL && level >= MERGE_FACTS_LEVEL ? migrateToFacts(state) : [];
+  if (!supports(before, 'tables') && supports(level, 'tables')) migrateToTables(state);
+  return !supports(before, 'mergeFacts') && supports(level, 'mergeFacts')
+    ? migrateToFacts(state)
+    : [];
 }
 
 function migrateToFacts(state: CellState): CellEvent[] {
@@ -74,7 +76,7 @@ export function migratedTables(drained: Iterable<NodeId>, queuePaused: Pause | n
 }
 
 /**
- * Converts a live run to `TABLES_LEVEL`. The run keeps its old idempotency keys, which contain the
+ * Converts a live run to level 5. The run keeps its old idempotency keys, which contain the
  * run id.
  */
 export function migrateRun(run: Writable<RunRecord>): void {

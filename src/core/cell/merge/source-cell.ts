@@ -2,18 +2,12 @@
 import type { CellId, NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { absentNodes, addAbsent, setDivergedCell } from '../rules/diverged-cells.ts';
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import type { CellEvent } from '../spec/types.ts';
 import type { Imports } from '../state/lineage-state.ts';
 import { namesOf } from '../state/lineage.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import type { MergeHeader } from './chunks.ts';
-
-/**
- * From this level on, if both merging cells track the same diverged cell, the merge combines their
- * lists of the nodes that could lead it (`absent`).
- */
-const MERGED_ABSENT_LEVEL = 5;
 
 export function trackSource(
   state: CellState,
@@ -59,7 +53,10 @@ export function trackSource(
       );
     // Combine the node lists. A cell that resumed its own log after an aborted merge may have
     // recorded only some nodes of its merge target.
-    else if (state.level >= MERGED_ABSENT_LEVEL && state.lineage.divergedCells.has(rival.cell))
+    else if (
+      supports(state.level, 'mergedAbsentNodes') &&
+      state.lineage.divergedCells.has(rival.cell)
+    )
       addAbsent(state, rival.cell, rival.absent.filter(isAbsent));
   for (const id of [cell, ...rivals.map((rival) => rival.cell)])
     state.lineage.divergedCells.get(id)?.imports?.sources.add(cell);
@@ -69,7 +66,7 @@ export function trackSource(
 }
 
 function noImports({ level }: CellState): Imports | undefined {
-  if (level < MERGE_FACTS_LEVEL) return undefined;
+  if (!supports(level, 'mergeFacts')) return undefined;
   return { sources: new Set(), runs: new Set(), triggers: new Set() };
 }
 

@@ -3,7 +3,7 @@ import type { EventName, Occurrence } from '../../../records/automation/notifica
 import { tables } from '../../../records/tables.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { ok, type Applied } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
 import { moduleName } from '../state/accessors.ts';
@@ -32,7 +32,7 @@ export function occasionOf({ runId, requestKey }: RunRecord, what: string): stri
 /** Records the notifications for a run that has just ended. A cancelled run causes none. */
 export function notifyRunEnded(state: CellState, run: RunRecord): void {
   if (state.tables.undelivered.rows.size > 0) forgetUnlisted(state, run);
-  if (!hasReceivers(state, run) || state.level < TABLES_LEVEL) return;
+  if (!hasReceivers(state, run) || !supports(state.level, 'notifications')) return;
   if (run.phase === 'cancelled' && !mutant(state.hooks, 'cancel-notified')) return;
   const details = run.phase === 'failed' ? failureDetails(state, run) : {};
   for (const receiver of receiversOf(state, run)) {
@@ -181,7 +181,7 @@ function publish(
   occasion: string,
   occurrence: Occurrence,
 ): void {
-  if (state.level < TABLES_LEVEL) return;
+  if (!supports(state.level, 'notifications')) return;
   for (const receiver of receiversOf(state, run))
     if (receiver.on.includes(topic)) owe(state, receiver, occasion, occurrence);
 }

@@ -1,6 +1,6 @@
 /** Records changes in the audit log, for the command `audit` and for new runs. */
 import type { Change } from '../../../records/access.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import { addAuditEntry, isValidChange } from '../state/audit.ts';
 import type { CellState } from '../state/state.ts';
@@ -10,7 +10,7 @@ import type { CellState } from '../state/state.ts';
  * establish a cell: a new node that was only stopped once must still be free to join any cluster.
  */
 export function audit(state: CellState, changes: readonly Change[]): Applied {
-  if (state.level < TABLES_LEVEL || !changes.every((change) => isValidChange(change)))
+  if (!supports(state.level, 'access') || !changes.every((change) => isValidChange(change)))
     return { reply: refuse('REQUEST_INVALID', 'the audit entries are not valid'), events: [] };
   for (const change of changes) addAuditEntry(state.audit, { ...change, at: state.now });
   state.sharedRevision = state.appliedIndex;

@@ -10,14 +10,10 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
-import {
-  ALL_UNREAD,
-  level5Scope,
-  hasNewerFields,
-  ITEM_KEYS_LEVEL,
-} from '../cache/released/scope.ts';
+import { ALL_UNREAD, level5Scope, hasNewerFields } from '../cache/released/scope.ts';
 import { usesImages } from '../images/pins.ts';
 import { ITEM_INDEXES_TOOL, systemText, NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
+import { supports } from '../spec/level.ts';
 import type { Requirement } from '../spec/matching.ts';
 import type { Capabilities, ModuleSpec, Outcome } from '../spec/types.ts';
 import { findRun, sessionOf, specOf } from '../state/accessors.ts';
@@ -37,12 +33,6 @@ export function isCached({ cache }: ModuleSpec): boolean {
   return cache === true;
 }
 
-/** The level from which the leader computes cache keys, and the reducer only applies them. */
-export const LOOKUPS_LEVEL = 6;
-
-/** The level from which cache keys tell musl from glibc. */
-const LIBC_LEVEL = 6;
-
 /**
  * Describes a node's OS, architecture, C library and required tool versions. Programs are assumed
  * to behave the same on nodes with the same description.
@@ -53,12 +43,12 @@ export function platformText(
   { requires }: Pick<Requirement, 'requires'>,
 ): string {
   const { os, arch, tools } = capabilities;
-  const system = level < LIBC_LEVEL ? `${os}/${arch}` : systemText(capabilities);
+  const system = supports(level, 'libcCacheKeys') ? systemText(capabilities) : `${os}/${arch}`;
   const versions = Object.keys(requires.tools)
     // A selected item does the same work as in a whole run.
     .filter((tool) => tool !== ITEM_INDEXES_TOOL)
     // An item does the same work whatever the types of the other items are.
-    .filter((tool) => tool !== NUMBER_TYPES_TOOL || level < LOOKUPS_LEVEL)
+    .filter((tool) => tool !== NUMBER_TYPES_TOOL || !supports(level, 'lookups'))
     .sort()
     .map((tool) => ` ${tool}=${Object.hasOwn(tools, tool) ? tools[tool] : ''}`);
   // A program may divide its work by the number of devices.
@@ -157,7 +147,7 @@ export function releasedHits(
     const source = state.cache.get(key);
     return source === undefined ? [] : [{ source, key }];
   };
-  if (state.level < ITEM_KEYS_LEVEL) return found(legacyKeyOn(state, module, platform));
+  if (!supports(state.level, 'itemCacheKeys')) return found(legacyKeyOn(state, module, platform));
   const keys = keysOn(state, module, platform, images);
   if (keys.length === 0) return [];
   // Nothing is known about what a legacy result read, so it continues under the widest key.
@@ -200,10 +190,9 @@ export function rememberResult(state: CellState, module: ModuleRecord, outcome: 
   const session = module.nodeId === '' ? undefined : sessionOf(state, module.nodeId);
   if (!isCached(own) || session === undefined) return;
   const platform = platformText(state, session.capabilities, module.requirement);
-  const key =
-    state.level < ITEM_KEYS_LEVEL
-      ? legacyKeyOn(state, module, platform)
-      : (keysOn(state, module, platform, outcome.images, got)[unread & ALL_UNREAD] ?? '');
+  const key = supports(state.level, 'itemCacheKeys')
+    ? (keysOn(state, module, platform, outcome.images, got)[unread & ALL_UNREAD] ?? '')
+    : legacyKeyOn(state, module, platform);
   if (key !== '') giveKey(state, module, key);
 }
 

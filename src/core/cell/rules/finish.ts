@@ -6,6 +6,7 @@
 import { PAUSE_KEY } from '../../../records/tables.ts';
 import { assert } from '../../lib/assert.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { supports } from '../spec/level.ts';
 import {
   FINISHED_MODULES_MAX,
   LIVE_MODULES_MAX,
@@ -46,14 +47,12 @@ import {
   type Waves,
 } from '../state/state.ts';
 import { summarise, valuesBytes } from './summary.ts';
-import { REPEATS_LEVEL } from '../cache/bypass.ts';
 import { deleteRows } from '../tables/table.ts';
 import type { CellEvent, ModulePhase, Outcome, RunPhase } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { announceQueued, isHeldByRestore, queuedBehind } from '../state/trigger-runs.ts';
 import { withFailedValuesWarning } from '../state/failed-values/warning.ts';
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { coded, NOTE_CODES, type Note } from '../state/note-codes.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
@@ -116,7 +115,8 @@ function closeModule(
   writable.finishedAt = state.now;
   writable.notBefore = 0;
   if (module.earlier.length > 0) writable.earlier = [];
-  const mayContinue = phase === 'failed' || (phase === 'cancelled' && state.level >= REPEATS_LEVEL);
+  const mayContinue =
+    phase === 'failed' || (phase === 'cancelled' && supports(state.level, 'repeats'));
   if (!mayContinue) writable.checkpoint = null;
   if (phase !== 'succeeded') dropKeptEvent(state, module);
   events.push(moduleEvent(state, module));
@@ -215,9 +215,6 @@ function stopAndSkip(state: CellState, module: ModuleRecord, events: CellEvent[]
   closeModule(state, module, phase, note, events);
 }
 
-/** From this level on, the note of a module with an `if` names the dependency that stopped it. */
-const DEPENDENCY_NOTES_LEVEL = 5;
-
 /** Returns the final phase and the note for a module that will not run. */
 function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancelled', Note] {
   const { run } = module;
@@ -237,7 +234,9 @@ function skippedAs(state: CellState, module: ModuleRecord): ['skipped' | 'cancel
     (condition.written === '' || needs.every((at) => run.modules[at]!.phase === 'skipped'));
   // The condition may well be true, and only the `success()` that it implies false.
   const isStopped =
-    state.level >= DEPENDENCY_NOTES_LEVEL && condition?.under === SUCCESS && lacking !== undefined;
+    supports(state.level, 'dependencyNotes') &&
+    condition?.under === SUCCESS &&
+    lacking !== undefined;
   if (condition !== undefined && !isLeftOut && !isStopped)
     return [
       'skipped',
@@ -679,7 +678,7 @@ export function cancelRun(
   code: CancelCode = '',
 ): void {
   const { flow } = run;
-  if (state.level >= MERGE_FACTS_LEVEL) editRun(state, run).cancelCode ||= code;
+  if (supports(state.level, 'mergeFacts')) editRun(state, run).cancelCode ||= code;
   const isHeldBack =
     (run.startedAt === 0 && state.held.has(run.number)) ||
     (isHeldByRestore(state, run) && !mutant(state.hooks, 'restored-run-cleans-up'));

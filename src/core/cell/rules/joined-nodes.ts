@@ -8,7 +8,7 @@
 import { OFFLINE_NODES_MAX } from '../../../records/limits.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { SHORT_LIVED_MS } from '../spec/limits.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
 import { sleeperOf } from '../tables/sleepers.ts';
@@ -54,7 +54,7 @@ export function isTemporary(state: CellState, node: NodeId): boolean {
 /** Whether the cell lists its nodes, and this one is not among them. */
 export function isUnlisted(state: CellState, node: NodeId): boolean {
   return (
-    state.level >= TABLES_LEVEL &&
+    supports(state.level, 'tables') &&
     !state.sessionOfNode.has(node) &&
     !state.tables.nodes.rows.has(node)
   );
@@ -65,7 +65,7 @@ export function isUnlisted(state: CellState, node: NodeId): boolean {
  * a removal on the other side of a partition.
  */
 export function recordArrival(state: CellState, session: SessionRecord): void {
-  if (state.level < TABLES_LEVEL) return;
+  if (!supports(state.level, 'tables')) return;
   const table = state.tables.nodes;
   if (session.capabilities.temporary === true) return deleteRows(table, session.nodeId);
   const [first] = table.rows.get(session.nodeId) ?? [];
@@ -82,7 +82,7 @@ export function recordArrival(state: CellState, session: SessionRecord): void {
  * @param stopped Whether the node left gracefully.
  */
 export function recordDeparture(state: CellState, session: SessionRecord, stopped: boolean): void {
-  if (state.level < TABLES_LEVEL) return;
+  if (!supports(state.level, 'tables')) return;
   const table = state.tables.nodes;
   const { nodeId, member, capabilities } = session;
   const rows = table.rows.get(nodeId) ?? [];

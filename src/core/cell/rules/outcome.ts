@@ -12,6 +12,7 @@ import {
   filesProblem,
   isSoundLog,
 } from '../spec/files.ts';
+import { supports } from '../spec/level.ts';
 import { listedOutputs } from '../state/foreach.ts';
 import { specOf } from '../state/accessors.ts';
 import {
@@ -35,12 +36,9 @@ import { clip } from '../state/mutate.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import type { Beginning, EarlierExecution, ModuleError, Outcome } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import { PACKS_LEVEL } from '../spec/level.ts';
 
 const noValues: Outcome['values'] = {};
 
-/** From this level on, an item keeps `Outcome.unread`, so that `--resume` knows what it read. */
-const UNREAD_LEVEL = 6;
 /** The bits that it keeps. */
 const STORED_UNREAD = 0b11_1100;
 
@@ -58,7 +56,7 @@ function within(value: number, max: number): number {
  * large.
  */
 function sizeOfValues(level: number, run: RunRecord, values: Outcome['values']): string | number {
-  const isLegacy = level < PACKS_LEVEL;
+  const isLegacy = !supports(level, 'packs');
   const valueMax = isLegacy ? LEGACY_VALUE_BYTES_MAX : VALUE_BYTES_MAX;
   const totalMax = isLegacy ? LEGACY_VALUES_PER_MODULE_BYTES_MAX : VALUES_PER_MODULE_BYTES_MAX;
   let bytes = 0;
@@ -172,7 +170,7 @@ export function keptOutcome(
       ? sizeOfValues(level, run, reported.values)
       : filesWrong;
   const ok = reported.ok && typeof size === 'number';
-  const room = level < PACKS_LEVEL ? TAILS_PER_RUN_LENGTH_MAX - run.tailsLength : Infinity;
+  const room = supports(level, 'packs') ? Infinity : TAILS_PER_RUN_LENGTH_MAX - run.tailsLength;
   const tailRoom = Math.min(TAIL_LENGTH_MAX, room);
   const tail = reported.tail.slice(Math.max(0, reported.tail.length - Math.max(0, tailRoom)));
   const digests = ok ? keptDigests(due, reported) : undefined;
@@ -203,7 +201,8 @@ export function keptOutcome(
   if (reported.memoryUsed !== undefined)
     Object.assign(outcome, keptMemory(module, reported.memoryUsed));
   const unread = (reported.unread ?? 0) & STORED_UNREAD;
-  if (unread !== 0 && ok && module.item !== -1 && level >= UNREAD_LEVEL) outcome.unread = unread;
+  if (unread !== 0 && ok && module.item !== -1 && supports(level, 'unreadOfItems'))
+    outcome.unread = unread;
   if (files !== undefined) outcome.files = files;
   if (digests !== undefined) outcome.digests = digests;
   if (names !== undefined) outcome.names = names;
@@ -212,9 +211,6 @@ export function keptOutcome(
     valuesBytes: typeof size === 'number' ? size + listedBytes({ digests, names }) : 0,
   };
 }
-
-/** From this level on, a failed module keeps the output values of its last attempt. */
-const FAILED_VALUES_LEVEL = 5;
 
 /**
  * Returns the outcome of a module's last failed attempt with the values that it reported, for the
@@ -226,7 +222,7 @@ export function withFailedValues(
   outcome: Outcome,
   values: Outcome['values'],
 ): KeptOutcome {
-  const size = level < FAILED_VALUES_LEVEL ? 0 : sizeOfValues(level, run, values);
+  const size = supports(level, 'valuesOfFailures') ? sizeOfValues(level, run, values) : 0;
   if (size === 0) return { outcome, valuesBytes: 0 };
   if (typeof size === 'number') return { outcome: { ...outcome, values }, valuesBytes: size };
   const { error } = outcome;

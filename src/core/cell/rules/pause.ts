@@ -1,12 +1,12 @@
 /**
  * Pauses a run or the whole queue, and drains a node. No new modules are claimed, but existing
- * claims continue and their results count. From `TABLES_LEVEL` on, each pause or drain is a row in
+ * claims continue and their results count. From level 5 on, each pause or drain is a row in
  * a replicated table, so that a merge does not undo a resume.
  */
 import { PAUSE_KEY, tables } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { clip, editRun } from '../state/mutate.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
@@ -39,9 +39,9 @@ export function runPause(
       events: [],
     };
   if (!on && run.paused === null) return { reply: ok, events: [] };
-  if (state.level >= MERGE_FACTS_LEVEL)
+  if (supports(state.level, 'mergeFacts'))
     return { reply: ok, events: pauseRequest(state, run, command) };
-  if (state.level < TABLES_LEVEL) {
+  if (!supports(state.level, 'tables')) {
     if (on && run.paused !== null) return { reply: ok, events: [] };
     return { reply: ok, events: setPaused(state, run, on ? newPause(state, reason) : null) };
   }
@@ -103,7 +103,7 @@ export function queuePause(
   command: Extract<Command, { type: 'queuePause' }>,
 ): Applied {
   const { on, reason } = command;
-  if (state.level >= TABLES_LEVEL) {
+  if (supports(state.level, 'tables')) {
     const row = { table: 'pauses', key: PAUSE_KEY, row: '', write: writeOf(state, command) };
     return on ? put(state, { ...row, value: pauseValue(reason) }) : remove(state, row);
   }
@@ -128,7 +128,7 @@ export function nodeDrain(
   const { node, on } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
     return { reply: refuse('NODE_NOT_FOUND', 'the node id is not valid'), events: [] };
-  if (state.level >= TABLES_LEVEL) {
+  if (supports(state.level, 'tables')) {
     const row = { table: 'drains', key: node, row: '', write: writeOf(state, command) };
     return on ? put(state, { ...row, value: encodeValue('drains', {}) }) : remove(state, row);
   }
@@ -149,7 +149,7 @@ export function nodeDrain(
 
 /** Undrains a node that left gracefully, so that it accepts work when it returns. */
 export function undrainDeparted(state: CellState, node: NodeId): CellEvent[] {
-  if (state.level >= TABLES_LEVEL)
+  if (supports(state.level, 'tables'))
     return remove(state, { table: 'drains', key: node, row: '' }).events;
   return state.drained.delete(node) ? [{ type: 'nodeDrain', node, on: false }] : [];
 }

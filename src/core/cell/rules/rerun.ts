@@ -2,6 +2,7 @@
  * Reruns a finished run as a new run with the same spec, optionally reusing the results of
  * succeeded modules.
  */
+import { supports } from '../spec/level.ts';
 import { storedLength } from '../state/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
@@ -9,7 +10,6 @@ import type { Slice } from '../../lib/slice.ts';
 import { inheritedPins, mixedUsers } from '../images/pins.ts';
 import { specOf } from '../state/accessors.ts';
 import { needsDecision, SUCCESS } from '../state/conditions.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
 import { isOutdated } from './foreign-results.ts';
 import { valuesBytes } from './summary.ts';
 import { appendItems, countItems, producersOf } from '../state/foreach.ts';
@@ -30,7 +30,6 @@ import {
 import type { Command, ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
-import { REPEATS_LEVEL } from '../cache/bypass.ts';
 import { withGuardedEffects } from './rerun/effects.ts';
 import { withRepeats } from './rerun/repeats.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
@@ -106,7 +105,7 @@ export function* prepareRerun(
       code: 'RUN_SUCCEEDED',
       message: `run ${before.shortId} has no failed modules to rerun`,
     };
-  if (state.level < REPEATS_LEVEL) return run;
+  if (!supports(state.level, 'repeats')) return run;
   run.spec = withRepeats(run, before, again);
   // A new cached result must not build on work from before the request.
   for (const module of run.modules as readonly Writable<ModuleRecord>[]) {
@@ -148,12 +147,6 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
   };
   return { ...rest, resumes: { run: resumes.run, modules: [], stale } };
 }
-
-/**
- * From this level on, a rerun copies the results of conditions that the leader evaluated. Below it,
- * the items of a `foreach` module with such a condition wait forever.
- */
-const ANSWERS_KEPT_LEVEL = 3;
 
 interface Earlier {
   readonly before: RunRecord;
@@ -239,7 +232,7 @@ function isWhole(state: CellState, module: ModuleRecord, { effectful }: ModuleSp
   // An item with outdated inputs may belong to a different list, so it runs again even if it is
   // effectful.
   const mayRepeat = !effectful || module.item !== -1;
-  if (state.level >= TABLES_LEVEL && mayRepeat && isOutdated(module)) return false;
+  if (supports(state.level, 'tables') && mayRepeat && isOutdated(module)) return false;
   if (phase !== 'succeeded' || outcome === null || outcome.valuesCut === true) return false;
   return outcome.files === undefined || holders.length > 0 || effectful;
 }
@@ -263,7 +256,7 @@ function takeItems(
   // Copy the condition's result from the previous run, because the leader does not evaluate the
   // condition of an expanded module. The dependencies are the same, so the result is too.
   const { condition } = run.spec.modules[template]!;
-  const isAnswered = needsDecision(condition) && state.level >= ANSWERS_KEPT_LEVEL;
+  const isAnswered = needsDecision(condition) && supports(state.level, 'rerunDecisions');
   if (isAnswered) run.flow!.answers.set(template, condition.under);
   for (let item = 0; item < old.count; item++) {
     const source = before.modules[old.first + item]!;

@@ -6,6 +6,7 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { foreignImage, isMixed, recordUse, REUSE_REQUESTED } from '../images/pins.ts';
+import { supports } from '../spec/level.ts';
 import { isForWorkers, liveFences, sessionOf, specOf } from '../state/accessors.ts';
 import {
   declineClaim,
@@ -16,7 +17,7 @@ import {
   requeueClaim,
   undoLoss,
 } from './attempts.ts';
-import { byPosition, isCached, LOOKUPS_LEVEL, rememberResult, storeResult } from './cache.ts';
+import { byPosition, isCached, rememberResult, storeResult } from './cache.ts';
 import { keepHolders, lacksCopies } from '../state/copies.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
@@ -44,11 +45,6 @@ import type { Lookup } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
 import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
-
-/**
- * From this level on, a failure listed in `retry.never` ends both executions of a hedged module.
- */
-const NEVER_ENDS_BOTH_LEVEL = 3;
 
 /** A result with the leader's lookup for it, if it has one. */
 type KeyedResult = ResultItem & { readonly lookup?: Lookup };
@@ -176,7 +172,7 @@ function underLastFence(
  * does, because the other execution would fail in the same way.
  */
 function endsBoth({ level }: CellState, module: ModuleRecord, outcome: Outcome): boolean {
-  return level >= NEVER_ENDS_BOTH_LEVEL && isNeverRetried(specOf(module).retry, outcome);
+  return supports(level, 'neverEndsHedges') && isNeverRetried(specOf(module).retry, outcome);
 }
 
 /**
@@ -332,7 +328,7 @@ function succeed(
   const { spec } = module.run;
   learnDuration(state, spec.name, specOf(module).name, kept.outcome.durationMs);
   recordUse(state, module, item.outcome.images);
-  if (state.level < LOOKUPS_LEVEL) rememberResult(state, module, item.outcome);
+  if (!supports(state.level, 'lookups')) rememberResult(state, module, item.outcome);
   else storeResult(state, module, item.lookup);
   const remark = clip(
     withUntypedWarning(state, module, item.outcome.remark),

@@ -4,6 +4,7 @@
  * because a dependency that runs again may or may not produce the same outputs.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
+import { supports } from '../spec/level.ts';
 import { namesOfModule } from '../state/names/legacy-names.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { own } from '../../lib/own.ts';
@@ -19,7 +20,6 @@ import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '.
 import { seesItsPlace } from '../cache/legacy-key.ts';
 import { isOutdated } from './foreign-results.ts';
 import { ancestorsOf } from '../waits/status.ts';
-import { LOOKUPS_LEVEL } from './cache.ts';
 import { isRepeated } from '../cache/bypass.ts';
 
 /**
@@ -200,7 +200,9 @@ function isSameDependency(
   if (jsonText(outputsOf(now)) !== jsonText(outputsOf(then))) return false;
   // A cache hit may stand for other work than the earlier run's.
   const isKept = ({ reusedFrom }: ModuleRecord, old: ModuleRecord): boolean =>
-    level < LOOKUPS_LEVEL ? reusedFrom !== 0 : reusedFrom === (old.reusedFrom || before.number);
+    supports(level, 'lookups')
+      ? reusedFrom === (old.reusedFrom || before.number)
+      : reusedFrom !== 0;
   // A clean-up that follows a failure must follow the next attempt too. A dependency that ran again
   // and has no outputs can only matter through its side effects.
   return (

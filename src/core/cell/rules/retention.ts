@@ -1,5 +1,6 @@
 /** Decides how long finished runs are retained, and removes them. */
 import type { RunNumber } from '../../lib/ids.ts';
+import { supports } from '../spec/level.ts';
 import { forgetResultsOf } from './cache.ts';
 import {
   FINISHED_AGE_MAX_MS,
@@ -15,7 +16,6 @@ import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { endsDuplicates, unindexRun } from '../state/requests/duplicates.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { addTombstones, type Tombstone } from '../state/tombstones.ts';
 import { isRejected, specOf } from '../state/accessors.ts';
 import { FAILURE } from '../state/conditions.ts';
@@ -82,7 +82,7 @@ export function removeRun(state: CellState, number: RunNumber): Applied {
 /** @param asked Whether a user deleted the run. */
 export function forgetRun(state: CellState, run: RunRecord, asked: boolean): CellEvent {
   const blobs = asked ? [...producedBlobRefs(run)] : [];
-  if (state.level < MERGE_FACTS_LEVEL) rememberIfDuplicate(state, run);
+  if (!supports(state.level, 'mergeFacts')) rememberIfDuplicate(state, run);
   else if (!mutant(state.hooks, 'removal-forgotten'))
     addTombstones(state, [
       tombstoneOf(state, run, originsOf(state, run.number), asked ? 'deleted' : 'expired'),

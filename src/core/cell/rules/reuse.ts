@@ -2,17 +2,10 @@
 import type { ImagePin } from '../../../records/image-pin.ts';
 import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { supports } from '../spec/level.ts';
 import { findRun, openNeeds, specOf } from '../state/accessors.ts';
 import { otherThanPinned, recordUse } from '../images/pins.ts';
-import {
-  byPosition,
-  cacheHits,
-  giveKey,
-  isCached,
-  isCurrent,
-  LOOKUPS_LEVEL,
-  type CacheHit,
-} from './cache.ts';
+import { byPosition, cacheHits, giveKey, isCached, isCurrent, type CacheHit } from './cache.ts';
 import { presentHolders } from '../state/copies.ts';
 import { endModule, maybeEndRun } from './finish.ts';
 import { aheadOf } from '../state/groups.ts';
@@ -47,7 +40,7 @@ export function tryReuse(
   if (module.phase !== 'ready' || openNeeds(module) !== 0) return 'miss';
   if (state.held.has(run.number)) return 'miss';
   if ((aheadOf(state, run) ?? queuedBehind(state, run)) !== undefined) return 'miss';
-  if (state.level < LOOKUPS_LEVEL) {
+  if (!supports(state.level, 'lookups')) {
     if (takeEarlier(state, module, events)) return 'ended';
     const hits = isCached(spec) ? cacheHits(state, module, session) : [];
     const isTaken = hits.some(({ source, key }) => takeResult(state, module, source, key, events));
@@ -96,7 +89,7 @@ export function resultForImages(
     [...(typeof earlier === 'object' ? [{ source: earlier, key: '' }] : []), ...hits].find(
       ({ source }) => canTake(state, module, source),
     );
-  if (state.level < LOOKUPS_LEVEL)
+  if (!supports(state.level, 'lookups'))
     return firstOf(
       earlierResult(state, module, images),
       isCached(specOf(module)) ? cacheHits(state, module, session, images) : [],

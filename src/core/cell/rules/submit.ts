@@ -7,11 +7,11 @@ import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { supports } from '../spec/level.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import { firstOf, joinGroup, lastTurn, waitingIn, waitsForTurn } from '../state/groups.ts';
 import { touchPipeline } from '../state/history/duration-history.ts';
-import { MERGE_FACTS_LEVEL, TABLES_LEVEL } from '../spec/level.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';
 import { reclaimId } from '../state/lineage.ts';
 import { editRun } from '../state/mutate.ts';
@@ -172,14 +172,15 @@ export function submit(
     );
   const unusable = secretsProblem(state, run);
   if (unusable !== undefined) return refused(refuse('SECRET_UNAVAILABLE', unusable));
-  if (state.level >= MERGE_FACTS_LEVEL)
+  if (supports(state.level, 'mergeFacts'))
     editRun(state, run).earlierRuns = earlierRunsOf(state, requestKey);
   state.runs.set(run.number, run);
   indexRun(state, run);
-  if (state.level >= TABLES_LEVEL) reclaimId(state, run.number);
+  if (supports(state.level, 'tables')) reclaimId(state, run.number);
   const writable = editRun(state, run);
   writable.turn = lastTurn(state, run);
-  if (legacyKeys === true && state.level >= TABLES_LEVEL) writable.legacyKeyPrefix = run.runId;
+  if (legacyKeys === true && supports(state.level, 'requestIdempotency'))
+    writable.legacyKeyPrefix = run.runId;
   if (by !== undefined) {
     const action = type === 'rerun' ? 'runs.rerun' : 'runs.submit';
     // After a split, two cells may give the same id to different runs.
@@ -202,7 +203,7 @@ export function submit(
   joinGroup(state, run);
   if (replaces) replaceOthers(state, run, events);
   expandFirst(state, run, events);
-  if (state.level >= MERGE_FACTS_LEVEL) recordRerun(state, run, events);
+  if (supports(state.level, 'mergeFacts')) recordRerun(state, run, events);
   // An interrupted merge may have brought a cancel or a pause without its run.
   if (hasFacts(state, requestKey)) settleRequest(state, run, events);
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };

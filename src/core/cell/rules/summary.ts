@@ -1,4 +1,5 @@
 /** Reduces a finished run to the summary that the cell keeps. */
+import { supports } from '../spec/level.ts';
 import { storedLength, withoutTail } from '../state/execution-log.ts';
 import { jsonText, utf8Length } from '../../lib/json-text.ts';
 import { forgetResult } from './cache.ts';
@@ -10,9 +11,7 @@ import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
 import { keepSource } from '../state/stored-specs.ts';
 import { type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
 import type { Outcome } from '../spec/types.ts';
-import { ALIGNED_VALUES_LEVEL } from '../state/failed-values/rule.ts';
 import { withLists } from '../state/conditions.ts';
-import { MERGE_FACTS_LEVEL, PACKS_LEVEL } from '../spec/level.ts';
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
@@ -24,21 +23,21 @@ export function valuesBytes(outcome: Outcome | null): number {
 
 /**
  * Reduces a run that has just finished. The spec shrinks to names, dependencies and parameters.
- * Below `PACKS_LEVEL`, output values and log tails are cut to a budget per run. Tails of failed
+ * Below level 6, output values and log tails are cut to a budget per run. Tails of failed
  * modules have priority, because they explain the failure.
  */
 export function summarise(state: CellState, run: RunRecord): void {
   keepSource(state, run);
   const writable = editRun(state, run);
-  const listed = state.level < ALIGNED_VALUES_LEVEL ? run : withLists(run, run.spec);
+  const listed = supports(state.level, 'alignedValues') ? withLists(run, run.spec) : run;
   writable.spec = summarySpec(
     run.spec,
-    state.level < 2 ? undefined : keptNames(listed, state.level),
-    state.level < 3 ? undefined : keptConditions(run.spec),
-    state.level >= MERGE_FACTS_LEVEL,
+    supports(state.level, 'keptItemNames') ? keptNames(listed, state.level) : undefined,
+    supports(state.level, 'keptConditions') ? keptConditions(run.spec) : undefined,
+    supports(state.level, 'mergeFacts'),
   );
   writable.summary = true;
-  if (state.level >= PACKS_LEVEL) return;
+  if (supports(state.level, 'packs')) return;
   if (run.valuesBytes > SUMMARY_VALUES_BYTES_MAX) {
     writable.valuesBytes = cutOutcomes(
       state,

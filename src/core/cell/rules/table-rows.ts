@@ -11,7 +11,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { forgetRemovedReceivers } from '../notifications/outbox.ts';
 import { resealRow } from '../secrets/reseal.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
@@ -27,7 +27,7 @@ type Delete = Omit<Extract<Command, { type: 'delete' }>, 'type' | 'now'>;
 
 export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
-  if (!isWritable(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (!isWritable(name) || !supports(state.level, 'tables')) return unknownTable(name);
   if (name === 'nodes') return invalid('a node is added to this table by joining the cluster');
   if (name.startsWith('trigger')) return invalid(`${name} is written by the command \`trigger\``);
   if (!isValidKey(name, key))
@@ -76,7 +76,7 @@ export function putRow(
 }
 
 export function remove(state: CellState, { table: name, key, row }: Delete): Applied {
-  if (!isWritable(name) || state.level < TABLES_LEVEL) return unknownTable(name);
+  if (!isWritable(name) || !supports(state.level, 'tables')) return unknownTable(name);
   if (name === 'nodes' && state.sessionOfNode.has(key as NodeId)) {
     const message = `${state.nodeNames.get(key as NodeId) ?? key} is online, or was a few seconds ago`;
     return { reply: refuse('NODE_ONLINE', message), events: [] };

@@ -24,7 +24,7 @@ import { valuesBytes } from '../rules/summary.ts';
 import { isHedgeable } from '../rules/hedges.ts';
 import { fenceAt, originOf, publicIdOf, readLineage } from '../state/lineage.ts';
 import type { Origin } from '../state/lineage-state.ts';
-import { LEVEL, TABLES_LEVEL } from '../spec/level.ts';
+import { LEVEL, supports } from '../spec/level.ts';
 import {
   FOREACH_ITEMS_MAX,
   SNAPSHOT_FORMAT,
@@ -456,7 +456,7 @@ function readRun(state: CellState, reader: EncodedReader, place?: Place): RunRec
   if (isRunFinal(phase)) run.flow = null;
   if (run.flow !== null) run.flow = readFlow(run, new EncodedReader(reader.list(), 'flow'));
   if (reader.remaining > 0) run.shared = reader.flag();
-  if (reader.remaining > 0 && state.level >= TABLES_LEVEL) readMergeFields(run, reader.list());
+  if (reader.remaining > 0 && supports(state.level, 'tables')) readMergeFields(run, reader.list());
   reader.end();
   return run;
 }

@@ -68,17 +68,126 @@
  */
 export const LEVEL = 6;
 
-/** The level that introduced replicated tables and write ids. */
-export const TABLES_LEVEL = 5;
+/** The level that introduced each feature. */
+export const featureLevels = {
+  /** The log may contain `remove`. */
+  runRemoval: 1,
+  /** A rerun may name the modules to run again. */
+  moduleReruns: 1,
+  /** Nodes know the error code REQUEST_KEY_USED. */
+  keyUsedError: 1,
 
-/** The level from which cells merge facts. Lower levels follow the rules in `merge/released`. */
-export const MERGE_FACTS_LEVEL = 6;
+  /** The state keeps the times of each execution. */
+  executionTimes: 2,
+  /** The log may contain `decide`. */
+  conditions: 2,
+  /** A finished run keeps the names of its items. */
+  keptItemNames: 2,
 
-/** The level from which values may be large, and results move to blobs instead of being dropped. */
-export const PACKS_LEVEL = 6;
+  /** A cell can import another cell. */
+  merges: 3,
+  /** Nodes exchange messages about dependency caches. */
+  dependencyCaches: 3,
+  /** A member ID of the form `node/disk` may be abbreviated to `/disk`. */
+  shortMemberIds: 3,
+  /** A finished run keeps `condition` and `continueOnError`. */
+  keptConditions: 3,
+  /** Items have distinct names, and the items of a list of files have names too. */
+  distinctItemNames: 3,
+  /**
+   * A rerun copies the results of conditions that the leader evaluated. Without this, the items of
+   * a `foreach` module with such a condition wait forever.
+   */
+  rerunDecisions: 3,
+  /** A failure listed in `retry.never` ends both executions of a hedged module. */
+  neverEndsHedges: 3,
 
-/** The level from which a cell keeps the logs of services. */
-export const SERVICE_LOGS_LEVEL = 5;
+  /** A cell remembers removed duplicate runs. */
+  duplicateMarkers: 4,
+  /** A cell offsets its fences by an amount derived from its id. */
+  fenceSpread: 4,
 
-/** The last level that added a kind of action. */
-export const NEWEST_ACTIONS_LEVEL = 5;
+  /** Replicated tables, and the merge rules that came with them. */
+  tables: 5,
+  /** A command with a write ID is applied only once. */
+  writeIds: 5,
+  /** Idempotency keys are derived from the request, not from the run ID. */
+  requestIdempotency: 5,
+  /** Tokens, the audit log, and the record of who started a run. */
+  access: 5,
+  secrets: 5,
+  notifications: 5,
+  triggers: 5,
+  /** Modules can wait for a time, an approval or an event. */
+  approvals: 5,
+  httpWorkers: 5,
+  /** Nodes sleep and wake. */
+  elastic: 5,
+  /** An idle cell sends fewer messages. */
+  idleCells: 5,
+  /** A run can keep the working directories of failed modules. */
+  keepFailed: 5,
+  /** Every kind of action. Raise this level when you add a kind. */
+  newestActions: 5,
+  /** Nodes exchange messages about container images, and runs pin them. */
+  images: 5,
+  /** The message `inventory`, its reply and the `repair` field. */
+  inventory: 5,
+  /** Logs have timestamps and step boundaries. */
+  logIndex: 5,
+  /** A cell keeps the logs of services. */
+  serviceLogs: 5,
+  /** Nodes relay connections and accept relayed ones. */
+  relay: 5,
+  /** Nodes listen on the channel for cluster keys. */
+  keyChannel: 5,
+  /** A merge chunk may be larger than a submit. */
+  largeMerges: 5,
+  /**
+   * If both merging cells track the same diverged cell, the merge combines their lists of the nodes
+   * that could lead it (`absent`).
+   */
+  mergedAbsentNodes: 5,
+  /** Cache keys are per item. */
+  itemCacheKeys: 5,
+  /** The state stores the names of `valueNames`. */
+  shortItemNames: 5,
+  /** The note of a module with an `if` names the dependency that stopped it. */
+  dependencyNotes: 5,
+  /** A failed module keeps the output values of its last attempt. */
+  valuesOfFailures: 5,
+
+  /** Cells merge facts. Lower levels follow the rules in `merge/released`. */
+  mergeFacts: 6,
+  /** A member that is cut off stands in for the leader until it gets a write. */
+  standIns: 6,
+  /** Modules store codes beside their notes. */
+  noteCodes: 6,
+  /** The command `fire` has `fileTimes`. */
+  fileTimes: 6,
+  /** Values may be large, and results move to blobs instead of being dropped. */
+  packs: 6,
+  /** The leader computes cache keys, and the reducer only applies them. */
+  lookups: 6,
+  /** Cache keys tell musl from glibc. */
+  libcCacheKeys: 6,
+  /** A run can bypass the result cache, and records its given parameters. */
+  repeats: 6,
+  /** An item keeps `Outcome.unread`, so that `--resume` knows what it read. */
+  unreadOfItems: 6,
+  /** The key `failed-values`, its default and its warning. */
+  alignedValues: 6,
+  /** A finished run keeps the legacy names of its items. */
+  keptLegacyNames: 6,
+  /** Runs record the token that submitted them. */
+  tokenIds: 6,
+  /** A leader answers the query `dryRun`. */
+  dryRun: 6,
+};
+
+export type Feature = keyof typeof featureLevels;
+
+/** Whether a cell or a node at this level has a feature. */
+export function supports(level: number, feature: Feature): boolean {
+  return level >= featureLevels[feature];
+}

@@ -23,7 +23,7 @@ export const CID_LENGTH_MAX = 100;
 export const VALUE_BYTES_MAX = 1024 * 1024;
 /** Total size of the output values of one module. @limit results */
 export const VALUES_PER_MODULE_BYTES_MAX = 1536 * 1024;
-/** The same two limits below `PACKS_LEVEL`. */
+/** The same two limits below level 6. */
 export const LEGACY_VALUE_BYTES_MAX = 4 * 1024;
 export const LEGACY_VALUES_PER_MODULE_BYTES_MAX = 16 * 1024;
 /** Total size of the output values of one run. @limit results */
@@ -33,7 +33,7 @@ export const NEED_FAILURES_MAX = 50;
 export const TAIL_LENGTH_MAX = 2 * 1024;
 /** The number of failures that a run's table includes with their log tails. */
 export const FAILURES_SHOWN_MAX = 50;
-/** Beyond this, the log tails of a live run are packed, or dropped below `PACKS_LEVEL`. */
+/** Beyond this, the log tails of a live run are packed, or dropped below level 6. */
 export const TAILS_PER_RUN_LENGTH_MAX = 16 * 1024 * 1024;
 export const ERROR_CODE_LENGTH_MAX = 64;
 export const ERROR_MESSAGE_LENGTH_MAX = 1_024;
@@ -81,7 +81,7 @@ export const FINISHED_BYTES_MAX = 128 * 1024 * 1024;
 export const FINISHED_AGE_MAX_MS = 7 * 24 * 3_600_000;
 /**
  * The size of the output values, and the length of the log tails, that the state holds for one
- * finished run. Those of a larger run are packed. Below `PACKS_LEVEL`, the excess is dropped.
+ * finished run. Those of a larger run are packed. Below level 6, the excess is dropped.
  */
 export const SUMMARY_VALUES_BYTES_MAX = 256 * 1024;
 export const SUMMARY_TAILS_LENGTH_MAX = 1024 * 1024;
@@ -121,8 +121,6 @@ export const REQUEST_KEYS_MAX = 10_000;
 export const PART_BYTES_MAX = 256 * 1024;
 export const PARTS_PER_SUBMIT_MAX = 160;
 export const SUBMIT_BYTES_MAX = 32 * 1024 * 1024;
-/** The level from which a merge chunk may be larger than a submit. */
-export const LARGE_MERGE_LEVEL = 5;
 /**
  * Size of one run with its results and execution history when two clusters merge. @limit cluster
  */

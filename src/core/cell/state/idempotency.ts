@@ -5,11 +5,11 @@
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
+import { supports } from '../spec/level.ts';
 import { moduleName } from './accessors.ts';
 import { paramsThatCount } from '../spec/files.ts';
 import { hashItem } from './foreach.ts';
 import { inputsHashOfModule } from './inputs.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
 import { declaredParams } from '../spec/source.ts';
 import type { CellState, ModuleRecord, RunRecord } from './state.ts';
 
@@ -17,11 +17,12 @@ const requestDigests = new WeakMap<RunRecord, string>();
 
 /**
  * Returns a module's idempotency key.
- * @returns undefined below `TABLES_LEVEL`, where the worker uses `legacyKey`.
+ * @returns undefined below level 5, where the worker uses `legacyKey`.
  */
 export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string | undefined {
   const { run } = module;
-  if (state.level < TABLES_LEVEL || mutant(state.hooks, 'key-from-run-id')) return undefined;
+  if (!supports(state.level, 'requestIdempotency') || mutant(state.hooks, 'key-from-run-id'))
+    return undefined;
   const name = moduleName(module);
   if (run.legacyKeyPrefix !== '')
     return legacyKey(run.legacyKeyPrefix, name, inputsHashOfModule(state, module));
@@ -33,7 +34,7 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   return `${hasher.hex()}/${name}`;
 }
 
-/** Returns the idempotency key as versions before `TABLES_LEVEL` compute it. */
+/** Returns the idempotency key as versions before level 5 compute it. */
 export function legacyKey(runId: string, module: string, inputsHash: string): string {
   return `${runId}/${module}/${inputsHash}`;
 }

@@ -2,7 +2,7 @@
  * Display names for the items of a `foreach`. For example, `test[1]` is shown as `test (linux,
  * 3.10)`.
  */
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { featureLevels, supports } from '../spec/level.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
 import { isFiles, itemsAhead, namesOfFiles } from './foreach.ts';
@@ -16,9 +16,6 @@ import type { Expansion, ModuleRecord, RunRecord } from './state.ts';
 import { fieldsOfItems } from '../spec/foreach-spec.ts';
 import type { ModuleSpec } from '../spec/types.ts';
 import { legacyValueName, valueNames } from './names/value-names.ts';
-
-/** From this level on, the state stores the names of `valueNames`. */
-const SHORT_NAMES_LEVEL = 5;
 
 /** Memoises the names of the items of each expansion. */
 const namesOfItems = new WeakMap<Expansion, readonly string[]>();
@@ -36,7 +33,10 @@ export function itemName(module: ModuleRecord): string {
   const expansion = run.expansions.get(template)!;
   let names = namesOfItems.get(expansion);
   if (names === undefined)
-    namesOfItems.set(expansion, (names = distinct(namesOf(run, template, SHORT_NAMES_LEVEL))));
+    namesOfItems.set(
+      expansion,
+      (names = distinct(namesOf(run, template, featureLevels.shortItemNames))),
+    );
   return names[module.item] ?? '';
 }
 
@@ -74,8 +74,9 @@ function titleOf(module: ModuleRecord, name: string): string {
 export function titleInLog({ level }: { readonly level: number }, module: ModuleRecord): string {
   const { run, template, item } = module;
   const { foreach, itemNames } = run.spec.modules[template]!;
-  if (run.summary && level >= MERGE_FACTS_LEVEL) return titleOf(module, itemNames?.[item] ?? '');
-  if (item === -1 || foreach === undefined || level < 3) return moduleName(module);
+  if (run.summary && supports(level, 'mergeFacts')) return titleOf(module, itemNames?.[item] ?? '');
+  if (item === -1 || foreach === undefined || !supports(level, 'distinctItemNames'))
+    return moduleName(module);
   return titleOf(module, distinct(namesOf(run, template, level))[item] ?? '');
 }
 
@@ -88,9 +89,9 @@ export function namesOf(run: RunRecord, template: number, level: number): readon
   const values = itemsAhead(run, module).map((item) =>
     item.type === 'value' ? (item.written ?? item.value) : '',
   );
-  return level < SHORT_NAMES_LEVEL
-    ? values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order))
-    : valueNames(values, ITEM_NAME_LENGTH_MAX, order);
+  return supports(level, 'shortItemNames')
+    ? valueNames(values, ITEM_NAME_LENGTH_MAX, order)
+    : values.map((value) => legacyValueName(value, ITEM_NAME_LENGTH_MAX, order));
 }
 
 /**
@@ -138,14 +139,16 @@ export function keptItemNames(
   const kept = new Map<number, readonly string[]>();
   for (const { template } of run.expansions.values()) {
     const { foreach } = run.spec.modules[template]!;
-    if (foreach === undefined || (isFiles(foreach.source) && level < 3)) continue;
-    const names =
-      level < 3 ? namesOf(run, template, level) : distinct(namesOf(run, template, level));
+    if (foreach === undefined || (isFiles(foreach.source) && !supports(level, 'distinctItemNames')))
+      continue;
+    const names = supports(level, 'distinctItemNames')
+      ? distinct(namesOf(run, template, level))
+      : namesOf(run, template, level);
     const length = names.reduce((sum, name) => sum + name.length, 0);
     if (length <= left) {
       left -= length;
       kept.set(template, names);
-    } else if (level >= 3) {
+    } else if (supports(level, 'distinctItemNames')) {
       const cut = isFiles(foreach.source) ? shortened : clip;
       kept.set(template, distinct(names.map((name) => cut(name, LONG_LIST_NAME_LENGTH_MAX))));
     }

@@ -2,6 +2,7 @@
  * Mutates runs, modules and sessions. The `edit…` functions return the writable view of a record
  * and mark its run as changed, so that the next snapshot encodes it again.
  */
+import { supports } from '../spec/level.ts';
 import { storedLength, withoutTail, workerTail } from './execution-log.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
@@ -30,7 +31,6 @@ import {
 } from './state.ts';
 import type { EarlierExecution, ModulePhase, Outcome } from '../spec/types.ts';
 import { sessionById } from './accessors.ts';
-import { PACKS_LEVEL } from '../spec/level.ts';
 import { coded, codesToKeep, type CodedNote, type Note } from './note-codes.ts';
 
 export function editRun(state: CellState, run: RunRecord): Writable<RunRecord> {
@@ -333,7 +333,8 @@ export function keepExecution(
   const lengthMax = state.finished.has(run.number)
     ? SUMMARY_TAILS_LENGTH_MAX
     : TAILS_PER_RUN_LENGTH_MAX;
-  const fits = state.level >= PACKS_LEVEL || run.tailsLength + storedLength(execution) <= lengthMax;
+  const fits =
+    supports(state.level, 'packs') || run.tailsLength + storedLength(execution) <= lengthMax;
   const kept = fits ? execution : withoutTail(execution);
   const isKnown = executions.some(({ fence }) => fence === execution.fence);
   setExecutions(

@@ -2,7 +2,7 @@
  * The facts in a module's note that rules depend on. They are stored as bits beside the text, so
  * that no rule has to parse it. Levels 0 to 5 stored only the text.
  */
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { beginsAs } from '../spec/sentences.ts';
 import type { ModulePhase } from '../spec/types.ts';
 
@@ -49,7 +49,7 @@ export function codesToKeep(
   phase: ModulePhase,
   { note, noteCodes }: CodedNote,
 ): number {
-  if (level < MERGE_FACTS_LEVEL) return codesOfOldNote(phase, note);
+  if (!supports(level, 'noteCodes')) return codesOfOldNote(phase, note);
   // In these two phases, a reader takes a note without stored codes for an old one.
   return noteCodes !== 0 || phase === 'skipped' || phase === 'failed' ? noteCodes | STORED : 0;
 }

@@ -10,9 +10,8 @@
 import { uuidV7Time } from '../../lib/uuid-v7.ts';
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import {
-  LARGE_MERGE_LEVEL,
   MERGE_CHUNK_BYTES_MAX,
   PARTS_PER_MERGE_CHUNK_MAX,
   PARTS_PER_SUBMIT_MAX,
@@ -97,7 +96,7 @@ export function rememberForeignKeys(
 /** Returns the local number of the run of another cell's request, if this cell knows that run. */
 function runOfForeignKey(state: CellState, key: string, home: Origin): RunNumber | undefined {
   const run = numberOf(state, home);
-  if (run === undefined || state.level < TABLES_LEVEL) return run;
+  if (run === undefined || !supports(state.level, 'tables')) return run;
   // An alias may be the id of a different run in the other cell.
   const isAlias = !isSameOrigin(originOf(state, run), home);
   return isAlias && state.runs.get(run)?.requestKey !== key ? undefined : run;
@@ -223,7 +222,7 @@ export function addPart(
       ),
     };
   }
-  const mayBeLarge = of === 'merge chunk' && state.level >= LARGE_MERGE_LEVEL;
+  const mayBeLarge = of === 'merge chunk' && supports(state.level, 'largeMerges');
   const partsMax = mayBeLarge ? PARTS_PER_MERGE_CHUNK_MAX : PARTS_PER_SUBMIT_MAX;
   if (parts > partsMax || bytes.length > PART_BYTES_MAX) {
     return {

@@ -566,11 +566,11 @@ export interface CellState {
   readonly workerSession: SessionRecord;
   /** Derived: the modules that HTTP workers have claimed, by their `nodeId`. */
   readonly claimsByWorker: Map<NodeId, Set<ModuleRecord>>;
-  /** The replicated tables. They are empty below `TABLES_LEVEL`. */
+  /** The replicated tables. They are empty below level 5. */
   readonly tables: Tables;
   /** The replies to the latest commands that had a write id. */
   readonly writes: Writes;
-  /** The latest changes that clients made. It is empty below `TABLES_LEVEL`. */
+  /** The latest changes that clients made. It is empty below level 5. */
   readonly audit: AuditLog;
   /**
    * The log index at which a client last changed `tables`, `writes` or `audit`. A merge must

@@ -8,7 +8,7 @@
  */
 import { mutant } from '../../lib/mutants.ts';
 import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
-import { TABLES_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { WRITES_MAX } from '../spec/limits.ts';
 import { recordCodecOf } from '../spec/record-encoding.ts';
 import { replyShape, type Applied, type Reply } from '../spec/reply.ts';
@@ -23,7 +23,7 @@ export function writeIdOf(command: Command): string | undefined {
 
 export function applyOnce(state: CellState, command: Command, apply: () => Applied): Applied {
   const write = writeIdOf(command);
-  if (write === undefined || state.level < TABLES_LEVEL) return apply();
+  if (write === undefined || !supports(state.level, 'writeIds')) return apply();
   const reply = state.writes.get(write);
   if (reply !== undefined && !mutant(state.hooks, 'resent-write-applied'))
     return { reply, events: [] };

@@ -18,6 +18,7 @@ import { notifyUnstarted } from '../notifications/causes.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { runPause } from '../rules/pause.ts';
 import { submit } from '../rules/submit.ts';
+import { supports } from '../spec/level.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
@@ -40,7 +41,6 @@ import { isTriggerPaused, leavesSchedules, triggerRow, triggerValueOf } from './
 import { hasSeen, rememberFile, seenCount } from './seen-files.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
-import { REPEATS_LEVEL } from '../cache/bypass.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
 
 const isSeenFile = fitOf(seenFile);
@@ -220,7 +220,7 @@ function start(state: CellState, row: Row, command: Fire): Applied {
     return skip(state, command, 'refused', { detail: 'the run cannot be decoded' });
   // A replacing run waits too, because the run that it cancels may still be cleaning up.
   const queued = overlap === 'skip' ? held !== undefined : overlap !== 'allow';
-  const hasNames = state.level >= REPEATS_LEVEL && !command.spec && names !== undefined;
+  const hasNames = supports(state.level, 'repeats') && !command.spec && names !== undefined;
   const spec = {
     ...given,
     ...(hasNames && { given: names }),

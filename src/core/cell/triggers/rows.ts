@@ -4,9 +4,6 @@ import type { CellState } from '../state/state.ts';
 import type { Row, Version } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
 
-/** The level that introduced triggers. */
-export const TRIGGERS_LEVEL = 5;
-
 const decoded = new WeakMap<Version, TriggerValue>();
 
 /** Returns the value of a trigger's version. The result is memoised. */

@@ -8,7 +8,7 @@ import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { pauseOnce } from '../rules/pause.ts';
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
+import { supports } from '../spec/level.ts';
 import { ok, type Applied } from '../spec/reply.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
@@ -27,7 +27,7 @@ function withdrawalsOf(state: CellState, trigger: string): Withdrawal[] {
 
 /** Adds periods to those of a trigger. Two accounts of one period are reduced to their overlap. */
 function store(state: CellState, trigger: string, added: readonly Withdrawal[]): void {
-  if (state.level < MERGE_FACTS_LEVEL) return;
+  if (!supports(state.level, 'mergeFacts')) return;
   const all = [...withdrawalsOf(state, trigger), ...added];
   const periods = [...Map.groupBy(all, ({ cause, id }) => `${cause} ${id}`)]
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -6,6 +6,7 @@ import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { putRow, writeOf } from '../rules/table-rows.ts';
 import { specSecretsProblem } from '../secrets/lookup.ts';
+import { featureLevels, supports } from '../spec/level.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import type { Command } from '../spec/types.ts';
@@ -13,7 +14,7 @@ import type { CellState } from '../state/state.ts';
 import { deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
 import { advance, settleProgress } from './progress.ts';
-import { isTriggerPaused, triggerRow, TRIGGERS_LEVEL, triggerValueOf } from './rows.ts';
+import { isTriggerPaused, triggerRow, triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
 import { fileTriggers } from './watchers.ts';
 import { endPauses, withdrawFrom } from './withdrawals.ts';
@@ -31,8 +32,8 @@ export function writeTrigger(state: CellState, command: Write): Applied {
 
 function perform(state: CellState, command: Write): Reply {
   const { action, name, row: id, value, wall } = command;
-  if (state.level < TRIGGERS_LEVEL)
-    return refuse('VERSION_MISMATCH', `triggers need protocol level ${TRIGGERS_LEVEL}`);
+  if (!supports(state.level, 'triggers'))
+    return refuse('VERSION_MISMATCH', `triggers need protocol level ${featureLevels.triggers}`);
   if (action === 'put') return put(state, command);
   if (triggerRow(state, name, id) === undefined)
     return action === 'remove' ? ok : refuse('REQUEST_INVALID', `trigger ${name} was removed`);

@@ -3,11 +3,11 @@ import type { WorkerValue } from '../../../records/http-workers.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { sizeText } from '../../lib/size-text.ts';
 import { holderOf } from '../../lib/worker-ids.ts';
+import { supports } from '../spec/level.ts';
 import { hasLabel, MILLI, type Requirement } from '../spec/matching.ts';
 import type { CellState, ExecutionEnd, ModuleRecord } from '../state/state.ts';
 import type { Version } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
-import { MERGE_FACTS_LEVEL } from '../spec/level.ts';
 import { duplicatesOf } from '../state/requests/duplicates.ts';
 import { moduleName, specOf } from '../state/accessors.ts';
 
@@ -83,7 +83,7 @@ export function answerDueUntil(
   worker: WorkerValue,
 ): number {
   if (!worker.sendsNoFence) return 0;
-  if (state.level < MERGE_FACTS_LEVEL || mutant(state.hooks, 'unfenced-worker-gets-duplicate'))
+  if (!supports(state.level, 'mergeFacts') || mutant(state.hooks, 'unfenced-worker-gets-duplicate'))
     return dueUntil(module, module, id, worker, ['lost']);
   // To the worker, the same module of a duplicate run is the same work.
   const name = moduleName(module);

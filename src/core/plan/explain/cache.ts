@@ -2,12 +2,13 @@
  * Explains why a module did not reuse a cached result. Nothing is stored for this purpose: the parts
  * of both cache keys are computed again from the specs that the cell keeps for reruns.
  */
-import { isCached, platformText, LOOKUPS_LEVEL } from '../../cell/rules/cache.ts';
+import { isCached, platformText } from '../../cell/rules/cache.ts';
 import { ALL_CONTEXT_BITS } from '../../cell/cache/context-bits.ts';
 import { itemTextOf, ownParts, sharedParts } from '../../cell/cache/run-parts.ts';
 import { cacheScope, usesPackages } from '../../cell/cache/scope.ts';
 import { epochOf, gapInReleasedKey, packagesOfKey, unreadOfKey } from '../../cell/lookups/keys.ts';
 import { imagesUsedBy, pinOf, usesImages } from '../../cell/images/pins.ts';
+import { supports } from '../../cell/spec/level.ts';
 import type { FilesRef } from '../../cell/spec/types.ts';
 import { sessionOf, specOf } from '../../cell/state/accessors.ts';
 import { differences, subjectOf, type CachePart, type Difference } from '../../cell/cache/parts.ts';
@@ -237,7 +238,7 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     const text = `not cached: since run ${run.shortId}, it or a dependency without outputs was run again to replace its cached result`;
     return verdict('evicted', text, run);
   }
-  const isReleased = state.level >= LOOKUPS_LEVEL && earlier.cacheKey !== '' && !isExact;
+  const isReleased = supports(state.level, 'lookups') && earlier.cacheKey !== '' && !isExact;
   const gap = isReleased ? gapInReleasedKey(state, module, earlier) : undefined;
   if (gap !== undefined) {
     const text = `not cached: an earlier version stored the result of run ${run.shortId} under a key that left out ${gap}`;

@@ -20,8 +20,6 @@ import { batchWindowUpdates } from '../tuning.ts';
 import { Circuits } from './circuits.ts';
 import { StreamConnection } from './stream-connection.ts';
 
-/** The level from which nodes relay connections and accept relayed ones. */
-export const RELAY_LEVEL = 5;
 /** A stream to the relay begins with the ID of the target. */
 const TO_RELAY = '/skein/relay/1';
 const FROM_RELAY = '/skein/relayed/1';

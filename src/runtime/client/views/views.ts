@@ -1,4 +1,5 @@
 /** Builds the API's views of runs and modules from the state, on demand. */
+import { supports } from '../../../core/cell/spec/level.ts';
 import { jobOf } from './job-view.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import { moduleName, runsNewestFirst, specOf } from '../../../core/cell/state/accessors.ts';
@@ -35,7 +36,6 @@ import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
 import { approvalsField, waitsForField } from '../../waits/views.ts';
 import { fallbackName } from '../../../core/lib/worker-ids.ts';
-import { PACKS_LEVEL } from '../../../core/cell/spec/level.ts';
 import {
   LOG_INDEX_INLINE_LENGTH_MAX,
   SUMMARY_TAILS_LENGTH_MAX,
@@ -219,12 +219,12 @@ export function* runViewInSlices(
     ...(Object.keys(spelledParams).length > 0 && { spelledParams }),
     ...(images.length > 0 && { images }),
     ...(unplaceable && { unplaceable }),
-    ...(state.level >= PACKS_LEVEL && hasManyWholeLogs(seen) && { logsComplete: true }),
+    ...(supports(state.level, 'packs') && hasManyWholeLogs(seen) && { logsComplete: true }),
     moduleList,
   };
 }
 
-/** A run whose logs were dropped below `PACKS_LEVEL` has filled its budget to within one log. */
+/** A run whose logs were dropped below level 6 has filled its budget to within one log. */
 function hasManyWholeLogs({ modules }: RunRecord): boolean {
   const length = modules.reduce((sum, { outcome }) => sum + storedLength(outcome), 0);
   const room = SUMMARY_TAILS_LENGTH_MAX - length;

@@ -5,11 +5,11 @@
  * audit.
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { INVENTORY_LEVEL } from '../../../protocol/blob-codec.ts';
 import type { Replication } from '../../api.ts';
 import { keyOf } from '../../blobs/inventory-requests.ts';
 import {
@@ -132,7 +132,7 @@ export class Repair {
   }
 
   get #isActive(): boolean {
-    return this.#init.state().level >= INVENTORY_LEVEL;
+    return supports(this.#init.state().level, 'inventory');
   }
 
   onEvent(event: CellEvent): void {

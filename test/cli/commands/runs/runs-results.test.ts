@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { csv } from '../../../../src/cli/output/csv.ts';
-import { LEVEL, PACKS_LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { LEVEL, featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import { paramSummary } from '../../../../src/core/cell/spec/param-text.ts';
 import type { Json } from '../../../../src/core/cell/spec/types.ts';
 import { answerQuery } from '../../../../src/runtime/client/queries.ts';
@@ -79,7 +79,7 @@ test('values that an older version dropped are reported', async (t) => {
   const items = Array.from({ length: 80 }, (_, at) => at);
   const values = Object.fromEntries(items.map((at) => [at + 1, { text: 'x'.repeat(4000) }]));
   const modules = [module('wide', [], over(list(...items)))];
-  const results = await finished(t, modules, values, PACKS_LEVEL - 1);
+  const results = await finished(t, modules, values, featureLevels.packs - 1);
   const { code, stderr } = await results('-o', 'csv');
   assert.equal(code, 1);
   assert.match(stderr, /^The values of 15 of 80 rows are missing/);

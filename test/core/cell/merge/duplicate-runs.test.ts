@@ -1,8 +1,8 @@
 /** Duplicate runs under the released rules, which cancel one of them during the merge. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';
-import { TABLES_LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
 import { cellId, type SessionId } from '../../../../src/core/lib/ids.ts';
 import { cellName, failed, module, succeeded, TestCell } from '../support/cells.ts';
@@ -15,7 +15,7 @@ const [lateName, strangerName] = ['12345678', 'abcdefab'].map((part) => cellId(p
 
 function stranger(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: TABLES_LEVEL });
+  cell.apply({ type: 'level', level: featureLevels.tables });
   goOn(cell, [], { name: strangerName! });
   return cell;
 }
@@ -27,7 +27,7 @@ function living({ state }: TestCell): [string[], string | undefined] {
 }
 
 /** Each has made a run of the request. */
-function twoParts(level = TABLES_LEVEL, modules = mail): [TestCell, TestCell] {
+function twoParts(level = featureLevels.tables, modules = mail): [TestCell, TestCell] {
   const first = new TestCell();
   first.apply({ type: 'level', level });
   first.open('a');
@@ -51,7 +51,11 @@ function cutOffFrom(cell: TestCell): TestCell {
 }
 
 /** `late` still has the run that `merged` has cancelled and removed. */
-function threeParts(level = TABLES_LEVEL): { late: TestCell; merged: TestCell; twinId: string } {
+function threeParts(level = featureLevels.tables): {
+  late: TestCell;
+  merged: TestCell;
+  twinId: string;
+} {
   const [first, merged] = twoParts(level);
   const twinId = living(first)[1]!;
   const late = cutOffFrom(first);
@@ -121,7 +125,7 @@ test('two parts that have each cancelled the run of the other one keep one of th
 
 test('cells that disagree keep one run even if the request key points to a failed one', () => {
   const modules = [module('build')];
-  const [first, second] = twoParts(TABLES_LEVEL, modules);
+  const [first, second] = twoParts(featureLevels.tables, modules);
   disagree(first, second);
   const third = stranger();
   third.apply({ type: 'rival', cell: cellName, to: 'gone' });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runChunk, senderOf, WITH_VALUES } from '../../../../src/core/cell/merge/chunks.ts';
 import { draftPack } from '../../../../src/core/cell/packs/drafts.ts';
 import { sectionOf } from '../../../../src/core/cell/snapshot/snapshot.ts';
-import { PACKS_LEVEL } from '../../../../src/core/cell/spec/level.ts';
+import { featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import { VALUE_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import { blobRefs } from '../../../../src/core/cell/state/blob-refs.ts';
 import { originsOf } from '../../../../src/core/cell/state/lineage.ts';
@@ -31,7 +31,7 @@ const values = { curve: 'é'.repeat(150_000), best: { z: 1, a: [null] } };
 const cid = 'values' as Cid;
 
 /** Starts a run in which `fit` succeeds at its second attempt, and `report` can then fail. */
-function started(level = PACKS_LEVEL) {
+function started(level = featureLevels.packs) {
   const cell = new TestCell();
   cell.apply({ type: 'level', level });
   const session = cell.open('a');
@@ -66,8 +66,8 @@ function started(level = PACKS_LEVEL) {
 
 test('a value may have 1 MiB, and 4 KiB in a cluster of an older level', () => {
   for (const [level, max] of [
-    [PACKS_LEVEL, VALUE_BYTES_MAX],
-    [PACKS_LEVEL - 1, 4096],
+    [featureLevels.packs, VALUE_BYTES_MAX],
+    [featureLevels.packs - 1, 4096],
   ] as const)
     for (const bytes of [max, max + 1]) {
       const { cell, run, end } = started(level);
@@ -90,7 +90,7 @@ test('a result that an older log cannot hold becomes a failure', () => {
   };
   const command = commandAtLevel(
     { type: 'results', now: 1, jitter: 0, items: [item] },
-    PACKS_LEVEL - 1,
+    featureLevels.packs - 1,
   );
   assert.match(JSON.stringify(command), /"ok":false,"values":{}.*until all nodes are upgraded/);
 });

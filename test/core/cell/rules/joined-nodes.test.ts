@@ -1,9 +1,9 @@
 /** The record of the nodes that have joined. The scenario `offline-listed` covers merges. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { featureLevels } from '../../../../src/core/cell/spec/level.ts';
 import { SHORT_LIVED_MS } from '../../../../src/core/cell/spec/limits.ts';
 import { offlineNodes } from '../../../../src/core/cell/rules/joined-nodes.ts';
-import { TABLES_LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { Reply } from '../../../../src/core/cell/spec/types.ts';
 import { memberId, nodeId, type SessionId } from '../../../../src/core/lib/ids.ts';
 import { OFFLINE_NODES_MAX } from '../../../../src/records/limits.ts';
@@ -11,7 +11,7 @@ import { capabilities, TestCell } from '../support/cells.ts';
 
 function newCell(): TestCell {
   const cell = new TestCell();
-  cell.apply({ type: 'level', level: TABLES_LEVEL });
+  cell.apply({ type: 'level', level: featureLevels.tables });
   return cell;
 }
 
@@ -103,7 +103,7 @@ test('beyond the limit, the node that has been offline the longest is forgotten'
 
 test('a cell below the level of tables records nothing', () => {
   const cell = new TestCell();
-  cell.state.level = TABLES_LEVEL - 1;
+  cell.state.level = featureLevels.tables - 1;
   end(cell, join(cell, 'a'), 'silent');
   assert.equal(cell.state.tables.nodes.rows.size, 0);
 });

@@ -6,8 +6,8 @@ import {
   senderOf,
   tablesChunk,
 } from '../../../../src/core/cell/merge/chunks.ts';
+import { supports } from '../../../../src/core/cell/spec/level.ts';
 import { originOf, originsOf } from '../../../../src/core/cell/state/lineage.ts';
-import { TABLES_LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { PART_BYTES_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import {
   fromSections,
@@ -84,7 +84,7 @@ export function chunksOf(from: CellState, to: TestCell): EncodedValue[] {
   const { runs } = toSections(from);
   return [
     household(['a'], from),
-    ...(Math.min(from.level, to.state.level) < TABLES_LEVEL
+    ...(!supports(Math.min(from.level, to.state.level), 'tables')
       ? []
       : [tablesChunk(senderOf(from, from.now), from)]),
     ...runs.map((run) =>

@@ -9,13 +9,11 @@ import { runRest, type RunRest } from '../../../../records/run.ts';
 import { hasContext, newerNamesOf } from '../../../../records/expression-names.ts';
 import { filesOfParam } from '../../spec/files.ts';
 import { usesItemPaths } from '../../spec/item-files.ts';
+import { featureLevels } from '../../spec/level.ts';
 import { DIGEST_BYTES } from '../../spec/limits.ts';
 import { declaredParams } from '../../spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { seenParams } from '../../spec/visible-params.ts';
-
-/** The level that introduced per-item cache keys. */
-export const ITEM_KEYS_LEVEL = 5;
 
 /** The bits of `Outcome.unread`. Each stands for a file that an execution never read. */
 export const PARAMS_FILE = 1;
@@ -79,7 +77,7 @@ const NAMES_TRIGGER = /\btrigger\s*[.[)]|SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME/i;
 /** Whether a module has a hashed field or an expression that earlier levels did not understand. */
 export function hasNewerFields(spec: RunSpec, template: number): boolean {
   const { fields, runFields } = level5Scope(spec, template);
-  const level = ITEM_KEYS_LEVEL - 1;
+  const level = featureLevels.itemCacheKeys - 1;
   return (
     usesItemPaths(spec.modules[template]!) ||
     newerNamesOf(spec.modules[template]!, spec.env).length > 0 ||

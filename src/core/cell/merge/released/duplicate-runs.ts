@@ -1,17 +1,17 @@
 /** Tells which of two duplicate runs was cancelled in favour of the other. */
+import { supports } from '../../spec/level.ts';
 import { cancelledFor, findRun } from '../../state/accessors.ts';
 import { originsOf, isSameOrigin } from '../../state/lineage.ts';
 import type { CellState, RunRecord } from '../../state/state.ts';
-import { TABLES_LEVEL } from '../../spec/level.ts';
 import { beginsAs, valuesIn } from '../../spec/sentences.ts';
-import { DUPLICATES_LEVEL, duplicateKey } from '../../state/requests/legacy-markers.ts';
+import { duplicateKey } from '../../state/requests/legacy-markers.ts';
 
 /**
  * Whether a run was cancelled in favour of its duplicate. The cancelled run must never cause the
  * surviving run to be cancelled too.
  */
 export function isCancelledAsDuplicate({ level }: CellState, run: RunRecord): boolean {
-  if (level < DUPLICATES_LEVEL) return false;
+  if (!supports(level, 'duplicateMarkers')) return false;
   return beginsAs(cancelledFor(run) ?? '', 'duplicate');
 }
 
@@ -20,7 +20,7 @@ export function isCancelledAsDuplicate({ level }: CellState, run: RunRecord): bo
  * this cell.
  */
 export function lostTo(state: CellState, loser: RunRecord, winner: RunRecord): boolean {
-  if (state.level < TABLES_LEVEL) return false;
+  if (!supports(state.level, 'tables')) return false;
   const seen = new Set<RunRecord>();
   let run: RunRecord | undefined = loser;
   while (run?.requestKey === winner.requestKey && !seen.has(run)) {
@@ -37,7 +37,7 @@ export function lostTo(state: CellState, loser: RunRecord, winner: RunRecord): b
  * another cell made the opposite choice.
  */
 export function isPreferred(state: CellState, { number, requestKey }: RunRecord): boolean {
-  if (state.level < DUPLICATES_LEVEL || state.requests.get(requestKey)?.run !== number)
+  if (!supports(state.level, 'duplicateMarkers') || state.requests.get(requestKey)?.run !== number)
     return false;
   for (const run of state.runs.values())
     if (run.requestKey === requestKey && isCancelledAsDuplicate(state, run)) return true;

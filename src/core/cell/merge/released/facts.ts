@@ -1,5 +1,5 @@
 /**
- * Reads cancels and pauses from a record that a cell below `MERGE_FACTS_LEVEL` wrote. Cells that do
+ * Reads cancels and pauses from a record that a cell below level 6 wrote. Cells that do
  * so separately get the same row ids.
  */
 import { PAUSE_KEY } from '../../../../records/tables.ts';

@@ -2,11 +2,11 @@
  * The parts of an import that only a target or a source of a released level needs. Logs of released
  * versions must replay to the same state, so these rules never change.
  */
+import { supports } from '../../spec/level.ts';
 import { isPreferred } from './duplicate-runs.ts';
 import { migratedTables, migrateRun } from '../migration.ts';
 import { queuePause } from '../../rules/pause.ts';
 import { mergeTables } from '../../rules/table-rows.ts';
-import { TABLES_LEVEL } from '../../spec/level.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
@@ -33,7 +33,7 @@ import {
 } from '../../state/requests/legacy-markers.ts';
 
 /**
- * Imports the drained nodes and the queue pause from a merge header. A cell below `TABLES_LEVEL`
+ * Imports the drained nodes and the queue pause from a merge header. A cell below level 5
  * sends them there instead of in tables, and does not record undrains or resumes.
  */
 export function takeLegacyFlags(
@@ -43,7 +43,7 @@ export function takeLegacyFlags(
   events: CellEvent[],
 ): void {
   const pause = isNews(state, sender, queuePaused) ? queuePaused : null;
-  if (state.level >= TABLES_LEVEL) {
+  if (supports(state.level, 'tables')) {
     events.push(...mergeTables(state, migratedTables(drained, pause)));
     return;
   }
@@ -94,14 +94,15 @@ function endForgotten(state: CellState, request: ForeignRequest, events: CellEve
   else if (!isPreferred(state, own)) endNow(state, own, sentence('duplicateRemoved'), events);
 }
 
-/** Converts a live run if only its sender is below `TABLES_LEVEL`. */
+/** Converts a live run if only its sender is below level 5. */
 export function migrateImported(
   state: CellState,
   sender: Sender,
   run: Writable<RunRecord>,
   own: RunRecord | undefined,
 ): void {
-  if (state.level < TABLES_LEVEL || sender.level >= TABLES_LEVEL || isRunFinal(run.phase)) return;
+  if (!supports(state.level, 'tables') || supports(sender.level, 'tables') || isRunFinal(run.phase))
+    return;
   migrateRun(run);
   if (own !== undefined && !isNews(state, sender, run.paused)) run.pauses = null;
 }
@@ -113,7 +114,7 @@ export function takeReleasedRun(
   run: RunRecord,
   events: CellEvent[],
 ): void {
-  const isLegacy = state.level < TABLES_LEVEL;
+  const isLegacy = !supports(state.level, 'tables');
   const known = knownAs(state, homes, run.requestKey);
   const own = state.runs.get(known ?? 0);
   migrateImported(state, sender, run, own);

@@ -1,5 +1,5 @@
 /**
- * Imports a run into a cell below `TABLES_LEVEL`. The merge rules in this file never change,
+ * Imports a run into a cell below level 5. The merge rules in this file never change,
  * because logs of released versions must replay to the same state. The rules of level 5 are in
  * `runs.ts`.
  */

@@ -14,7 +14,7 @@ function tombstoneOfKey(key: string, origins: Tombstone['origins'], at: number):
   return { requestKey, origins, at, cause: 'unknown', isConclusive: true, endsDuplicates: false };
 }
 
-/** Converts the keys of a cell that has just reached `MERGE_FACTS_LEVEL`. */
+/** Converts the keys of a cell that has just reached level 6. */
 export function migrateRemovedRuns(state: CellState): void {
   const removed = [...state.requests].filter(([, { run }]) => !state.runs.has(run));
   addTombstones(
@@ -26,7 +26,7 @@ export function migrateRemovedRuns(state: CellState): void {
   for (const [key, { run }] of removed) if (run === 0 && isMarker(key)) state.requests.delete(key);
 }
 
-/** Converts the keys of a source below `MERGE_FACTS_LEVEL`, and returns those of real requests. */
+/** Converts the keys of a source below level 6, and returns those of real requests. */
 export function migrateForeignKeys(
   state: CellState,
   requests: readonly ForeignRequest[],

@@ -5,6 +5,7 @@
  */
 import { jsonText } from '../../../lib/json-text.ts';
 import type { NodeId } from '../../../lib/ids.ts';
+import { supports } from '../../spec/level.ts';
 import { childrenOf, liveFences, moduleName, specOf } from '../../state/accessors.ts';
 import { giveKey } from '../../rules/cache.ts';
 import { reserveForNode, wasRunning } from '../../rules/carried-claims.ts';
@@ -13,7 +14,6 @@ import { endModule, expandAs, failList, failRun, moduleEvent } from '../../rules
 import { isOutdated } from '../../rules/foreign-results.ts';
 import { valuesBytes } from '../../rules/summary.ts';
 import { itemsOf, producersOf } from '../../state/foreach.ts';
-import { TABLES_LEVEL } from '../../spec/level.ts';
 import { dropClaim, editModule, keepPast, setOutcome } from '../../state/mutate.ts';
 import { topologicalOrder } from '../../spec/needs.ts';
 import {
@@ -123,7 +123,8 @@ function mustRunOwnItems(state: CellState, template: ModuleRecord, other: RunRec
 /** Whether the two sides iterate over lists that differ, or that can no longer be compared. */
 function hasOtherList(state: CellState, template: ModuleRecord, other: RunRecord): boolean {
   const source = specOf(template).foreach?.source;
-  if (state.level < TABLES_LEVEL || source === undefined || !('module' in source)) return false;
+  if (!supports(state.level, 'tables') || source === undefined || !('module' in source))
+    return false;
   const listText = ({ outcome }: ModuleRecord): string =>
     jsonText(
       JSON.parse(
@@ -203,7 +204,7 @@ export function sameResults(
   const theirs = other.modules[template]!;
   if (!isFinal(ours.phase) || ours.phase !== theirs.phase) return false;
   const sameLength = own.expansions.get(template)?.count === other.expansions.get(template)?.count;
-  if (state.level >= TABLES_LEVEL && !sameLength) return false;
+  if (supports(state.level, 'tables') && !sameLength) return false;
   for (const [one, another] of pairs(own, other, template))
     if (one.phase !== another.phase || resultText(one) !== resultText(another)) return false;
   return true;
@@ -225,7 +226,7 @@ function take(
   const isWhole = outcome !== null && outcome.valuesCut !== true;
   if (isSettled ? !hasEnded(theirs) : theirs.phase !== 'succeeded' || !isWhole) return;
   // An earlier merge may have recorded a result there that was computed from other inputs.
-  if (!isSettled && state.level >= TABLES_LEVEL && isOutdated(theirs)) return;
+  if (!isSettled && supports(state.level, 'tables') && isOutdated(theirs)) return;
   for (const fence of liveFences(module)) {
     const session = dropClaim(state, module, fence, false);
     keepPast(state, module, fence, 'stopped');

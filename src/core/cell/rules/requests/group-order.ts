@@ -6,6 +6,7 @@
  */
 import type { RunNumber } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
+import { supports } from '../../spec/level.ts';
 import { hasEffects, liveClaims } from '../../state/accessors.ts';
 import { cancelRun } from '../finish.ts';
 import { firstOf, groupKeyOf, sortGroup } from '../../state/groups.ts';
@@ -21,7 +22,6 @@ import {
 import type { CellEvent } from '../../spec/types.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { isWanted } from '../../state/requests/duplicates.ts';
-import { MERGE_FACTS_LEVEL } from '../../spec/level.ts';
 import { hasExclusiveDivergedCell, yieldProblem } from '../../state/remote-executions.ts';
 import { isHeldByRestore } from '../../state/trigger-runs.ts';
 import { isSilent } from '../diverged-cells.ts';
@@ -171,7 +171,7 @@ function knownOrder(state: CellState, run: RunRecord, other: RunRecord): number 
 
 /** Returns a run's number, or its earlier one if it was accepted here, expired and was imported. */
 function firstNumberOf(state: CellState, run: RunRecord): RunNumber {
-  if (state.level < MERGE_FACTS_LEVEL || mutant(state.hooks, 'returned-run-ordered-by-clock'))
+  if (!supports(state.level, 'mergeFacts') || mutant(state.hooks, 'returned-run-ordered-by-clock'))
     return run.number;
   const { cell, number } = originOf(state, run.number);
   const isOwn =
@@ -182,7 +182,7 @@ function firstNumberOf(state: CellState, run: RunRecord): RunNumber {
 
 /** Whether any of the runs has the origin of a trigger, whose number is a hash and gives no order. */
 function hasTriggered(state: CellState, ...runs: readonly RunRecord[]): boolean {
-  if (state.level < MERGE_FACTS_LEVEL) return false;
+  if (!supports(state.level, 'mergeFacts')) return false;
   return runs.some(({ number }) => originOf(state, number).number >= TRIGGER_ORIGIN_MIN);
 }
 

@@ -1,10 +1,8 @@
 /** Decides whether a module gets the output values that a dependency had set before it failed. */
 import { filesOf } from '../../spec/files.ts';
+import { supports } from '../../spec/level.ts';
 import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { SUCCESS } from '../conditions.ts';
-
-/** The level that introduced `failed-values`, its default and its warning. */
-export const ALIGNED_VALUES_LEVEL = 6;
 
 /**
  * Returns the spec of a run that starts at `level`. The rule is recorded in the run, so that an
@@ -12,7 +10,7 @@ export const ALIGNED_VALUES_LEVEL = 6;
  * stored triggers and older clients bring specs that earlier versions compiled.
  */
 export function withAlignedValues(spec: RunSpec, level: number): RunSpec {
-  if (level < ALIGNED_VALUES_LEVEL || spec.alignsValues === true) return spec;
+  if (!supports(level, 'alignedValues') || spec.alignsValues === true) return spec;
   const mayFail = spec.modules.some(
     ({ continueOnError, excusedItems }) => continueOnError === true || excusedItems !== undefined,
   );

@@ -1,12 +1,13 @@
 /** Warns in a module's note when `failed-values` is not set although it makes a difference. */
 import { scriptOf } from '../../../../records/actions.ts';
+import { supports } from '../../spec/level.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { ModulePhase } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
 import { countingNeeds } from '../conditions.ts';
 import { hasValues, producersOf } from '../foreach.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../state.ts';
-import { ALIGNED_VALUES_LEVEL, isCleanup, omitsFailedValues } from './rule.ts';
+import { isCleanup, omitsFailedValues } from './rule.ts';
 import { clip } from '../mutate.ts';
 import { withWarning } from '../note-warnings.ts';
 import { hasNoteCode, type CodedNote } from '../note-codes.ts';
@@ -21,7 +22,8 @@ export function withFailedValuesWarning(
   phase: ModulePhase,
   note: CodedNote,
 ): CodedNote {
-  if (level < ALIGNED_VALUES_LEVEL || module.run.flow === null || module.item !== -1) return note;
+  if (!supports(level, 'alignedValues') || module.run.flow === null || module.item !== -1)
+    return note;
   const spec = specOf(module);
   const hasRead =
     phase === 'skipped'

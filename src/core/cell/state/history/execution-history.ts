@@ -4,14 +4,13 @@
  * that older versions can read their snapshots.
  */
 import type { Fence } from '../../../lib/ids.ts';
+import { supports } from '../../spec/level.ts';
 import { ERROR_CODE_LENGTH_MAX, PAST_EXECUTIONS_MAX } from '../../spec/limits.ts';
 import type { CellState, ExecutionEnd, ModuleRecord, PastExecution } from '../state.ts';
 import type { Outcome, MemoryTaken } from '../../spec/types.ts';
 
-const TIMES_LEVEL = 2;
-
 export function keepsTimes({ level }: CellState): boolean {
-  return level >= TIMES_LEVEL;
+  return supports(level, 'executionTimes');
 }
 
 /**

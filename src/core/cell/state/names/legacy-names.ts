@@ -3,13 +3,12 @@
  * with JSON, as in `build ({"to":{"os":"bsd"}})`. Scripts contain such names, so they still resolve.
  */
 import type { ModuleSpec, ModuleSummary } from '../../../../records/module.ts';
+import { supports } from '../../spec/level.ts';
 import { isFiles } from '../foreach.ts';
 import { distinct, itemName, keptItemNames, namesOf } from '../item-names.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
 
 const LEGACY_LEVEL = 4;
-/** From this level on, a finished run keeps the legacy names of its items. */
-const KEPT_LEVEL = 6;
 
 /** Returns the names that a module may have in an earlier run of its pipeline. */
 export function namesOfModule({ name, legacyName }: ModuleSpec): readonly string[] {
@@ -38,7 +37,7 @@ export function legacyNamesIn(run: RunRecord): (module: ModuleRecord) => readonl
 /** Returns the item names that a finishing run keeps, with the legacy ones where they differ. */
 export function keptNames(run: RunRecord, level: number): (position: number) => ModuleSummary {
   const current = keptItemNames(run, level);
-  if (level < KEPT_LEVEL) return current;
+  if (!supports(level, 'keptLegacyNames')) return current;
   const legacy = keptItemNames(run, LEGACY_LEVEL);
   return (position) => {
     const kept = current(position);

@@ -3,7 +3,7 @@
  * depends on which cell asks. See docs/internals/merges.md.
  */
 import { mutant } from '../../../lib/mutants.ts';
-import { MERGE_FACTS_LEVEL } from '../../spec/level.ts';
+import { supports } from '../../spec/level.ts';
 import { runIdOf } from '../../spec/run-id.ts';
 import { cancelledFor, hasEffects, isRejected, moduleName, specOf } from '../accessors.ts';
 import {
@@ -80,7 +80,7 @@ function byProgress(state: CellState, a: RunRecord, b: RunRecord): number {
 
 /** Computes the run for which `run` is held, which `state.held` caches. */
 export function holderOfRun(state: CellState, run: RunRecord): RunRecord | undefined {
-  if (state.level < MERGE_FACTS_LEVEL || isRunFinal(run.phase)) return undefined;
+  if (!supports(state.level, 'mergeFacts') || isRunFinal(run.phase)) return undefined;
   const [furthest] = runsOfKey(state, run.requestKey)
     .filter(({ phase }) => !isRunFinal(phase))
     .sort((a, b) => byProgress(state, a, b));

@@ -3,12 +3,11 @@
  * only one of its duplicate runs, so a removed duplicate leaves a marker among the request keys.
  * Old logs replay through this file, so it is frozen like `merge/released`.
  */
+import { supports } from '../../spec/level.ts';
 import type { Origin } from '../lineage-state.ts';
 import { originsOf } from '../lineage.ts';
 import { forgetKeys, requestEntry, type ForeignRequest } from '../requests.ts';
 import type { CellState, RunRecord } from '../state.ts';
-
-export const DUPLICATES_LEVEL = 4;
 
 type Duplicate = Omit<ForeignRequest, 'isKept'>;
 
@@ -17,7 +16,7 @@ export function duplicateKey(requestKey: string, { cell, number }: Origin): stri
 }
 
 export function isDuplicateKey({ level }: CellState, key: string): boolean {
-  return level >= DUPLICATES_LEVEL && key.startsWith('\0');
+  return supports(level, 'duplicateMarkers') && key.startsWith('\0');
 }
 
 /**
@@ -26,7 +25,8 @@ export function isDuplicateKey({ level }: CellState, key: string): boolean {
  */
 export function rememberIfDuplicate(state: CellState, { number, requestKey }: RunRecord): void {
   const request = state.requests.get(requestKey);
-  if (state.level < DUPLICATES_LEVEL || request === undefined || request.run === number) return;
+  if (!supports(state.level, 'duplicateMarkers') || request === undefined || request.run === number)
+    return;
   const named = (home: Origin): Duplicate => ({
     ...home,
     key: duplicateKey(requestKey, home),
@@ -47,6 +47,6 @@ export function isForgottenDuplicate(
   homes: readonly Origin[],
   requestKey: string,
 ): boolean {
-  if (state.level < DUPLICATES_LEVEL) return false;
+  if (!supports(state.level, 'duplicateMarkers')) return false;
   return homes.some((home) => state.requests.has(duplicateKey(requestKey, home)));
 }
