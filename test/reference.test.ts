@@ -7,7 +7,7 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import test from 'node:test';
 import { exitCodeOf, exitCodes } from '../src/cli/exit-codes.ts';
 import { helpPageOf, type HelpPage } from '../src/cli/help/help-page.ts';
-import { sizeText } from '../src/core/lib/size-text.ts';
+import { sizeText } from '../src/core/text/size.ts';
 import { hintOf } from '../src/error-hints.ts';
 import { errorCodes, SkeinError, type ErrorCode } from '../src/errors.ts';
 import { problemOf } from '../src/http/server/problem.ts';

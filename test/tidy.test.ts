@@ -276,8 +276,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/version.ts',
   ],
   'src/node.ts': ['src/cli', 'src/node-version.ts'],
-  // Types only: what it runs is in its own bundle.
-  'src/web': ['src/api', 'src/http', 'src/io', 'sim'],
+  // Apart from the formatters, mostly types: what it runs is in its own bundle.
+  'src/web': ['src/core/text', 'src/api', 'src/http', 'src/io', 'sim'],
   'src/programs.ts': [],
   'src/index.ts': [
     'src/io',
@@ -311,7 +311,6 @@ const exceptions = new Set([
   'src/web/logs/log-window.ts → src/core/lib/json-text.ts',
   'src/web/logs/log-window.ts → src/core/lib/terminal-text.ts',
   'src/web/new-run/file-upload.ts → src/core/lib/paths/system-files.ts',
-  'src/web/new-run/new-run-model.ts → src/core/lib/shell-quote.ts',
   'src/web/new-run/new-run-model.ts → src/pipeline/text/decode-text.ts',
   'src/web/new-run/source-directory.ts → src/core/patterns/selection.ts',
   'src/web/new-run/source-directory.ts → src/pipeline/files/ignore-patterns.ts',
@@ -363,6 +362,7 @@ test('imports point one way: node → io → runtime → core; the simulator nev
       if (
         roomOf(to) !== room &&
         !allowed.includes(roomOf(to)) &&
+        !allowed.includes(path.posix.dirname(to)) &&
         !exceptions.has(`${source.file} → ${to}`)
       )
         wrong.push(`${source.file} → ${to}`);

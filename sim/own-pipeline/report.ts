@@ -1,6 +1,6 @@
 /** Summarises a simulated run and compares it with the same run without faults. */
 import type { RunRecord } from '../../src/core/cell/state/state.ts';
-import { formatDuration } from '../../src/pipeline/text/units.ts';
+import { formatDuration } from '../../src/core/text/duration.ts';
 import type { ExecutionRecord } from '../ledger.ts';
 import type { LeaderPeriod } from '../timeline/leadership.ts';
 import { readable } from '../timeline/names.ts';

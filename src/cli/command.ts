@@ -1,5 +1,6 @@
 /** Helpers for declaring commands, including the options that select a node. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { shortSpan } from '../core/text/duration.ts';
 import { isSkeinError } from '../errors.ts';
 import { parseTimeout } from '../options/values.ts';
 import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
@@ -8,7 +9,6 @@ import { findEndpoints, type EndpointFlags } from './client/endpoints.ts';
 import { pinnedFingerprints } from './client/tls.ts';
 import type { ExitCode } from './exit-codes.ts';
 import type { DocumentedCommand } from './help/documented-command.ts';
-import { age } from './output/format.ts';
 import { line, type CliIo } from './io.ts';
 
 const STALE_MS_MIN = 3000;
@@ -68,7 +68,7 @@ export function clientFor(io: CliIo, flags: EndpointFlags): Client {
     // Brief staleness is normal during an election and needs no warning.
     if (isTold || ageMs < STALE_MS_MIN) return;
     isTold = true;
-    line(io.stderr, `This data is ${age(ageMs)} old: the node cannot reach a quorum.`);
+    line(io.stderr, `This data is ${shortSpan(ageMs)} old: the node cannot reach a quorum.`);
   };
   const fingerprints = pinnedFingerprints(flags.tlsFingerprint, io.env);
   const warn = (warning: string): void => line(io.stderr, `warning: ${warning}`);

@@ -1,8 +1,9 @@
 /** Converts a recorded workflow (WfFormat) into a pipeline file for `skein pipeline import`. */
+import { formatCount } from '../core/text/count.ts';
+import { formatDuration } from '../core/text/duration.ts';
 import { isSkeinError, SkeinError } from '../errors.ts';
 import { PIPELINE_FILE_BYTES_MAX, TIMEOUT_MS_MAX } from '../pipeline/limits.ts';
 import { quote } from '../pipeline/text/problems.ts';
-import { formatDuration } from '../pipeline/text/units.ts';
 import { JsonFields } from './json-fields.ts';
 import { SCALE_MAX, SCALE_MIN, WORKFLOW_FILE_BYTES_MAX } from './limits.ts';
 import { readWfFormat, type RecordedWorkflow } from './wf-format.ts';
@@ -90,12 +91,9 @@ function notesOn({ tasks }: RecordedWorkflow, scale: number): string[] {
   const notes: string[] = [];
   if (unknown > 0)
     notes.push(
-      `${count(unknown)} without a recorded run time: such modules finish immediately, and the planner assumes the average duration of the others`,
+      `${formatCount(unknown, 'task')} without a recorded run time: such modules finish immediately, and the planner assumes the average duration of the others`,
     );
-  if (short > 0) notes.push(`${count(short)} shorter than half a millisecond: planned as 1 ms`);
+  if (short > 0)
+    notes.push(`${formatCount(short, 'task')} shorter than half a millisecond: planned as 1 ms`);
   return notes;
-}
-
-function count(tasks: number): string {
-  return tasks === 1 ? '1 task' : `${tasks} tasks`;
 }

@@ -2,6 +2,7 @@
  * Collects the report of an import: everything that was not translated exactly, each with its line
  * number and a suggested alternative.
  */
+import { excerpt } from '../core/text/phrase.ts';
 import type { InputNode } from '../pipeline/text/input.ts';
 import { quote, type Span } from '../pipeline/text/problems.ts';
 import { textOf, unread, type Unread } from './yaml-access.ts';
@@ -140,5 +141,5 @@ export function oneLine(text: string): string {
     .replaceAll('${{', '$ {{')
     .replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\s]+/gu, ' ')
     .trim();
-  return plain.length > 300 ? `${plain.slice(0, 300).toWellFormed()}…` : plain;
+  return excerpt(plain, 300);
 }

@@ -1,4 +1,5 @@
 /** Quotes text and expressions for the shell. */
+import { singleQuote } from '../core/text/shell-quote.ts';
 import { unexpandedExpressions } from '../pipeline/expressions/shell-scan.ts';
 import type { QuotedDocument, TextRange } from '../pipeline/expressions/shell-scanner.ts';
 import { parseTemplate } from '../pipeline/expressions/syntax.ts';
@@ -7,7 +8,7 @@ import { shellLineOf } from '../pipeline/fields/module/action/shell-line.ts';
 
 /** Quotes arbitrary text as a single shell word. */
 export function word(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : singleQuote(text);
 }
 
 /** Escapes text for use inside shell double quotes. */

@@ -2,9 +2,9 @@
  * Writes a recorded workflow as a pipeline file in which each module has the recorded run time and
  * resource requirements of its task.
  */
+import { formatDuration } from '../core/text/duration.ts';
 import { DEFAULT_TIMEOUT_MS } from '../pipeline/fields/module/timeout.ts';
 import { NAME_LENGTH_MAX, TIMEOUT_MS_MAX } from '../pipeline/limits.ts';
-import { formatDuration } from '../pipeline/text/units.ts';
 import { moduleNames } from './module-names.ts';
 import type { RecordedTask, RecordedWorkflow } from './wf-format.ts';
 

@@ -1,7 +1,7 @@
 /** Determines how this program is invoked, so that suggested commands work as printed. */
 import { basename, delimiter, dirname, isAbsolute, resolve } from 'node:path';
 import { isSea } from 'node:sea';
-import { shellQuote } from '../core/lib/shell-quote.ts';
+import { shellQuote } from '../core/text/shell-quote.ts';
 
 /**
  * Returns `skein` for an installed package, the name of the single executable, or the command that

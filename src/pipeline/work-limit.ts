@@ -4,6 +4,7 @@
  *
  * Work is counted in steps of roughly 50 ns, so the same pipeline is accepted or refused on every machine.
  */
+import { grouped } from '../core/text/count.ts';
 import { PIPELINE_STEPS_MAX } from './limits.ts';
 import { NOWHERE, Problems } from './text/problems.ts';
 
@@ -50,7 +51,7 @@ export class WorkLimit {
     this.#left -= steps;
     if (this.#left < 0)
       throw new PipelineTooLarge(
-        `the pipeline exceeds the limit of ${PIPELINE_STEPS_MAX.toLocaleString('en')} steps while ${activity}`,
+        `the pipeline exceeds the limit of ${grouped(PIPELINE_STEPS_MAX)} steps while ${activity}`,
       );
   }
 }

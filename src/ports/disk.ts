@@ -1,4 +1,4 @@
-import { sizeText } from '../core/lib/size-text.ts';
+import { sizeText } from '../core/text/size.ts';
 
 /**
  * The port for one directory on one disk. Reads are synchronous because they only happen before a

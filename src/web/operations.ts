@@ -2,6 +2,7 @@
  * Converts the node's OpenAPI document to the data for the API page. This file does not use the
  * DOM, so it can be tested without a browser.
  */
+import { singleQuote } from '../core/text/shell-quote.ts';
 
 export interface Schema {
   readonly $ref?: string;
@@ -181,16 +182,16 @@ export function curlOf(
     body === undefined
       ? []
       : type === 'application/json'
-        ? [`-d ${quoted(JSON.stringify(schemas.example(schema)))}`]
+        ? [`-d ${singleQuote(JSON.stringify(schemas.example(schema)))}`]
         : ['--data-binary @FILE'];
   return [
     'curl',
     ...(answer?.[0] === 'text/event-stream' ? ['-N'] : []),
     ...(answer?.[0] === 'application/octet-stream' ? ['-o FILE'] : []),
     ...(method === 'GET' ? [] : [`-X ${method}`]),
-    ...(body === undefined ? [] : [`-H ${quoted(`content-type: ${type}`)}`]),
+    ...(body === undefined ? [] : [`-H ${singleQuote(`content-type: ${type}`)}`]),
     ...sent,
-    quoted(`${origin}${filled}`),
+    singleQuote(`${origin}${filled}`),
   ].join(' ');
 }
 
@@ -203,11 +204,6 @@ export function pathOf(
       known[name] ?? parameters.find((one) => one.name === name)?.example ?? name.toUpperCase(),
     ),
   );
-}
-
-/** Quotes text for a POSIX shell. */
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
 /** Whether the operation's method, path and summary contain every word of the search text. */

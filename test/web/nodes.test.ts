@@ -34,7 +34,7 @@ test('the consequences of a node failure are listed worst first', () => {
   ]);
   assert.equal(
     consequencesOf({ ...harmless, gone: five }, ['b'])[0]?.note,
-    'Only a has the artifacts of r/x, r/y and 3 more (2.0 KB).',
+    'Only a has the artifacts of r/x, r/y and 3 more (2 KiB).',
   );
 });
 

@@ -1,5 +1,5 @@
 /** Streams the output of several modules of a run concurrently, for `skein logs` and `--logs`. */
-import { shellQuote } from '../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LogEventJson, RunEventJson } from '../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';

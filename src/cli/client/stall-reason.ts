@@ -1,5 +1,6 @@
 /** Asks why a run is stalled, which means that it has ready modules but no running ones. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { firstLines } from '../../core/text/list.ts';
 import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunExplanationJson } from '../../http/views/queue.ts';
 import { oneLine } from '../output/format.ts';
@@ -36,11 +37,8 @@ export async function stallReason(
 ): Promise<StallReason> {
   const { groups } = await client.get<RunExplanationJson>(`${path}/explain`, { signal });
   if (groups.length === 0) return { text: 'no module has been scheduled yet', key: '' };
-  const shown = groups
-    .slice(0, REASONS_SHOWN_MAX)
-    .map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
-  if (groups.length > REASONS_SHOWN_MAX)
-    shown.push(`… and ${groups.length - REASONS_SHOWN_MAX} more`);
+  const reasons = groups.map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
+  const shown = firstLines(reasons, REASONS_SHOWN_MAX);
   const unfit = groups.filter(({ reasons }) => reasons.some(({ code }) => code === 'unfit'));
   return {
     text: shown.join('; '),

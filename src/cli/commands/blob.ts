@@ -4,6 +4,9 @@ import { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shortSpan } from '../../core/text/duration.ts';
+import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
 import type { BlobClient } from '../../io/blobs/uploads.ts';
@@ -20,7 +23,7 @@ import type {
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { age, size, timeOf } from '../output/format.ts';
+import { timeOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import { checkDestination, savingFiles } from '../download/save-file.ts';
@@ -127,7 +130,7 @@ async function put(io: CliIo, file: string, flags: BlobFlags): Promise<ExitCode>
     file === '-'
       ? await client.upload<BlobStoredJson>('/api/v1/blobs', Readable.from(io.stdin))
       : await putFile(io, client, path.resolve(io.cwd, file));
-  printOne(io, flags.output, stored, stored.cid, () => `${stored.cid}  ${size(stored.size)}`);
+  printOne(io, flags.output, stored, stored.cid, () => `${stored.cid}  ${shortSize(stored.size)}`);
   return exitCodes.ok;
 }
 
@@ -143,7 +146,7 @@ async function putFile(io: CliIo, client: Client, file: string): Promise<BlobSto
         meter.end();
         line(
           io.stderr,
-          `the connection broke; resuming at ${size(offset)} of ${size(source.size)}`,
+          `the connection broke; resuming at ${shortSize(offset)} of ${shortSize(source.size)}`,
         );
       },
     );
@@ -188,7 +191,7 @@ export async function waitForBlob(
     say(
       total === 0
         ? 'looking for a node that has the file'
-        : `fetched ${size(bytesHere)} of ${size(total)}`,
+        : `fetched ${shortSize(bytesHere)} of ${shortSize(total)}`,
     );
   }
 }
@@ -247,8 +250,11 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
 
 const columns = (now: number): Column<BlobListJson['blobs'][number]>[] => [
   { head: 'BLOB', cell: (blob) => blob.cid },
-  { head: 'SIZE', cell: (blob) => size(blob.size) },
-  { head: 'USED', cell: (blob) => (blob.usedAt === null ? '' : age(now - timeOf(blob.usedAt))) },
+  { head: 'SIZE', cell: (blob) => shortSize(blob.size) },
+  {
+    head: 'USED',
+    cell: (blob) => (blob.usedAt === null ? '' : shortSpan(now - timeOf(blob.usedAt))),
+  },
   { head: 'STATUS', cell: (blob) => blob.standing ?? (blob.pinned ? 'pinned' : '') },
 ];
 
@@ -307,12 +313,11 @@ async function gc(io: CliIo, flags: BlobFlags): Promise<ExitCode> {
   const sweep = await clientFor(io, flags).post<BlobSweepJson>('/api/v1/blobs:gc', {
     body: { dryRun },
   });
-  const parts =
-    sweep.parts === 0 ? '' : ` and ${sweep.parts} incomplete ${sweep.parts === 1 ? 'one' : 'ones'}`;
+  const parts = sweep.parts === 0 ? '' : ` and ${formatCount(sweep.parts, 'incomplete one')}`;
   const empty = `${dryRun ? 'Nothing would be' : 'Nothing was'} removed.`;
   const sweepColumns: Column<BlobSweepJson['blobs'][number]>[] = [
     { head: 'BLOB', cell: ({ cid }) => cid },
-    { head: 'SIZE', cell: (blob) => size(blob.size) },
+    { head: 'SIZE', cell: (blob) => shortSize(blob.size) },
   ];
   printList(io, flags.output, {
     whole: sweep,
@@ -324,7 +329,7 @@ async function gc(io: CliIo, flags: BlobFlags): Promise<ExitCode> {
   if (sweep.bytes > 0 || sweep.parts > 0)
     line(
       io.stderr,
-      `${dryRun ? 'Would remove' : 'Removed'} ${sweep.count} ${sweep.count === 1 ? 'blob' : 'blobs'}${parts} (${size(sweep.bytes)})`,
+      `${dryRun ? 'Would remove' : 'Removed'} ${formatCount(sweep.count, 'blob')}${parts} (${shortSize(sweep.bytes)})`,
     );
   return exitCodes.ok;
 }

@@ -1,9 +1,11 @@
 /** `skein cache ls|rm`: lists and deletes dependency caches. */
 import type { Command } from 'commander';
+import { shortSpan } from '../../core/text/duration.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { CacheListJson } from '../../http/routes/caches.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { age, size, timeOf } from '../output/format.ts';
+import { timeOf } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { outputOption, printList, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
@@ -44,8 +46,8 @@ export const addCache: AddCommand = (program, context) => {
 function columns(now: number): Column<Cache>[] {
   return [
     { head: 'KEY', cell: ({ key }) => key },
-    { head: 'SIZE', cell: (cache) => size(cache.size) },
-    { head: 'AGE', cell: ({ keptAt }) => (keptAt === null ? '' : age(now - timeOf(keptAt))) },
+    { head: 'SIZE', cell: (cache) => shortSize(cache.size) },
+    { head: 'AGE', cell: ({ keptAt }) => (keptAt === null ? '' : shortSpan(now - timeOf(keptAt))) },
     { head: 'NODES', cell: ({ nodes }) => nodes.join(', ') },
     { head: 'FOR', cell: ({ about }) => about },
   ];
@@ -72,6 +74,6 @@ async function remove(io: CliIo, keys: readonly string[], flags: CacheFlags): Pr
     body: { keys },
   });
   print(io, flags, gone, 'No caches have these keys.');
-  if (gone.count > 0) line(io.stderr, `Removed ${size(gone.bytes)}`);
+  if (gone.count > 0) line(io.stderr, `Removed ${shortSize(gone.bytes)}`);
   return exitCodes.ok;
 }

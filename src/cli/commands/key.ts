@@ -1,7 +1,8 @@
 /** `skein key`: shows, rotates and replaces the cluster key. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { shellQuote } from '../../core/lib/shell-quote.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import { SkeinError } from '../../errors.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import type { RotationJson } from '../../http/routes/key.ts';
@@ -213,7 +214,7 @@ async function rotate(io: CliIo, flags: RotateFlags): Promise<ExitCode> {
       : `${oldKey.file} on ${oldKey.node}`;
   printOne(io, flags.output, result, result.fingerprint, () =>
     [
-      `Rotated the cluster key on ${nodeCount} ${nodeCount === 1 ? 'node' : 'nodes'}. \`${programName()} key show\` prints the new key.`,
+      `Rotated the cluster key on ${formatCount(nodeCount, 'node')}. \`${programName()} key show\` prints the new key.`,
       `The secrets in earlier backups need the old key. It is kept in ${kept}; save that file for as long as you keep them.`,
       ...leftOut.map(
         (node) => `${node} did not get the new key, and must join again (\`skein invite\`).`,

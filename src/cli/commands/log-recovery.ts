@@ -3,6 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isRunFinal } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
+import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { acquireDataDir } from '../../io/data-dir/data-dir.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
@@ -12,7 +13,7 @@ import { setAsideLogs, isAside, logDirectory, useLog } from '../../io/log-direct
 import { rebuildLog, renewIdentity } from '../../io/log-directory/recover-log.ts';
 import { dataRoot } from '../../io/paths.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { oneLine, size } from '../output/format.ts';
+import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { printData, type Format } from '../output/output.ts';
 
@@ -205,7 +206,7 @@ function describe(log: CheckedLog): string {
     ['Up to', `entry ${data.lastEntry}${data.lastAt === null ? '' : ` at ${data.lastAt}`}`],
   ];
   if (lost.places.length > 0 || lost.entries > 0)
-    rows.push(['Lost', `${size(lost.bytes)} unreadable, at least ${lost.entries} entries`]);
+    rows.push(['Lost', `${shortSize(lost.bytes)} unreadable, at least ${lost.entries} entries`]);
   const copies = data.others.map(oneLine).join(', ');
   rows.push(['Copies', copies || (log.isAlone ? 'none' : 'unknown')]);
   return [data.folder, ...rows.map(([head, text]) => `  ${`${head}:`.padEnd(8)}${text}`)].join(

@@ -3,13 +3,14 @@
  * one is not running.
  */
 import { memoryCell } from '../../core/lib/memory-text.ts';
+import { clockDuration, wholeDuration } from '../../core/text/duration.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../../http/views/queue.ts';
 import type { RunProgressJson } from '../../http/views/events.ts';
 import type { ModuleJson, ModuleListJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { clock, estimate, nodeLabel, oneLine, timeOf, titleOf } from '../output/format.ts';
+import { nodeLabel, oneLine, timeOf, titleOf } from '../output/format.ts';
 import type { CliIo } from '../io.ts';
 import { defineLogsCommand } from './logs.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
@@ -127,7 +128,7 @@ export function withProgress(
 
 function shownProgress(progress: ModuleProgress | undefined): string {
   const eta = progress?.etaMs ?? null;
-  return `${moduleProgressText(progress)}${eta === null ? '' : ` (${estimate(eta)} left)`}`.trim();
+  return `${moduleProgressText(progress)}${eta === null ? '' : ` (${wholeDuration(eta)} left)`}`.trim();
 }
 
 /** Fetches the progress of a run. Errors are ignored, because progress is only informational. */
@@ -153,8 +154,9 @@ export async function progressOfRun(
 
 /** Formats how long the module ran, or has been running so far. */
 function durationOf(module: ModuleJson, now: number): string {
-  if (isExecuted(module) && module.startedAt !== null) return clock(now - timeOf(module.startedAt));
-  return module.durationMs === 0 ? '' : clock(module.durationMs);
+  if (isExecuted(module) && module.startedAt !== null)
+    return clockDuration(now - timeOf(module.startedAt));
+  return module.durationMs === 0 ? '' : clockDuration(module.durationMs);
 }
 
 const columns = (now: number): Column<ModuleJson>[] => [

@@ -1,5 +1,8 @@
 /** `skein node list|view|drain|undrain|vouch|remove|wake`: inspects and manages nodes. */
 import type { Command } from 'commander';
+import { formatCount } from '../../core/text/count.ts';
+import { shortSpan } from '../../core/text/duration.ts';
+import { sizeText } from '../../core/text/size.ts';
 import type {
   NodeJson,
   NodeListJson,
@@ -10,9 +13,8 @@ import type {
 import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { buildText, shortCommit } from '../../core/lib/build-text.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
 import type { Paint } from '../output/render.ts';
-import { age, oneLine, painter, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
+import { oneLine, painter, shortPeer, timeOf, nodeConditionText } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import type { Column } from '../output/table.ts';
@@ -186,7 +188,7 @@ const columns: Column<NodeJson>[] = [
   { head: 'STATE', cell: stateText },
   { head: 'SLOTS', cell: (node) => `${node.slotsUsed}/${node.capabilities.slots}` },
   { head: 'LOAD', cell: (node) => node.load.toFixed(2) },
-  { head: 'SEEN', cell: (node) => (node.self ? 'now' : age(node.lastSeenMs)) },
+  { head: 'SEEN', cell: (node) => (node.self ? 'now' : shortSpan(node.lastSeenMs)) },
   {
     head: 'OS/ARCH',
     cell: (node) => oneLine(`${node.capabilities.os}/${node.capabilities.arch}`),
@@ -281,7 +283,7 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
     ['Node', `${oneLine(node.name)} (${node.nodeId})${node.self ? ', serving this request' : ''}`],
     [
       'State',
-      `${stateText(node)}, ${node.role}${node.self ? '' : `, last seen ${age(node.lastSeenMs)} ago`}`,
+      `${stateText(node)}, ${node.role}${node.self ? '' : `, last seen ${shortSpan(node.lastSeenMs)} ago`}`,
     ],
     ...(node.troubles ?? []).map((trouble): [string, string] => [
       'Condition',
@@ -321,11 +323,11 @@ function workLines(work: NodeWorkJson, now: number): string[] {
     .slice(0, MODULES_SHOWN_MAX)
     .map(
       ({ shortId, module, startedAt }) =>
-        `  ${shortId}/${oneLine(module)} for ${age(now - timeOf(startedAt))}`,
+        `  ${shortId}/${oneLine(module)} for ${shortSpan(now - timeOf(startedAt))}`,
     );
   if (work.count > shown.length) shown.push(`  … and ${work.count - shown.length} more`);
   return [
-    `Running:   ${work.count === 0 ? 'nothing' : work.count === 1 ? '1 module' : `${work.count} modules`}`,
+    `Running:   ${work.count === 0 ? 'nothing' : formatCount(work.count, 'module')}`,
     ...shown,
   ];
 }

@@ -6,6 +6,7 @@ import { readFile, stat, writeFile } from 'node:fs/promises';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
+import { formatCount } from '../../core/text/count.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { ImportedFile } from '../../import/import-definition.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -132,7 +133,7 @@ async function importWritten(
   if (out === undefined) io.stdout.writeEncoded(first.yaml);
   else await writeAll(io, new Map(files.map((each) => [each, targetOf(each)!])), force);
   for (const each of files) {
-    const count = each.modules === 1 ? '1 module' : `${each.modules} modules`;
+    const count = formatCount(each.modules, 'module');
     const into = out === undefined ? '' : ` into ${targetOf(each)}`;
     line(io.stderr, `Imported ${count} from ${each.file} (${each.format})${into}`);
   }

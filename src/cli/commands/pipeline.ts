@@ -3,6 +3,7 @@
  * running node.
  */
 import { Option, type Command } from 'commander';
+import { formatCount } from '../../core/text/count.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';
 import { printData } from '../output/output.ts';
@@ -38,7 +39,7 @@ export const addPipeline: AddCommand = (program, context) => {
       checkSize(spec);
       line(
         io.stdout,
-        `${file} is valid: ${spec.name}, ${spec.modules.length === 1 ? '1 module' : `${spec.modules.length} modules`}`,
+        `${file} is valid: ${spec.name}, ${formatCount(spec.modules.length, 'module')}`,
       );
       return ok;
     }),

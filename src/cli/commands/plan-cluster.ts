@@ -3,8 +3,9 @@
  * the same pipeline.
  */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { secondsText } from '../../core/lib/seconds-text.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { secondsText } from '../../core/text/duration.ts';
+import { sizeText } from '../../core/text/size.ts';
 import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
@@ -69,7 +70,7 @@ export function clusterPlanLines(
   all: boolean,
 ): string[] {
   const slots = nodes.reduce((sum, node) => sum + node.slots, 0);
-  const where = `On ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`} with ${slots} CPU slots and no other load`;
+  const where = `On ${formatCount(nodes.length, 'node')} with ${slots} CPU slots and no other load`;
   const source =
     earlierRun === null
       ? 'there is no earlier run of this pipeline to take durations and file sizes from'

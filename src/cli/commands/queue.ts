@@ -1,9 +1,11 @@
 /** `skein queue [stats|pause|resume]`: inspects and pauses the cluster-wide queue. */
 import type { Command } from 'commander';
-import { shellQuote } from '../../core/lib/shell-quote.ts';
+import { shortSpan } from '../../core/text/duration.ts';
+import { commaList } from '../../core/text/list.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { QueueJson, QueuePausedJson } from '../../http/views/queue.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { age, oneLine, painter, pausedText, timeOf } from '../output/format.ts';
+import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
@@ -141,13 +143,10 @@ const limitColumns: Column<QueueJson['limits'][number]>[] = [
   { head: 'HELD', cell: (row) => (row.max === 0 ? String(row.held) : `${row.held}/${row.max}`) },
   {
     head: 'BY',
-    cell: (row) =>
-      oneLine(
-        row.holders
-          .slice(0, HOLDERS_SHOWN_MAX)
-          .map(({ text }) => text)
-          .join(', '),
-      ) + (row.held > HOLDERS_SHOWN_MAX ? ` and ${row.held - HOLDERS_SHOWN_MAX} more` : ''),
+    cell: ({ holders, held }) => {
+      const names = holders.map(({ text }) => oneLine(text));
+      return commaList(names, HOLDERS_SHOWN_MAX, held);
+    },
   },
 ];
 const HOLDERS_SHOWN_MAX = 3;
@@ -176,7 +175,7 @@ function describe(queue: QueueJson, now: number, paint: Paint): string {
   if (oldest !== null)
     rows.push([
       'Oldest',
-      `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${age(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellQuote(oneLine(oldest.module))}`,
+      `${oneLine(oldest.title ?? oldest.module)} of run ${oldest.shortId} has been ready for ${shortSpan(now - timeOf(oldest.since))}: skein module explain ${oldest.shortId} ${shellQuote(oneLine(oldest.module))}`,
     ]);
   const blocks = [rows.map(([head, text]) => `${`${head}:`.padEnd(9)}${text}`).join('\n')];
   const { waitingRuns = [] } = queue;

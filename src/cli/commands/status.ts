@@ -1,19 +1,13 @@
 /** `skein status`: shows the cluster's health, its leader, and how many nodes can fail. */
-import { sizeText } from '../../core/lib/size-text.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shortSpan } from '../../core/text/duration.ts';
+import { shortSize, sizeText } from '../../core/text/size.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import type { WorkerJson, WorkerListJson } from '../../http/workers/schemas.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import {
-  age,
-  nodeLabel,
-  oneLine,
-  painter,
-  pausedText,
-  size,
-  nodeConditionText,
-} from '../output/format.ts';
+import { nodeLabel, oneLine, painter, pausedText, nodeConditionText } from '../output/format.ts';
 import { hasColour, type CliIo } from '../io.ts';
 import { isHumanReadable, outputOption, printOne, type Format } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
@@ -200,14 +194,13 @@ function partitionText({ nodes, yields }: NonNullable<StatusJson['apart']>): str
 
 function mergeText(merge: NonNullable<StatusJson['merges']>[number], paint: Paint): string {
   const { from, into, forMs, runsLeft, bytesLeft, blocked } = merge;
-  const which = oneLine(`cell ${from.slice(0, 8)} into ${into.slice(0, 8)}, for ${age(forMs)}`);
+  const which = oneLine(
+    `cell ${from.slice(0, 8)} into ${into.slice(0, 8)}, for ${shortSpan(forMs)}`,
+  );
   if (blocked !== undefined)
     return paint('red', `${which}, blocked (${oneLine(blocked.code)}): ${oneLine(blocked.text)}`);
-  const bytes = bytesLeft === 0 ? '' : `, sending ${size(bytesLeft)}`;
-  return paint(
-    'yellow',
-    `${which}, in progress: ${runsLeft} ${runsLeft === 1 ? 'run' : 'runs'} left${bytes}`,
-  );
+  const bytes = bytesLeft === 0 ? '' : `, sending ${shortSize(bytesLeft)}`;
+  return paint('yellow', `${which}, in progress: ${formatCount(runsLeft, 'run')} left${bytes}`);
 }
 
 function undeliveredText(
@@ -216,7 +209,7 @@ function undeliveredText(
 ): string {
   const { receiver, pipeline, address, state, error, since, failed, dropped } = problem;
   const parts = [
-    `failing for ${age(Math.max(0, now - Date.parse(since)))}`,
+    `failing for ${shortSpan(Math.max(0, now - Date.parse(since)))}`,
     state === 'retrying' && 'retrying',
     failed > 0 && `${failed} given up`,
     dropped > 0 && `${dropped} dropped because the outbox was full`,

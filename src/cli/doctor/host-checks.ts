@@ -4,6 +4,8 @@ import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import { buildText, type Build } from '../../core/lib/build-text.ts';
+import { commaList } from '../../core/text/list.ts';
+import { shortSize } from '../../core/text/size.ts';
 import { checkFirewall, firewallHost } from '../../io/diagnosis/firewall.ts';
 import type { MdnsScan } from '../../io/diagnosis/mdns-scan.ts';
 import { diskSpaceFromStatfs } from '../../io/disk/disk-space.ts';
@@ -11,7 +13,6 @@ import { isLoopback, hostPort, joinAddresses } from '../../io/libp2p/addresses.t
 import type { NodeOptions, PortOption } from '../../options.ts';
 import { isDiskLow, shortageText } from '../../ports/disk.ts';
 import { COMMIT, VERSION } from '../../version.ts';
-import { size } from '../output/format.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
 
 /** A disk with less than this multiple of the space that a node needs causes a warning. */
@@ -110,14 +111,12 @@ export function mdnsCheck({ problem, nodes }: MdnsScan, self: string, hasPeers: 
   if (problem !== '') return warn('mdns', problem, advice);
   const others = [...nodes]
     .filter(([id]) => id !== self)
-    .map(([, addresses]) => joinAddresses(addresses)[0]);
+    .map(([, addresses]) => joinAddresses(addresses)[0] ?? '');
   if (others.length === 0)
     return hasPeers
       ? warn('mdns', 'no other node responded', advice)
       : pass('mdns', 'multicast works; no other node responded');
-  const more =
-    others.length > NODES_SHOWN_MAX ? ` and ${others.length - NODES_SHOWN_MAX} more` : '';
-  return pass('mdns', `found ${others.slice(0, NODES_SHOWN_MAX).join(', ')}${more}`);
+  return pass('mdns', `found ${commaList(others, NODES_SHOWN_MAX)}`);
 }
 
 export function diskCheck(dataDir: string): Check {
@@ -129,7 +128,7 @@ export function diskCheck(dataDir: string): Check {
     const advice = 'Free some space, for example with `skein blob gc`.';
     if (isDiskLow(space))
       return fail('disk', `the disk of ${dataDir} is full (${shortageText(space)})`, advice);
-    const detail = `${size(space.free)} free for ${dataDir}`;
+    const detail = `${shortSize(space.free)} free for ${dataDir}`;
     return isDiskLow(space, DISK_MARGIN) && space.free < space.total / 10
       ? warn('disk', `only ${detail}`, advice)
       : pass('disk', detail);

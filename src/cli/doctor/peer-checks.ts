@@ -1,9 +1,10 @@
 /** The checks of `skein doctor` that concern the links to other nodes. */
+import { shortSpan } from '../../core/text/duration.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { LinkMeasures } from '../../io/diagnosis/measure-link.ts';
 import { probePeer, type ProbeResult } from '../../io/diagnosis/peer-probe.ts';
 import type { Hello } from '../../io/libp2p/channels/hello.ts';
 import { VERSION } from '../../version.ts';
-import { age, size } from '../output/format.ts';
 import { fail, pass, skip, warn, type Check } from './check.ts';
 import { explainFailure, shownAddress } from './probe-failure.ts';
 
@@ -109,7 +110,7 @@ function roundTripCheck(ms: number | undefined, heartbeatMs: number): Check {
 
 function bandwidthCheck(bytesPerSecond: number | undefined): Check {
   if (bytesPerSecond === undefined) return unmeasured('bandwidth');
-  const detail = `at least ${size(Math.round(bytesPerSecond))}/s in each direction`;
+  const detail = `at least ${shortSize(Math.round(bytesPerSecond))}/s in each direction`;
   if (bytesPerSecond >= BYTES_PER_SECOND_MIN) return pass('bandwidth', detail);
   return warn('bandwidth', detail, 'Large files will move slowly. Use a wired link if you can.');
 }
@@ -121,7 +122,7 @@ export function clockCheck(skewMs: number | undefined): Check {
   if (offset <= SKEW_MS_MAX) return pass('clock', `the clocks differ by ${offset} ms`);
   return warn(
     'clock',
-    `the node's clock is ${age(offset)} ${skewMs > 0 ? 'ahead' : 'behind'}`,
+    `the node's clock is ${shortSpan(offset)} ${skewMs > 0 ? 'ahead' : 'behind'}`,
     'Run `sudo timedatectl set-ntp true` on both hosts.',
   );
 }

@@ -1,4 +1,6 @@
 /** Warns about final artifacts that `--out` renames because their paths collide. */
+import { formatCount } from '../../core/text/count.ts';
+import { commaList, firstLines } from '../../core/text/list.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import { keyOf } from '../../io/results/result-names.ts';
 import type { Renamed } from '../../io/results/result-tree.ts';
@@ -18,16 +20,12 @@ export function collisionWarning(
   if (files.length === 0) return [];
   const groups = [...Map.groupBy(files, ({ from }) => keyOf(from)).values()];
   const lines = groups.slice(0, PATHS_SHOWN_MAX).map((group) => {
-    const shown = group
-      .slice(0, FILES_SHOWN_MAX)
-      .map(({ maker, to }) => `${to} from ${titleOf(maker)}`);
-    const more = group.length > shown.length ? ` and ${group.length - shown.length} more` : '';
-    return `  ${oneLine(`${group[0]!.from} became ${shown.join(', ')}${more}`)}`;
+    const targets = group.map(({ maker, to }) => `${to} from ${titleOf(maker)}`);
+    return oneLine(`${group[0]!.from} became ${commaList(targets, FILES_SHOWN_MAX)}`);
   });
   return [
-    `warning: ${files.length === 1 ? '1 file was' : `${files.length} files were`} renamed because output paths collide:`,
-    ...lines,
-    ...(groups.length > lines.length ? [`  … and ${groups.length - lines.length} more`] : []),
+    `warning: ${formatCount(files.length, 'file was', 'files were')} renamed because output paths collide:`,
+    ...firstLines(lines, PATHS_SHOWN_MAX, { total: groups.length, indent: '  ' }),
     `  ${files.some(({ maker }) => maker.item !== null) ? ITEM_FIX : MODULE_FIX}`,
   ];
 }

@@ -3,6 +3,8 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import type { BlobFolder } from '../../core/cell/spec/types.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shortSize } from '../../core/text/size.ts';
 import {
   safeDirectoryName,
   moduleDirectories,
@@ -15,7 +17,6 @@ import type { DownloadFile } from '../../io/results/result-tree.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { size } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { backUpExisting } from './backup-file.ts';
 import { distinctNames } from './distinct-names.ts';
@@ -137,7 +138,7 @@ async function download(
   else
     line(
       io.stdout,
-      `Downloaded ${wanted.length} ${wanted.length === 1 ? 'file' : 'files'} (${size(wanted.reduce((sum, file) => sum + file.size, 0))}) and run.json to ${folder}`,
+      `Downloaded ${formatCount(wanted.length, 'file')} (${shortSize(wanted.reduce((sum, file) => sum + file.size, 0))}) and run.json to ${folder}`,
     );
   return reportUnavailable(io, found.moduleList, `They are missing from ${RUN_FILE}.`)
     ? exitCodes.runFailed

@@ -3,6 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { access, constants, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
@@ -16,7 +18,7 @@ import {
 } from './download.ts';
 import { printError } from '../errors.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
-import { oneLine, size } from '../output/format.ts';
+import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { pathExists, backUpExisting } from './backup-file.ts';
 import { collisionWarning } from './collisions.ts';
@@ -156,7 +158,7 @@ export async function downloadResults(
       io.stderr,
       files === 0
         ? 'Nothing to download: the run produced no final artifacts'
-        : `Downloaded ${files === 1 ? '1 file' : `${files} files`} (${size(bytes)}) to ${folder}`,
+        : `Downloaded ${formatCount(files, 'file')} (${shortSize(bytes)}) to ${folder}`,
     );
     return code;
   });

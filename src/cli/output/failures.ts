@@ -1,6 +1,6 @@
 /** Formats the failures of a run: each one once, with what is needed to investigate it. */
 import { isCounted } from '../../core/lib/module-counts.ts';
-import { shellQuote } from '../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 import { afterLastReturn, oneLine, titleOf } from './format.ts';

@@ -2,11 +2,12 @@
  * Prints module output: unchanged for a single module, or line by line with a name prefix for
  * several.
  */
+import { wholeDuration } from '../../core/text/duration.ts';
 import { LineStamper } from '../../http/streams/line-stamper.ts';
 import type { LogEventJson } from '../../http/views/events.ts';
 import type { LogWriter } from '../../terminal/output.ts';
 import { render } from '../../terminal/sanitize.ts';
-import { estimate, oneLine, painter, type Colour } from './format.ts';
+import { oneLine, painter, type Colour } from './format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { LOG_LINE_BYTES_MAX, LOG_NAME_WIDTH_MAX } from '../limits.ts';
 
@@ -276,7 +277,8 @@ function lastWritten(line: Buffer): Buffer {
 
 function stepWords({ name, result, exitCode = null, durationMs = 0 }: StepEvent): string {
   const step = `step ${oneLine(name)}`;
-  const took = durationMs < 60_000 ? `${(durationMs / 1000).toFixed(1)}s` : estimate(durationMs);
+  const took =
+    durationMs < 60_000 ? `${(durationMs / 1000).toFixed(1)}s` : wholeDuration(durationMs);
   switch (result) {
     case undefined:
       return step;

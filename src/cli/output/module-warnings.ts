@@ -1,5 +1,6 @@
 /** Formats the warnings in the notes of a run's modules. */
 import { warningIn } from '../../core/cell/spec/sentences.ts';
+import { firstLines } from '../../core/text/list.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { oneLine } from './format.ts';
 import type { Paint } from './render.ts';
@@ -12,6 +13,5 @@ export function warningLines({ moduleList }: RunJson, paint: Paint): string[] {
     if (warning === undefined) return [];
     return `${paint('yellow', 'warning')}: module ${oneLine(name)}: ${oneLine(warning)}`;
   });
-  const more = lines.splice(WARNINGS_SHOWN_MAX).length;
-  return more === 0 ? lines : [...lines, `… and ${more} more warnings`];
+  return firstLines(lines, WARNINGS_SHOWN_MAX, { noun: 'warnings' });
 }

@@ -4,13 +4,15 @@
  */
 import { memoryAdvice, memoryText } from '../../core/lib/memory-text.ts';
 import { countsText, isCounted } from '../../core/lib/module-counts.ts';
-import { secondsText } from '../../core/lib/seconds-text.ts';
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { formatCount, isOrAre } from '../../core/text/count.ts';
+import { clockDuration, secondsText, wholeDuration } from '../../core/text/duration.ts';
+import { commaList, firstLines } from '../../core/text/list.ts';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
+import { sizeText } from '../../core/text/size.ts';
 import type { ModuleExplanationJson, RunExplanationJson } from '../../http/views/queue.ts';
 import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
-import { clock, estimate, oneLine, pausedText, timeOf, type Colour } from './format.ts';
+import { oneLine, pausedText, timeOf, type Colour } from './format.ts';
 import { EXPLAINED_NODES_MAX } from '../limits.ts';
 import { table, type Column } from './table.ts';
 import type { RunTracker, TrackedModule, Transition } from '../client/tracker.ts';
@@ -32,7 +34,7 @@ const BAR_WIDTH = 10;
  */
 export function openingLine(view: RunJson, loops: readonly string[]): string {
   const count = view.moduleList.filter(({ item }) => item === null).length - loops.length;
-  const modules = count === 1 ? '1 module' : `${count} modules`;
+  const modules = formatCount(count, 'module');
   const items = `the items of ${groupNames({ modules: [...loops], count: loops.length })}`;
   const contents = loops.length === 0 ? modules : count === 0 ? items : `${modules} and ${items}`;
   return `run ${view.shortId} ${oneLine(view.name)}: ${contents}`;
@@ -50,7 +52,7 @@ export function transitionLine(
   const words = transitionWords(module, before, paint);
   return words === undefined
     ? undefined
-    : `${paint('dim', clock(at === 0 ? 0 : at - tracker.submittedAt))} ${oneLine(module.title)} ${words}`;
+    : `${paint('dim', clockDuration(at === 0 ? 0 : at - tracker.submittedAt))} ${oneLine(module.title)} ${words}`;
 }
 
 /** Formats a hedge event, such as `00:00:40 encode: a second copy was started on node2`. */
@@ -59,7 +61,7 @@ export function hedgeLine(
   { at, module, title = module, node, note }: RunEventJson,
   paint: Paint,
 ): string {
-  return `${paint('dim', clock(at === null ? 0 : timeOf(at) - tracker.submittedAt))} ${oneLine(title)}: ${oneLine(note)}${node === '' ? '' : ` on ${oneLine(node)}`}`;
+  return `${paint('dim', clockDuration(at === null ? 0 : timeOf(at) - tracker.submittedAt))} ${oneLine(title)}: ${oneLine(note)}${node === '' ? '' : ` on ${oneLine(node)}`}`;
 }
 
 function transitionWords(
@@ -80,7 +82,7 @@ function transitionWords(
       // items.
       return `${paint('cyan', 'started')}${on}${attempt}${module.attempt === 0 ? why : ''}`;
     case 'succeeded':
-      return `${paint('green', 'succeeded')} in ${clock(module.durationMs)}${on}${attempt}${why}`;
+      return `${paint('green', 'succeeded')} in ${clockDuration(module.durationMs)}${on}${attempt}${why}`;
     case 'cached':
       // The note also starts with "cached", so drop the repetition.
       return `${paint('green', 'cached')}${why.replace(/^: cached(?=:)/, '')}`;
@@ -115,8 +117,8 @@ function headerLine(
   const elapsed = now - tracker.submittedAt;
   // Without an estimate from earlier runs, extrapolate from the rate so far.
   const etaMs = tracker.etaMs ?? (share > 0 ? (elapsed / share) * (1 - share) : undefined);
-  const eta = etaMs !== undefined && done < total ? ` ETA ${estimate(etaMs)}` : '';
-  const nodes = tracker.nodeCount === 1 ? '1 node' : `${tracker.nodeCount} nodes`;
+  const eta = etaMs !== undefined && done < total ? ` ETA ${wholeDuration(etaMs)}` : '';
+  const nodes = formatCount(tracker.nodeCount, 'node');
   return `${paint('bold', `run ${view.shortId} ${oneLine(view.name)}`)} ${done}/${total} ${bar} ${Math.floor(share * 100)}%${eta} ${nodes}`;
 }
 
@@ -144,7 +146,7 @@ export function liveBlock(
     .slice(0, BLOCK_ROWS_MAX)
     .map(
       (module) =>
-        `  ${paint('cyan', '●')} ${oneLine(module.title)}  ${paint('dim', `${oneLine(module.node)} ${clock(now - module.startedAt)}${moduleProgressText(tracker.progressOf(module.name))}`)}`,
+        `  ${paint('cyan', '●')} ${oneLine(module.title)}  ${paint('dim', `${oneLine(module.node)} ${clockDuration(now - module.startedAt)}${moduleProgressText(tracker.progressOf(module.name))}`)}`,
     );
   if (running.length > BLOCK_ROWS_MAX) rows.push(`  … and ${running.length - BLOCK_ROWS_MAX} more`);
   for (const { title } of tracker.waits.slice(0, BLOCK_ROWS_MAX))
@@ -164,7 +166,7 @@ export function progressLine(tracker: RunTracker, now: number): string {
         `${oneLine(module.title)} on ${oneLine(module.node)}${moduleProgressText(tracker.progressOf(module.name))}`,
     );
   const shown = `${names.join(', ')}${running.length > names.length ? ' …' : ''}`;
-  return `${clock(now - tracker.submittedAt)} ${done}/${total} done, ${running.length} running${shown === '' ? '' : ` (${shown})`}, ${ready} ready, ${waiting} waiting`;
+  return `${clockDuration(now - tracker.submittedAt)} ${done}/${total} done, ${running.length} running${shown === '' ? '' : ` (${shown})`}, ${ready} ready, ${waiting} waiting`;
 }
 
 /**
@@ -212,7 +214,7 @@ export function summaryBlock(
   const lines = [
     'Pipeline Summary',
     `   Status: ${paint(colour, words[run.phase])}`,
-    `   Duration: ${clock(durationOf(run, now))}`,
+    `   Duration: ${clockDuration(durationOf(run, now))}`,
     `   Modules: ${countsText(run.modules, cached.length)}`,
   ];
   // The reason of a run that a module failed would repeat the report of that module.
@@ -255,20 +257,13 @@ export function groupNames({
   titles = modules,
   count,
 }: Pick<RunExplanationJson['groups'][number], 'modules' | 'titles' | 'count'>): string {
-  const shown = titles.slice(0, GROUP_NAMES_SHOWN_MAX).map(oneLine);
-  return count > shown.length
-    ? `${shown.join(', ')} and ${count - shown.length} more`
-    : shown.join(', ');
+  return commaList(titles.map(oneLine), GROUP_NAMES_SHOWN_MAX, count);
 }
 
 /** Returns one line per node that explains whether it can run the module. */
 export function explainedLines(nodes: ModuleExplanationJson['nodes']): string[] {
-  const lines = nodes
-    .slice(0, EXPLAINED_NODES_MAX)
-    .map(({ node, text }) => `  ${oneLine(node)}: ${oneLine(text)}`);
-  return nodes.length > lines.length
-    ? [...lines, `  … and ${nodes.length - lines.length} more nodes`]
-    : lines;
+  const lines = nodes.map(({ node, text }) => `${oneLine(node)}: ${oneLine(text)}`);
+  return firstLines(lines, EXPLAINED_NODES_MAX, { indent: '  ', noun: 'nodes' });
 }
 
 /**
@@ -308,7 +303,7 @@ function spanText(ms: number | null): string {
 export function explainedBlocks({ groups }: RunExplanationJson): string[] {
   return groups.map((group) =>
     [
-      `why ${groupNames(group)} ${group.count === 1 ? 'is' : 'are'} not running: ${oneLine(group.summary)}`,
+      `why ${groupNames(group)} ${isOrAre(group.count)} not running: ${oneLine(group.summary)}`,
       ...explainedLines(group.nodes),
       ...placementLines(group.placement),
     ].join('\n'),

@@ -1,5 +1,6 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { countingNeeds, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
+import { commaList } from '../../core/text/list.ts';
 import { dependentsOf, reachable } from '../../pipeline/compile/dependents.ts';
 import { oneLine } from './format.ts';
 
@@ -11,7 +12,12 @@ export function unplaceableLines(skipped: RunSpec['unplaceable'] = []): string[]
   return Array.from(
     Map.groupBy(skipped, ({ lacks }) => lacks),
     ([lacks, group]) =>
-      oneLine(`skipped, because no node offers ${lacks}: ${listed(group.map(({ name }) => name))}`),
+      oneLine(
+        `skipped, because no node offers ${lacks}: ${commaList(
+          group.map(({ name }) => name),
+          NAMES_SHOWN_MAX,
+        )}`,
+      ),
   );
 }
 
@@ -28,7 +34,9 @@ export function unplaceableWarnings({ modules, unplaceable }: RunSpec): string[]
     return effectful && behindAny.has(at) && mayRun ? [name] : [];
   });
   if (names.length === 0) return [];
-  return [`warning: these effectful modules may run without what was skipped: ${listed(names)}`];
+  return [
+    `warning: these effectful modules may run without what was skipped: ${commaList(names, NAMES_SHOWN_MAX)}`,
+  ];
 }
 
 /** Returns the positions of the modules that depend on one of those named, even indirectly. */
@@ -36,9 +44,4 @@ function behind(modules: RunSpec['modules'], names: ReadonlySet<string>): Set<nu
   const dependents = dependentsOf(modules, countingNeeds);
   const direct = modules.flatMap(({ name }, at) => (names.has(name) ? dependents(at) : []));
   return new Set(reachable(new Map(direct.map((at) => [at, true])), dependents).keys());
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN_MAX;
-  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -1,6 +1,9 @@
 /** Shows the progress of file uploads on stderr. */
 import { Readable } from 'node:stream';
-import { estimate, size } from './format.ts';
+import { grouped } from '../../core/text/count.ts';
+import { wholeDuration } from '../../core/text/duration.ts';
+import { commaList } from '../../core/text/list.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { SourceProgress } from '../../pipeline/files/submit-source.ts';
 import { line, type CliIo } from '../io.ts';
 import { ProgressLine } from './progress-line.ts';
@@ -64,23 +67,22 @@ export class UploadMeter {
     const share = this.#total === 0 ? 1 : this.#sent / this.#total;
     const elapsed = this.#io.now() - this.#began;
     const left =
-      share > 0 && share < 1 ? `, ${estimate((elapsed / share) * (1 - share))} left` : '';
-    return `sent ${size(this.#sent)} of ${size(this.#total)} (${Math.floor(100 * share)}%)${left}`;
+      share > 0 && share < 1 ? `, ${wholeDuration((elapsed / share) * (1 - share))} left` : '';
+    return `sent ${shortSize(this.#sent)} of ${shortSize(this.#total)} (${Math.floor(100 * share)}%)${left}`;
   }
 }
 
 function sourceText({ files, bytes, done }: SourceProgress): string {
-  const share = `${done.toLocaleString('en')} of ${files.toLocaleString('en')} files`;
-  return `source: scanned ${share} (${size(bytes)})`;
+  const share = `${grouped(done)} of ${grouped(files)} files`;
+  return `source: scanned ${share} (${shortSize(bytes)})`;
 }
 
 /** The maximum number of skipped source files that are listed by name. */
 const NAMED_MAX = 3;
 
 function leftOutText(names: readonly string[]): string {
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  const shown = names.slice(0, NAMED_MAX).map((name) => JSON.stringify(name));
-  return `source: skipped files that other nodes could not use: ${shown.join(', ')}${more}`;
+  const quoted = names.map((name) => JSON.stringify(name));
+  return `source: skipped files that other nodes could not use: ${commaList(quoted, NAMED_MAX)}`;
 }
 
 async function* counted(

@@ -1,5 +1,5 @@
 /** Formats the memory usage of an execution next to the amount that it requested. */
-import { sizeText } from './size-text.ts';
+import { sizeText } from '../text/size.ts';
 
 /** Used and requested memory in bytes. A field is absent if its value is unknown. */
 export interface MemoryFigures {

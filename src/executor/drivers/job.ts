@@ -1,5 +1,5 @@
 /** The interfaces between the supervisor and the drivers, and helpers that all drivers share. */
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { Progress } from '../../ports/executor.ts';
 import type { MemoryWatch } from '../process/memory-watch.ts';

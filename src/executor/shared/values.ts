@@ -2,6 +2,7 @@
  * Validates the output values of an execution, and converts a function's return value into them.
  */
 import type { Json } from '../../core/cell/spec/types.ts';
+import { excerpt } from '../../core/text/phrase.ts';
 import {
   VALUE_BYTES_MAX,
   VALUE_DEPTH_MAX,
@@ -21,9 +22,9 @@ const namePattern = /^[A-Za-z_][A-Za-z0-9_.-]*$/;
 export function problemOfName(name: string): string {
   if (name === '__proto__') return 'a value cannot be named "__proto__"';
   if (name.length > VALUE_NAME_LENGTH_MAX)
-    return `the name "${shortened(name)}" is longer than ${VALUE_NAME_LENGTH_MAX} characters`;
+    return `the name "${excerpt(name, 40)}" is longer than ${VALUE_NAME_LENGTH_MAX} characters`;
   if (!namePattern.test(name))
-    return `"${shortened(name)}" is not a valid value name: use letters, digits, "_", "-" and ".", and start with a letter or "_"`;
+    return `"${excerpt(name, 40)}" is not a valid value name: use letters, digits, "_", "-" and ".", and start with a letter or "_"`;
   return '';
 }
 
@@ -140,10 +141,6 @@ function wellFormed(value: Json): Json {
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => [key.toWellFormed(), wellFormed(item)]),
   );
-}
-
-function shortened(name: string): string {
-  return name.length > 40 ? `${name.slice(0, 40)}…` : name;
 }
 
 function firstLine(error: unknown): string {

@@ -9,6 +9,7 @@
  * skipped.
  */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { excerpt } from '../../core/text/phrase.ts';
 import { OUTPUT_FILE_BYTES_MAX } from '../shared/limits.ts';
 import { checkValues, problemOfName } from '../shared/values.ts';
 import type { ValuesResult } from '../shared/values.ts';
@@ -47,18 +48,18 @@ export function parseOutput(
       const name = line.slice(0, heredoc);
       const delimiter = line.slice(heredoc + 2);
       const problem =
-        delimiter === '' ? `"${shortened(name)}<<" has no delimiter` : problemOfName(name);
+        delimiter === '' ? `"${excerpt(name, 60)}<<" has no delimiter` : problemOfName(name);
       if (problem !== '') return refuse(first, problem);
       const end = lines.indexOf(delimiter, at);
       if (end < 0)
         return refuse(
           first,
-          `"${name}<<${shortened(delimiter)}" is not closed by a line "${shortened(delimiter)}"`,
+          `"${name}<<${excerpt(delimiter, 60)}" is not closed by a line "${excerpt(delimiter, 60)}"`,
         );
       values.set(name, lines.slice(at, end).join('\n'));
       at = end + 1;
     } else {
-      return refuse(at, `"${shortened(line)}" is neither name=value nor name<<DELIMITER`);
+      return refuse(at, `"${excerpt(line, 60)}" is neither name=value nor name<<DELIMITER`);
     }
   }
   return check(Object.fromEntries(values));
@@ -131,8 +132,4 @@ export function validValuesOf(
 
 function refuse(line: number, message: string): ValuesResult {
   return { ok: false, message: `SKEIN_OUTPUT line ${line}: ${message}` };
-}
-
-function shortened(text: string): string {
-  return text.length > 60 ? `${text.slice(0, 60)}…` : text;
 }

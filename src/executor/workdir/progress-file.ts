@@ -5,6 +5,7 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { fitWidth } from '../../core/text/phrase.ts';
 import type { Progress } from '../../ports/executor.ts';
 import { PROGRESS_FILE_BYTES, PROGRESS_MESSAGE_LENGTH_MAX } from '../shared/limits.ts';
 
@@ -71,11 +72,7 @@ function ffmpegProgress(lines: readonly string[]): Progress | undefined {
 
 function oneLine(text: string): string {
   const line = text.replaceAll(/\s+/g, ' ').trim();
-  return (
-    line.length > PROGRESS_MESSAGE_LENGTH_MAX
-      ? `${line.slice(0, PROGRESS_MESSAGE_LENGTH_MAX - 1)}…`
-      : line
-  ).toWellFormed();
+  return fitWidth(line, PROGRESS_MESSAGE_LENGTH_MAX).toWellFormed();
 }
 
 /** Polls one progress file, and reads its end whenever it has changed. */

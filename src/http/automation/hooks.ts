@@ -2,7 +2,7 @@
 import type { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DELIVERY_BYTES_MAX, LARGE_DELIVERIES_BYTES_MAX } from '../../io/webhooks/limits.ts';
 import type { WebhookReceiver } from '../../io/webhooks/receiver.ts';

@@ -1,6 +1,6 @@
 /** Explains the failures that the size or the depth of a request's body causes. */
 import type { FastifyRequest } from 'fastify';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 
 /**

@@ -6,7 +6,7 @@
  */
 import { on } from 'node:events';
 import type { Readable } from 'node:stream';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { BytePool } from '../../io/submissions/byte-pool.ts';
 import { TOO_LARGE_HINT } from '../../io/submissions/check-size.ts';

@@ -5,6 +5,7 @@
  */
 import { access } from 'node:fs/promises';
 import type { Cid } from '../../core/lib/ids.ts';
+import { formatCount } from '../../core/text/count.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { Blobs } from '../../runtime/blobs/blobs.ts';
 import { inParallel } from '../in-parallel.ts';
@@ -49,7 +50,7 @@ export class MissingFiles {
       this.#observer.notify({
         level: 'warn',
         event: 'blobs-missing',
-        message: `${count} stored ${count === 1 ? 'file was' : 'files were'} deleted from ${this.#store.path}. They are fetched from other nodes when needed; use \`skein blob gc\` to free disk space safely`,
+        message: `${formatCount(count, 'stored file was', 'stored files were')} deleted from ${this.#store.path}. They are fetched from other nodes when needed; use \`skein blob gc\` to free disk space safely`,
         data: { count },
       });
     }

@@ -1,6 +1,7 @@
 /** Describes why a program that is installed does not work. */
 import { basename } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { excerpt } from '../../core/text/phrase.ts';
 
 /** Receives the error of a probe. It is not called for a program that is not installed. */
 export type OnProbeError = (error: string) => void;
@@ -27,7 +28,7 @@ export function probeError(program: string, output: string): string {
     .replaceAll(/:\/\/[^\s/]*@/g, '://')
     .replaceAll(/[\s\p{C}]+/gu, ' ')
     .trim();
-  const shown = said.length > OUTPUT_LENGTH_MAX ? `${said.slice(0, OUTPUT_LENGTH_MAX)}…` : said;
+  const shown = excerpt(said, OUTPUT_LENGTH_MAX);
   const error = `${basename(program)} failed: ${shown}`;
   const remedy = remedies.find(([pattern]) => pattern.test(error))?.[1];
   return remedy === undefined ? error : `${error} (${remedy})`;

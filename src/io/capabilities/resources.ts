@@ -1,6 +1,6 @@
 /** Determines the memory that the node may use, and the resources that modules are offered. */
 import { freemem, totalmem } from 'node:os';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { cgroupMemory } from '../../options/cgroup.ts';
 import type { Reserve } from '../../options/reserve.ts';

@@ -4,7 +4,7 @@
  */
 import { chmodSync, lstatSync, mkdirSync, realpathSync, statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 
 const STICKY = 0o1000;
 const OTHERS_WRITE = 0o002;

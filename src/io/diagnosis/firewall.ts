@@ -1,7 +1,7 @@
 /** Checks whether the host's firewall (ufw, firewalld or nftables) admits a port. It changes nothing. */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { shellQuote } from '../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import { blockingChains, type Port } from './nftables.ts';
 
 export interface FirewallVerdict {

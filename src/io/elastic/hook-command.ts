@@ -1,7 +1,7 @@
 /** Runs the `--on-backlog` and `--on-idle` commands in the system's shell. */
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { formatSpan } from '../../core/plan/explain/format.ts';
+import { formatSpan } from '../../core/text/duration.ts';
 import type { ScalingHook } from '../../ports/elastic.ts';
 
 /** How much of the end of a command's output is kept for the report of a failure. */

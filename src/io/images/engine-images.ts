@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { open, rm, statfs, type FileHandle } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { Readable } from 'node:stream';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import {
   ImageError,
   type ImagePart,

@@ -4,7 +4,7 @@
  * unconfirmed, and the runtime waits for a member that has it (`runtime/cluster/key-wait.ts`).
  */
 import { existsSync } from 'node:fs';
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { logDirectory } from '../log-directory/directories.ts';
 import { programName } from '../program-name.ts';

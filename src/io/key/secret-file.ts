@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 
 /**
  * Writes a temporary file and hard-links it to `path`. `link` fails if the name exists, so exactly

@@ -2,6 +2,7 @@
  * Prepares arbitrary data for logging: it limits the size, converts to plain values and masks
  * secrets.
  */
+import { excerpt } from '../../core/text/phrase.ts';
 import { isSkeinError } from '../../errors.ts';
 
 const TEXT_LENGTH_MAX = 4096;
@@ -66,5 +67,5 @@ export function maskText(text: string, secrets: readonly string[]): string {
     (rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, MASK)),
     text,
   );
-  return masked.length > TEXT_LENGTH_MAX ? `${masked.slice(0, TEXT_LENGTH_MAX)}…` : masked;
+  return excerpt(masked, TEXT_LENGTH_MAX);
 }

@@ -1,8 +1,9 @@
 /** Words a notification for people. The result is plain text, which each format then escapes. */
 import { unreachable } from '../../core/lib/assert.ts';
-import { secondsText } from '../../core/lib/seconds-text.ts';
-import { shellQuote } from '../../core/lib/shell-quote.ts';
 import { collapseOverwrites } from '../../core/lib/terminal-text.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { secondsText } from '../../core/text/duration.ts';
+import { shellQuote } from '../../core/text/shell-quote.ts';
 import { bytesOf } from '../../pipeline/text/map-reader.ts';
 import type { Notification } from '../../ports/notifier.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
@@ -46,10 +47,7 @@ function headline(notification: Notification): [string, ...string[]] {
     case 'success':
       return [`${pipeline} succeeded`, view];
     case 'recovery':
-      return [
-        `${pipeline} recovered after ${failures} failed run${failures === 1 ? '' : 's'}`,
-        view,
-      ];
+      return [`${pipeline} recovered after ${formatCount(failures, 'failed run')}`, view];
     case 'approval':
       return [
         `${pipeline} is waiting for approval`,

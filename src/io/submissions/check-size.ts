@@ -1,6 +1,6 @@
 /** Checks the size of a run before it is submitted. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { RUN_BYTES_MAX } from '../../protocol/limits.ts';
 import { encodeSpec } from '../../protocol/spec-codec.ts';

@@ -1,6 +1,6 @@
 /** Compiles the text of a pipeline into what `POST /api/v1/triggers` registers. */
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
 import { compileRegistration, type Registration } from '../../pipeline/compile/registration.ts';
 import { checked } from '../../http/server/problem.ts';
 import { compileTriggerBodySchema } from '../../http/server/schemas.ts';

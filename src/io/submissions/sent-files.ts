@@ -1,5 +1,6 @@
 /** Turns the files that arrived with a pipeline's text into its bundles and source files. */
 import type { Json } from '../../core/cell/spec/types.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import type { SentFiles } from '../../pipeline/compile/compile.ts';
 import { fileActionOf, isPythonPath } from '../../pipeline/fields/module/action/action.ts';
@@ -13,7 +14,6 @@ import type { Pipeline } from '../../pipeline/model.ts';
 import { isFileType, readGivenFiles } from '../../pipeline/params/given-files.ts';
 import { resolveParams } from '../../pipeline/params/resolve.ts';
 import { Problems, quote, type Span } from '../../pipeline/text/problems.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
 import { inParallel } from '../in-parallel.ts';
 import { SentPythonFiles, type LocalFiles } from './local-files.ts';
 import { selectionsOf } from '../../pipeline/fields/module/source.ts';

@@ -6,6 +6,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { commaList } from '../../core/text/list.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import { isFileName } from '../../pipeline/params/given-files.ts';
@@ -138,11 +139,10 @@ export class DirectoryWatch {
 
   #warnOf(event: string, paths: readonly string[], why: string): void {
     if (paths.length === 0) return;
-    const names = paths.slice(0, PATHS_NAMED_MAX).map((path) => JSON.stringify(path));
-    const more = paths.length > names.length ? ` and ${paths.length - names.length} more` : '';
+    const names = paths.map((path) => JSON.stringify(path));
     this.#ports.warn(
       event,
-      `no run starts for ${names.join(', ')}${more} in ${this.#settings.path}: ${why}`,
+      `no run starts for ${commaList(names, PATHS_NAMED_MAX)} in ${this.#settings.path}: ${why}`,
     );
   }
 

@@ -2,7 +2,7 @@
  * Validates a parsed pipeline file. It reads every key first, then checks what depends on the whole
  * file, such as references and cycles.
  */
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 import { renamedTemplate } from '../expressions/renaming.ts';
 import { fileActionOf } from '../fields/module/action/action.ts';
 import { checkEnvCycles } from '../fields/module/env.ts';

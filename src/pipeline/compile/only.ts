@@ -1,4 +1,5 @@
 /** Selects modules and their dependencies, as in `skein run FILE --only MODULE`. */
+import { commaList } from '../../core/text/list.ts';
 import { SkeinError } from '../../errors.ts';
 import { compileCondition } from '../expressions/condition.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
@@ -123,11 +124,8 @@ export function pipelineToStore(
 }
 
 export function availableNamesHint(kind: 'modules' | 'items', names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN_MAX;
-  return `available ${kind}: ${names
-    .slice(0, NAMES_SHOWN_MAX)
-    .map((name) => `\`${name}\``)
-    .join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  const quoted = names.map((name) => `\`${name}\``);
+  return `available ${kind}: ${commaList(quoted, NAMES_SHOWN_MAX)}`;
 }
 
 function wantedOf(

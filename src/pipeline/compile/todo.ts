@@ -4,6 +4,8 @@
  */
 import { anyRequires } from '../../core/cell/spec/matching.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
+import { commaList } from '../../core/text/list.ts';
+import { singleQuote } from '../../core/text/shell-quote.ts';
 import { FAILURE_CAUSE } from '../../records/actions.ts';
 import { asTemplate } from '../expressions/renaming.ts';
 import { DEFAULT_TIMEOUT_MS } from '../fields/module/timeout.ts';
@@ -44,8 +46,7 @@ export function withTodos(
 }
 
 function warningOf(names: readonly string[]): string {
-  const more = names.length > SHOWN_MAX ? ` and ${names.length - SHOWN_MAX} more` : '';
-  return `these modules have a \`todo\`, and fail instead of running: ${names.slice(0, SHOWN_MAX).map(quote).join(', ')}${more}`;
+  return `these modules have a \`todo\`, and fail instead of running: ${commaList(names.map(quote), SHOWN_MAX)}`;
 }
 
 function linesOf(todo: readonly string[]): string[] {
@@ -59,9 +60,7 @@ function linesOf(todo: readonly string[]): string[] {
 /** Keeps only what decides whether the module is due, and the items of a fixed list. */
 function failing(module: ModuleSpec, lines: readonly string[]): ModuleSpec {
   const { name, needs, after, description, condition, foreach, itemNames, retry } = module;
-  const words = lines.map(
-    (line) => `'${line.toWellFormed().replaceAll('\0', '').replaceAll("'", `'\\''`)}'`,
-  );
+  const words = lines.map((line) => singleQuote(line.toWellFormed().replaceAll('\0', '')));
   const source = foreach?.source.type === 'list' ? foreach.source : undefined;
   const losesItems = foreach !== undefined && source === undefined;
   return {

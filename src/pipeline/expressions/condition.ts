@@ -6,6 +6,7 @@ import { type Expr } from '@actions/expressions';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { ALL_STATUSES_MASK } from '../../core/cell/spec/limits.ts';
 import type { Condition, Json } from '../../core/cell/spec/types.ts';
+import { grouped } from '../../core/text/count.ts';
 import type { EvaluateCondition } from '../../ports/conditions.ts';
 import { functionsOf, parseCondition, referencesOf, statusFunctions } from './syntax.ts';
 import { ConditionEvaluation, parsingSteps, type ExpressionContext } from './expressions.ts';
@@ -72,7 +73,7 @@ export const evaluateCondition: EvaluateCondition = function* (text, context, it
     ofItems[index] = under(item.type === 'file' ? undefined : { value: null, ...item, index });
     if (evaluation.steps > CONDITION_STEPS_MAX)
       throw new Error(
-        `evaluating it for ${list.length} items exceeds the limit of ${CONDITION_STEPS_MAX.toLocaleString('en')} steps; filter the list in a command instead`,
+        `evaluating it for ${list.length} items exceeds the limit of ${grouped(CONDITION_STEPS_MAX)} steps; filter the list in a command instead`,
       );
   }
   // An empty list has no item to evaluate, so the condition counts as true for every status and

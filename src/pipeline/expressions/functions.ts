@@ -6,6 +6,7 @@ import { data, wellKnownFunctions } from '@actions/expressions';
 import type { FunctionDefinition } from '@actions/expressions/funcs/info';
 import { equals } from '@actions/expressions/result';
 import { parseSpelled, type SpelledValue } from '../../core/lib/spelled-numbers.ts';
+import { excerpt } from '../../core/text/phrase.ts';
 import { compareExactly, exactText } from './large-integers.ts';
 import type { Meter } from './meter.ts';
 import { compilePattern, type Pattern } from './patterns.ts';
@@ -107,11 +108,11 @@ function format(meter: Meter, form: string, values: readonly Value[]): string {
   )) {
     meter.charge(STEPS_PER_PLACEHOLDER);
     if (token.length === 1)
-      throw new Error(`The following format string is invalid: ${shown(form)}`);
+      throw new Error(`The following format string is invalid: ${excerpt(form, SHOWN_LENGTH_MAX)}`);
     const piece = number === undefined ? token[0] : values[Number(number)]?.coerceString();
     if (piece === undefined)
       throw new Error(
-        `The following format string references more arguments than were supplied: ${shown(form)}`,
+        `The following format string references more arguments than were supplied: ${excerpt(form, SHOWN_LENGTH_MAX)}`,
       );
     pieces.push(form.slice(copied, index), piece);
     copied = index + token.length;
@@ -147,7 +148,7 @@ function parseJson(meter: Meter, text: string): SpelledValue {
     // Fall through to the "not JSON" error. It quotes the text, which is more helpful than the
     // parser's message.
   }
-  throw new Error(`fromJSON: not JSON: ${shown(text)}`);
+  throw new Error(`fromJSON: not JSON: ${excerpt(text, SHOWN_LENGTH_MAX)}`);
 }
 
 /**
@@ -170,8 +171,4 @@ function chargeJson(meter: Meter, text: string): boolean {
     }
   }
   return !isInString;
-}
-
-function shown(text: string): string {
-  return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
 }

@@ -1,4 +1,5 @@
 /** Limits the work of evaluating expressions and the size of the values that they build. */
+import { grouped } from '../../core/text/count.ts';
 import { EXPRESSION_STEPS_MAX, EXPRESSION_VALUE_LENGTH_MAX } from '../limits.ts';
 import { chargePipeline } from '../work-limit.ts';
 
@@ -41,7 +42,7 @@ export class Meter {
     const limit = EXPRESSION_STEPS_MAX + this.#input();
     if (used > limit)
       throw new Error(
-        `the evaluation exceeds the limit of ${limit.toLocaleString('en')} steps; process this data in a command instead`,
+        `the evaluation exceeds the limit of ${grouped(limit)} steps; process this data in a command instead`,
       );
   }
 
@@ -58,7 +59,7 @@ export class Meter {
     const limit = EXPRESSION_VALUE_LENGTH_MAX + 2 * this.#input();
     if (length > limit)
       throw new Error(
-        `a value exceeds the size limit of ${limit.toLocaleString('en')} characters; pass large data as a file instead`,
+        `a value exceeds the size limit of ${grouped(limit)} characters; pass large data as a file instead`,
       );
   }
 

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { BuildFailure, Message, Plugin } from 'esbuild';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { firstLines } from '../../core/text/list.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { decodeText } from '../text/decode-text.ts';
 import { BUNDLE_BYTES_MAX } from '../limits.ts';
@@ -169,8 +170,7 @@ const builderStubPlugin: Plugin = {
 /** @param what The subject of the message, such as `build.ts`. */
 export function bundleFailed(what: string, error: unknown): SkeinError {
   const errors = (error as Partial<BuildFailure>).errors ?? [];
-  const lines = errors.slice(0, SHOWN_MAX).map(describeMessage);
-  if (errors.length > SHOWN_MAX) lines.push(`… and ${errors.length - SHOWN_MAX} more`);
+  const lines = firstLines(errors.map(describeMessage), SHOWN_MAX);
   const detail =
     lines.length > 0 ? lines.join('\n') : error instanceof Error ? error.message : String(error);
   return new SkeinError(

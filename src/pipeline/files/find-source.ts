@@ -6,7 +6,8 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { marksOf } from '../../core/cell/spec/files.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { grouped } from '../../core/text/count.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { normalizeRelativePath } from '../fields/module/source.ts';
 import { isWithin, realOf } from '../git/run-git.ts';
 import { exclusionsFrom, patternFrom, splitClimb, splitGlob } from './ignore-rules.ts';
@@ -331,7 +332,7 @@ class Search {
     if (!atEnd && performance.now() < this.#countingEnds) return;
     const heavy = largestDirectory(this.#files.values());
     throw new SourceProblem(
-      `includes ${atEnd ? '' : 'more than '}${this.#files.size.toLocaleString('en')} files, ${sizeText(this.#bytes)}${heavy === '' ? '' : `, mostly in ${quote(heavy)}`}; the limit is ${SOURCE_FILES_MAX.toLocaleString('en')} files and ${sizeText(SOURCE_BYTES_MAX)}`,
+      `includes ${atEnd ? '' : 'more than '}${grouped(this.#files.size)} files, ${sizeText(this.#bytes)}${heavy === '' ? '' : `, mostly in ${quote(heavy)}`}; the limit is ${grouped(SOURCE_FILES_MAX)} files and ${sizeText(SOURCE_BYTES_MAX)}`,
       heavy === ''
         ? 'list only the directories that modules need, or add the others to .skeinignore'
         : `add ${quote(heavy)} to .skeinignore`,

@@ -2,7 +2,7 @@
 import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { writeRepository } from '../git/portable-repository.ts';
 import { checkoutOf, GitFailure } from '../git/run-git.ts';
 import { SOURCE_BYTES_MAX } from '../limits.ts';

@@ -1,5 +1,6 @@
 /** Detects source files that are probably not what the user expects. */
 import { readFileSync } from 'node:fs';
+import { commaList } from '../../core/text/list.ts';
 import { printable, quote } from '../text/problems.ts';
 
 /** The maximum number of files that a message lists. */
@@ -12,15 +13,13 @@ const POINTER_BYTES_MAX = 200;
 const POINTER = /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\noid sha256:/;
 
 export function listOfPaths(names: readonly string[]): string {
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  return names.slice(0, NAMED_MAX).map(quote).join(', ') + more;
+  return commaList(names.map(quote), NAMED_MAX);
 }
 
 /** Lists paths that the user has to decide about, so more of them, and in full. */
 export function listOfChanges(names: readonly string[]): string {
-  const shown = names.slice(0, CHANGES_NAMED_MAX).map((name) => `\`${printable(name)}\``);
-  const more = names.length > shown.length ? ` and ${names.length - shown.length} more` : '';
-  return shown.join(', ') + more;
+  const quoted = names.map((name) => `\`${printable(name)}\``);
+  return commaList(quoted, CHANGES_NAMED_MAX);
 }
 
 export function isLfsPointer(file: string, size: number): boolean {

@@ -2,7 +2,7 @@
  * Attaches bundles to a run. Small ones are embedded, and larger ones are uploaded as blobs first.
  */
 import type { FilesRef } from '../../core/cell/spec/types.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { BUNDLE_IN_LOG_BYTES_MAX } from '../limits.ts';
 import { isFileName } from '../params/given-files.ts';

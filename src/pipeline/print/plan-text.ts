@@ -13,7 +13,9 @@ import {
   type Workers,
 } from '../../core/plan/preview/schedule.ts';
 import { predictedSkips } from '../../core/plan/preview/predicted-skips.ts';
-import { formatDuration } from '../text/units.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { formatDuration } from '../../core/text/duration.ts';
+import { formatList } from '../../core/text/list.ts';
 import { workerTypeOf } from '../../records/actions.ts';
 import { anyRequires } from '../../core/cell/spec/matching.ts';
 
@@ -45,14 +47,15 @@ export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOpti
       : planSchedule(onNodes(spec), workers, undefined, { policy: spec.policy });
   const { waves, criticalPath, criticalPathMs } = plan;
   const lines = [
-    `${name}: ${count(modules.length, 'module')} in ${count(waves.length, 'wave')}`,
+    `${name}: ${formatCount(modules.length, 'module')} in ${formatCount(waves.length, 'wave')}`,
     '',
   ];
   waves.forEach((wave, index) => {
     const needs = new Set(wave.flatMap((position) => modules[position]?.needs ?? []));
-    const after = needs.size === 0 ? '' : ` after ${listNames(namesOf(spec, needs), shownMax)}`;
+    const after =
+      needs.size === 0 ? '' : ` after ${formatList(namesOf(spec, needs), { max: shownMax })}`;
     lines.push(
-      `Wave ${index + 1}: ${listNames(namesOf(spec, wave), shownMax)}${wave.length > 1 ? ' run in parallel' : ''}${after}`,
+      `Wave ${index + 1}: ${formatList(namesOf(spec, wave), { max: shownMax })}${wave.length > 1 ? ' run in parallel' : ''}${after}`,
     );
   });
   const skipped = predictedSkips(modules);
@@ -73,7 +76,7 @@ export function formatPlan(spec: Planned, { all = false, workers }: PlanTextOpti
   const length = declared ? `, ${formatDuration(criticalPathMs)} as declared` : '';
   lines.push(
     '',
-    `Critical path: ${chain(namesOf(spec, criticalPath), shownMax)} (${count(criticalPath.length, 'module')}${length})`,
+    `Critical path: ${chain(namesOf(spec, criticalPath), shownMax)} (${formatCount(criticalPath.length, 'module')}${length})`,
   );
   if (workers !== undefined)
     lines.push(...scheduleLines(spec, plan as Schedule, workers, shownMax));
@@ -96,7 +99,7 @@ function httpWorkerLines({ modules }: Planned, shownMax: number): string[] {
   byType.delete(undefined);
   return [...byType].slice(0, shownMax).map(([type, all]) => {
     const names = all.map(({ name }) => name);
-    return `On HTTP workers of type ${type}: ${listNames(names, shownMax)}`;
+    return `On HTTP workers of type ${type}: ${formatList(names, { max: shownMax })}`;
   });
 }
 
@@ -114,9 +117,10 @@ function policyLines(spec: Planned, shownMax: number): string[] {
   const limits = Array.from(
     holders,
     ([name, { max, positions }]) =>
-      `${max === 1 ? 'Mutex' : `Limit of ${max},`} ${name.slice(name.indexOf(' ') + 1)}: ${listNames(namesOf(spec, positions), shownMax)}`,
+      `${max === 1 ? 'Mutex' : `Limit of ${max},`} ${name.slice(name.indexOf(' ') + 1)}: ${formatList(namesOf(spec, positions), { max: shownMax })}`,
   );
-  const parallel = parallelMax === 0 ? [] : [`At most ${count(parallelMax, 'module')} at a time`];
+  const parallel =
+    parallelMax === 0 ? [] : [`At most ${formatCount(parallelMax, 'module')} at a time`];
   const start =
     barrier === 'wave'
       ? 'Waves are barriers: a module starts when all modules of earlier waves have finished.'
@@ -139,8 +143,8 @@ function scheduleLines(
       ? ', assuming one second per module'
       : unknown === 0
         ? ''
-        : `, assuming the average duration for the ${count(unknown, 'module')} without a \`duration\``;
-  const where = `On ${count(workers, 'worker')} with ${count(slots, 'CPU slot')}${workers === 1 ? '' : ' each'}`;
+        : `, assuming the average duration for the ${formatCount(unknown, 'module')} without a \`duration\``;
+  const where = `On ${formatCount(workers, 'worker')} with ${formatCount(slots, 'CPU slot')}${workers === 1 ? '' : ' each'}`;
   if (unplaced.length === 0) {
     const ratio = lowerBoundMs === 0 ? 1 : makespanMs / lowerBoundMs;
     return [
@@ -150,10 +154,10 @@ function scheduleLines(
   const never = startsMs.filter(Number.isNaN).length;
   const behind =
     never > unplaced.length
-      ? `, which blocks ${count(never - unplaced.length, 'more module')}`
+      ? `, which blocks ${formatCount(never - unplaced.length, 'more module')}`
       : '';
   return [
-    `${where}: the run cannot finish. No worker has enough CPU slots or memory for ${listNames(namesOf(spec, unplaced), shownMax)}${behind}`,
+    `${where}: the run cannot finish. No worker has enough CPU slots or memory for ${formatList(namesOf(spec, unplaced), { max: shownMax })}${behind}`,
   ];
 }
 
@@ -206,20 +210,8 @@ function namesOf({ modules }: Planned, positions: Iterable<number>): string[] {
   return Array.from(positions, (position) => modules[position]?.name ?? `#${position}`);
 }
 
-/** Formats a list as `a`, `a and b`, `a, b and c` or `a, b, c and 97 more`. */
-function listNames(names: readonly string[], shownMax: number): string {
-  const cut = names.length > shownMax;
-  const shown = cut ? names.slice(0, shownMax) : names.slice(0, -1);
-  const last = cut ? `${names.length - shownMax} more` : (names.at(-1) ?? '');
-  return shown.length === 0 ? last : `${shown.join(', ')} and ${last}`;
-}
-
 function chain(names: readonly string[], shownMax: number): string {
   if (names.length <= shownMax) return names.join(' → ');
   const head = names.slice(0, shownMax - 1);
   return [...head, `… (${names.length - shownMax} more)`, ...names.slice(-1)].join(' → ');
-}
-
-function count(amount: number, noun: string): string {
-  return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }

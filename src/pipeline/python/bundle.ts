@@ -4,7 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { grouped } from '../../core/text/count.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Bundle } from '../files/bundle.ts';
 import { toSlashes } from '../files/source-filter.ts';
@@ -152,7 +153,7 @@ class Bundler {
 
   #add(file: string): void {
     if (this.#wanted.add(file).size > PYTHON_FILES_MAX)
-      throw this.#tooLarge(`more than ${PYTHON_FILES_MAX.toLocaleString('en')} files`);
+      throw this.#tooLarge(`more than ${grouped(PYTHON_FILES_MAX)} files`);
   }
 
   async #list(directory: string): Promise<ReadonlySet<string>> {

@@ -3,11 +3,13 @@
  * their position and key.
  */
 import { unreachable } from '../../core/lib/assert.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { formatDuration } from '../../core/text/duration.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { InputEntry, InputList, InputMap, InputNode } from './input.ts';
 import { didYouMean, NOWHERE, quote, type Problems, type Span } from './problems.ts';
 import { suggest } from './suggest.ts';
-import { DURATION_FORM, formatDuration, parseDuration, parseSize, SIZE_FORM } from './units.ts';
+import { DURATION_FORM, parseDuration, parseSize, SIZE_FORM } from './units.ts';
 
 /**
  * The keys of a map: valid ones (`known`), ones reserved for a later version (`later`), and hints
@@ -226,7 +228,7 @@ export function describe(node: InputNode): string {
     case 'map':
       return 'a map';
     case 'list':
-      return `a list of ${node.items.length} item${node.items.length === 1 ? '' : 's'}`;
+      return `a list of ${formatCount(node.items.length, 'item')}`;
     case 'other':
       return node.what;
     case 'scalar':

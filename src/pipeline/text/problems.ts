@@ -2,6 +2,7 @@
  * Collects all problems in a pipeline file, each with its position, the value found and the values
  * allowed.
  */
+import { formatCount } from '../../core/text/count.ts';
 import { SkeinError } from '../../errors.ts';
 import { PROBLEMS_MAX } from '../limits.ts';
 
@@ -104,7 +105,7 @@ export class Problems {
   throwIfAny(): void {
     if (this.#list.length === 0) return;
     const sorted = this.#list.toSorted((a, b) => a.span.start - b.span.start);
-    const count = this.count === 1 ? '1 problem' : `${this.count} problems`;
+    const count = formatCount(this.count, 'problem');
     const parts = sorted.map(({ problem, span }) => this.#describe(problem, span));
     if (this.#dropped > 0) parts.push(`… and ${this.#dropped} more`);
     throw new SkeinError('PIPELINE_INVALID', `${count} in ${this.#file}\n\n${parts.join('\n\n')}`, {

@@ -41,27 +41,3 @@ function parseQuantity(text: string, units: Readonly<Record<string, number>>): n
   const value = Math.round(Number(amount) * (units[unit] ?? 0));
   return Number.isSafeInteger(value) ? value : undefined;
 }
-
-/** Formats a duration for display, such as `250 ms`, `2.5 s` or `1 h 30 min`. */
-export function formatDuration(durationMs: number): string {
-  if (durationMs < 1000) return `${Math.round(durationMs)} ms`;
-  if (durationMs < 60_000) return `${trimZeros((durationMs / 1000).toFixed(2))} s`;
-  const units: [string, number][] = [
-    ['d', 86_400_000],
-    ['h', 3_600_000],
-    ['min', 60_000],
-    ['s', 1000],
-  ];
-  const parts: string[] = [];
-  let rest = Math.round(durationMs / 1000) * 1000;
-  for (const [name, unitMs] of units) {
-    const count = Math.floor(rest / unitMs);
-    if (count > 0) parts.push(`${count} ${name}`);
-    rest -= count * unitMs;
-  }
-  return parts.slice(0, 2).join(' ');
-}
-
-function trimZeros(text: string): string {
-  return text.replace(/\.?0+$/, '');
-}

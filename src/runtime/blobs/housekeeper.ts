@@ -4,7 +4,7 @@
  * the leader is unreachable.
  */
 import { mutant } from '../../core/lib/mutants.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
 import type { DiskSpace } from '../../ports/disk.ts';

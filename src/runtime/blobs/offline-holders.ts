@@ -3,7 +3,9 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
-import { formatList, nodeName } from '../../core/plan/explain/format.ts';
+import { nodeName } from '../../core/plan/explain/format.ts';
+import { isOrAre } from '../../core/text/count.ts';
+import { formatList } from '../../core/text/list.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeContext } from '../context.ts';
 import { OTHER_NODES_LISTED_MAX } from './limits.ts';
@@ -84,9 +86,7 @@ function describe(holders: readonly string[], others: readonly string[]): string
     `${names.length === 1 ? 'node' : 'nodes'} ${formatList(names)}`;
   const sentences: string[] = [];
   if (holders.length > 0)
-    sentences.push(
-      `It is stored on ${nodes(holders)}, which ${holders.length === 1 ? 'is' : 'are'} offline`,
-    );
+    sentences.push(`It is stored on ${nodes(holders)}, which ${isOrAre(holders.length)} offline`);
   if (others.length > 0) sentences.push(`The offline ${nodes(others)} may have a copy`);
   return sentences.join('. ');
 }

@@ -5,7 +5,7 @@
  */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { CacheMessage } from '../../protocol/blob-codec.ts';
 import type { Blobs } from '../blobs/blobs.ts';

@@ -4,9 +4,9 @@
  */
 import { isOwnTool, systemText } from '../../core/cell/spec/builtin-tools.ts';
 import type { Capabilities, ModuleSpec } from '../../core/cell/spec/types.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
+import { sizeText } from '../../core/text/size.ts';
 import type { Execution, ExecutionCache } from '../../ports/executor.ts';
 import { CACHE_DESCRIPTION_LENGTH_MAX } from '../../protocol/limits.ts';
 import type { KeyedCache } from '../../records/module.ts';

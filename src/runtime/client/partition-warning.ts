@@ -1,5 +1,6 @@
 /** Builds the warning that lists the nodes that may not receive a write until a partition heals. */
 import type { NodeId } from '../../core/lib/ids.ts';
+import { commaList } from '../../core/text/list.ts';
 import type { ClusterStatus, NodeView, PartitionWarning } from '../api.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 
@@ -48,8 +49,7 @@ function mayContinueAlone(runtime: NodeRuntime, { nodeId, state, lastSeenMs }: N
 }
 
 function messageOf(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN_MAX;
-  const list = names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '');
+  const list = commaList(names, NAMES_SHOWN_MAX);
   const subject = names.length === 1 ? `Node ${list} is` : `Nodes ${list} are`;
   return (
     `${subject} on the other side of a partition or offline, and may still run work without ` +

@@ -19,6 +19,7 @@ import { explainCache } from '../../core/plan/explain/cache.ts';
 import { workLoss } from '../../core/plan/explain/loss.ts';
 import { runToCompletion, type Slice } from '../../core/lib/slice.ts';
 import type { Json, RunPhase, RunSpec } from '../../core/cell/spec/types.ts';
+import { commaList } from '../../core/text/list.ts';
 import { SkeinError } from '../../errors.ts';
 import { answerNeeds } from '../blobs/needs.ts';
 import { answerRemovedRuns } from './events/removed-runs.ts';
@@ -390,7 +391,10 @@ function unknownRun(state: CellState, argument: Json): SkeinError {
   if (begun.length < 2) return new SkeinError('RUN_NOT_FOUND', `no run has the id ${asked}`);
   return new SkeinError(
     'RUN_NOT_FOUND',
-    `${begun.length} runs have an id that begins with ${asked}: ${listed(begun.map(({ shortId, spec }) => `${shortId} (${spec.name})`))}`,
+    `${begun.length} runs have an id that begins with ${asked}: ${commaList(
+      begun.map(({ shortId, spec }) => `${shortId} (${spec.name})`),
+      NAMES_LISTED_MAX,
+    )}`,
   );
 }
 
@@ -424,14 +428,8 @@ function findModule(run: RunRecord, name: Json): ModuleRecord | SkeinError {
   const known = (found.length === 0 ? modules : found).map(moduleTitle);
   return new SkeinError(
     'MODULE_NOT_FOUND',
-    `run ${run.shortId} has ${why} ${JSON.stringify(name).slice(0, 200)}; it has ${listed(known)}`,
+    `run ${run.shortId} has ${why} ${JSON.stringify(name).slice(0, 200)}; it has ${commaList(known, NAMES_LISTED_MAX)}`,
   );
-}
-
-function listed(names: readonly string[]): string {
-  return names.length > NAMES_LISTED_MAX
-    ? `${names.slice(0, NAMES_LISTED_MAX).join(', ')} and ${names.length - NAMES_LISTED_MAX} more`
-    : names.join(', ');
 }
 
 /** Casts a view to `Json`. Views contain only JSON values. */

@@ -6,7 +6,7 @@ import { supports } from '../../core/cell/spec/level.ts';
 import { MERGE_CHUNK_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import type { Reply } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { RUN_BYTES_MAX, SPEC_BYTES_MAX } from '../../protocol/limits.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';

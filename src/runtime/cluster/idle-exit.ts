@@ -1,5 +1,5 @@
 /** Decides when a temporary node (`--exit-when-idle`) leaves, and whether it left in good order. */
-import { secondsText } from '../../core/lib/seconds-text.ts';
+import { secondsText } from '../../core/text/duration.ts';
 import { SkeinError } from '../../errors.ts';
 import type { NodeContext } from '../context.ts';
 import type { Worker } from '../worker/worker.ts';

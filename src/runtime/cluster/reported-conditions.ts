@@ -3,7 +3,9 @@
  * nodes on which modules keep failing.
  */
 import type { FailingNode } from '../../core/plan/failing-nodes.ts';
-import { formatCount, formatList, formatSpan } from '../../core/plan/explain/format.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { formatSpan } from '../../core/text/duration.ts';
+import { formatList } from '../../core/text/list.ts';
 import type { ReportedCondition } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';

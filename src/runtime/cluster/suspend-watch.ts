@@ -6,8 +6,8 @@
  * - The wall clock was set, manually or by NTP. Nothing is interrupted.
  */
 import { mutant } from '../../core/lib/mutants.ts';
-import { formatSpan } from '../../core/plan/explain/format.ts';
 import { wallText } from '../../core/lib/wall-text.ts';
+import { formatSpan } from '../../core/text/duration.ts';
 import type { NodeContext } from '../context.ts';
 import { LoopLag } from './loop-lag.ts';
 

@@ -1,7 +1,7 @@
 /** Brings an image into this node's engine, fetching only the layers that the engine lacks. */
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { sizeText } from '../../core/lib/size-text.ts';
+import { sizeText } from '../../core/text/size.ts';
 import { isSkeinError } from '../../errors.ts';
 import { ImageError, type ImagePart } from '../../ports/image-engine.ts';
 import type { ImageId, LocalImage } from '../../ports/images.ts';

@@ -1,12 +1,13 @@
 /** Builds the one-line message that describes a corrupt log and what the operator should do. */
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
+import { formatCount } from '../../core/text/count.ts';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 import type { NodeContext } from '../context.ts';
 import type { Salvaged } from './salvage.ts';
 import type { Damage } from '../storage/recover.ts';
 
 export function describeDamage(damage: Damage, { init }: NodeContext, { state }: Salvaged): string {
   const { file, offset, reason } = damage;
-  const runs = `${state.runs.size} run${state.runs.size === 1 ? '' : 's'}`;
+  const runs = formatCount(state.runs.size, 'run');
   const folder = init.dataDir === undefined ? '' : ` ${shellQuoteFile(init.dataDir)}`;
   return (
     `The log on this disk cannot be used (${file}, byte ${offset}: ${reason}); ${runs} in it can be read. ` +

@@ -1,6 +1,6 @@
 /** Makes the leader report conflicting secrets as a condition, which `status` shows on every node. */
 import type { CellState } from '../../core/cell/state/state.ts';
-import { formatList } from '../../core/plan/explain/format.ts';
+import { formatList } from '../../core/text/list.ts';
 import type { NodeConditions } from '../node-conditions.ts';
 
 export class ConflictWatch {

@@ -1,4 +1,5 @@
 import type { CellState } from '../../core/cell/state/state.ts';
+import { commaList } from '../../core/text/list.ts';
 
 const NAMED_MAX = 3;
 
@@ -8,8 +9,7 @@ export function triggerConflicts(state: CellState | undefined): string[] {
   for (const [name, rows] of state?.tables.triggers.rows ?? [])
     if (rows.length > 1 || rows[0]!.versions.length > 1) names.push(name);
   if (names.length === 0) return [];
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  const shown = `${names.sort().slice(0, NAMED_MAX).join(', ')}${more}`;
+  const shown = commaList(names.sort(), NAMED_MAX);
   const subject = names.length === 1 ? `trigger ${shown} has` : `triggers ${shown} have`;
   return [`${subject} conflicting definitions (see \`skein trigger list\`)`];
 }

@@ -8,7 +8,7 @@ import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
 import { HOLDERS_MAX, UNABLE_MAX } from '../../core/cell/spec/limits.ts';
 import type { ResultItem, RunningClaim } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
-import { formatList } from '../../core/plan/explain/format.ts';
+import { formatList } from '../../core/text/list.ts';
 import type { NodeContext } from '../context.ts';
 import type { CopyRequests } from '../blobs/copy-requests.ts';
 import {

@@ -3,13 +3,13 @@
  */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { LogHitsJson } from '../../http/views/events.ts';
 import { apiFetch } from '../api/api.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { logPath, type LogSource } from './log-reader.ts';
 import { query, setQuery } from '../route.ts';
-import { amount, grouped } from '../ui/format.ts';
 
 /** Debounce delay between the last keystroke and the search request. */
 const TYPING_MS = 250;
@@ -52,7 +52,7 @@ export function LogSearch({ source }: { source: LogSource }) {
   const status = (): string => {
     if (problem.value !== '') return problem.value;
     if (found.value === undefined) return 'Searching…';
-    const matches = amount(count, 'match', 'matches');
+    const matches = groupedCount(count, 'match', 'matches');
     if (lines < 2) return matches;
     const current = grouped(lines - places.length + at + 1);
     return `${matches} in ${grouped(lines)} lines${at === -1 ? '' : ` (${current} of ${grouped(lines)})`}`;

@@ -2,11 +2,12 @@
 import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
+import { shortDuration } from '../../core/text/duration.ts';
 import type { LogEventJson, LogOutlineJson } from '../../http/views/events.ts';
 import { apiFetch } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
-import { clock, duration } from '../ui/format.ts';
+import { clock } from '../ui/format.ts';
 import { Icon, StatusIcon, type Status } from '../ui/icon.tsx';
 import { outlineOf, sectionToOpen, type LogOutline, type LogSection } from './log-outline.ts';
 import { logPath, type LogSource } from './log-reader.ts';
@@ -171,7 +172,7 @@ function FetchInputs({ at, ms }: ModuleLogProps['inputs']) {
       <StatusIcon state="succeeded" />
       <span class="grow">Fetch inputs</span>
       <span class="num desktop-only">{clock(at, true)}</span>
-      <span class="num">{duration(ms)}</span>
+      <span class="num">{shortDuration(ms)}</span>
     </button>
   );
 }
@@ -196,9 +197,9 @@ function Step({
 }) {
   const length = (): string => {
     if (end?.result === 'skipped') return 'Skipped';
-    if (end?.durationMs !== undefined) return duration(end.durationMs);
+    if (end?.durationMs !== undefined) return shortDuration(end.durationMs);
     if (!isRunning || at === undefined) return '';
-    return duration(Math.max(1, Math.floor((now.value - Date.parse(at)) / 1000)) * 1000);
+    return shortDuration(Math.max(1, Math.floor((now.value - Date.parse(at)) / 1000)) * 1000);
   };
   return (
     <button

@@ -1,11 +1,12 @@
 /** The Logs tab of a run: the modules that have started, beside the log of one of them. */
 import { useSignal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { grouped } from '../../core/text/count.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import { query, setQuery } from '../route.ts';
 import { ordered } from '../run/orders.ts';
 import { stateOf, type RunModel } from '../run/run-model.ts';
 import { changes } from '../run/run-store.ts';
-import { duration, grouped } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { Empty } from '../ui/layout.tsx';
 import { ModuleLog } from './module-log.tsx';
@@ -73,7 +74,7 @@ export function RunLogs({ model }: { model: RunModel }) {
               <StatusIcon state={stateOf(model.phases[position]!)} />
               <bdi class="grow clip">{model.titles[position]}</bdi>
               <span class="num muted small">
-                {model.durations[position] === 0 ? '' : duration(model.durations[position]!)}
+                {model.durations[position] === 0 ? '' : shortDuration(model.durations[position]!)}
               </span>
             </button>
           ))}

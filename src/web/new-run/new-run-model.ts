@@ -3,13 +3,13 @@
  * the parameter values.
  */
 import { batch, computed, signal } from '@preact/signals';
+import { shellQuoteFile } from '../../core/text/shell-quote.ts';
 import type {
   PipelineCheckJson,
   PipelineParamJson,
   PipelineProblemJson,
 } from '../../http/views/pipelines.ts';
 import type { RunPipelineJson } from '../../http/views/specs.ts';
-import { shellQuoteFile } from '../../core/lib/shell-quote.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { get, ApiError, apiPost } from '../api/api.ts';
 import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './file-upload.ts';

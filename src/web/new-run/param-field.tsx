@@ -1,4 +1,6 @@
 /** The form field for a pipeline parameter. */
+import { groupedCount } from '../../core/text/count.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { PipelineParamJson } from '../../http/views/pipelines.ts';
 import {
   chooseFiles,
@@ -11,7 +13,6 @@ import {
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { withoutSystemFiles, type FileUpload } from './file-upload.ts';
-import { amount, bytes } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { FileButton } from './file-button.tsx';
 
@@ -141,7 +142,7 @@ function FileControl({
 
 function Progress({ name, files }: { name: string; files: FileUpload }) {
   const { names, sent, bytes: total, value, fault } = files;
-  const what = names.length === 1 ? names[0] : amount(names.length, 'file');
+  const what = names.length === 1 ? names[0] : groupedCount(names.length, 'file');
   if (fault !== '')
     return (
       <p class="reason" role="alert">
@@ -150,13 +151,13 @@ function Progress({ name, files }: { name: string; files: FileUpload }) {
     );
   return value === undefined ? (
     <p class="grow muted">
-      {bytes(sent)} of {bytes(total)}
+      {shortSize(sent)} of {shortSize(total)}
       <progress aria-label={`Uploading ${name}`} value={sent} max={Math.max(1, total)} />
     </p>
   ) : (
     <p class="row">
       <StatusIcon state="succeeded" label="" />
-      {what} uploaded ({bytes(total)})
+      {what} uploaded ({shortSize(total)})
     </p>
   );
 }

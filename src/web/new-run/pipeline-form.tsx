@@ -1,9 +1,9 @@
 /** The pipeline editor and the parameter form, which New run and the trigger form share. */
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { groupedCount } from '../../core/text/count.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link } from '../ui/components.tsx';
-import { amount } from '../ui/format.ts';
 import { Card, Empty } from '../ui/layout.tsx';
 import { Editor } from './editor.tsx';
 import { FileButton } from './file-button.tsx';
@@ -54,7 +54,7 @@ export function PipelineCard({ example }: { example: string }) {
     <Card title="Pipeline" note={file.value} actions={actions}>
       <Editor text={text.value} problems={problems} changed={(typed) => setText(typed)} />
       {problemsCount > problems.length ? (
-        <p class="card-foot">and {amount(problemsCount - problems.length, 'more error')}</p>
+        <p class="card-foot">and {groupedCount(problemsCount - problems.length, 'more error')}</p>
       ) : null}
       {filesFrom.value === '' ? null : filesFrom.value.startsWith('triggers/') ? (
         <p class="card-foot">Stored source files are kept. To replace them, open a directory.</p>

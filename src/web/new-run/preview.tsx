@@ -1,8 +1,12 @@
 /** A preview of a run before it is started. */
 import type { ComponentChildren } from 'preact';
+import { grouped, groupedCount } from '../../core/text/count.ts';
+import { shortDuration } from '../../core/text/duration.ts';
+import { commaList } from '../../core/text/list.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
 import { runs } from '../api/cluster.ts';
-import { amount, bytes, duration, grouped, termsText } from '../ui/format.ts';
+import { termsText } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 
@@ -10,19 +14,19 @@ import { Card } from '../ui/layout.tsx';
 export function RunPreview({ known }: { known: PipelineCheckJson }) {
   const { modules, steps, unplaced, assumedTools } = known;
   return (
-    <Card class="run-preview" title={known.name} note={amount(modules, 'module')}>
+    <Card class="run-preview" title={known.name} note={groupedCount(modules, 'module')}>
       <ol class="list" aria-label="Modules">
         {steps.map((step) => (
           <Step key={step.name} step={step} />
         ))}
         {modules > steps.length ? (
-          <li class="muted">and {amount(modules - steps.length, 'more module')}</li>
+          <li class="muted">and {groupedCount(modules - steps.length, 'more module')}</li>
         ) : null}
       </ol>
       <div class="card-body stack tight">
         {unplaced.map((group) => (
           <Warning key={group.text}>
-            {namesOf(group.modules, group.count)}: {group.text}. The run would wait.
+            {commaList(group.modules, 3, group.count)}: {group.text}. The run would wait.
           </Warning>
         ))}
         <Group known={known} />
@@ -49,7 +53,7 @@ function Step({ step }: { step: PipelineCheckJson['steps'][number] }) {
   const notes = [
     items === undefined ? '' : items === null ? 'for each item' : `× ${grouped(items)}`,
     skipped ? 'skipped' : node === undefined ? '' : `on ${node}`,
-    bytesToMove === 0 ? '' : `${bytes(bytesToMove)} to transfer`,
+    bytesToMove === 0 ? '' : `${shortSize(bytesToMove)} to transfer`,
     termsText(step),
   ].filter((text) => text !== '');
   return (
@@ -84,10 +88,5 @@ function Last({ name }: { name: string }) {
   if (last === undefined) return null;
   const ms =
     Date.parse(last.finishedAt ?? '') - Date.parse(last.startedAt ?? last.submittedAt ?? '');
-  return <p class="soft">The last successful run took {duration(ms)}.</p>;
-}
-
-function namesOf(names: readonly string[], count: number): string {
-  const shown = names.slice(0, 3);
-  return `${shown.join(', ')}${count > shown.length ? ` and ${count - shown.length} more` : ''}`;
+  return <p class="soft">The last successful run took {shortDuration(ms)}.</p>;
 }

@@ -1,7 +1,8 @@
 /** Shows which files of the chosen directory the run will receive. */
+import { grouped, groupedCount } from '../../core/text/count.ts';
+import { shortSize } from '../../core/text/size.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
-import { amount, bytes, grouped } from '../ui/format.ts';
 import { Card } from '../ui/layout.tsx';
 import {
   check,
@@ -78,7 +79,7 @@ function Files() {
     <>
       <details class="source-files">
         <summary>
-          <b>{amount(files.size, 'file')}</b> to send ({bytes(source.bytes)})
+          <b>{groupedCount(files.size, 'file')}</b> to send ({shortSize(source.bytes)})
           {ignored === 0 ? null : <span class="muted"> · {grouped(ignored)} left out</span>}
         </summary>
         <ul>

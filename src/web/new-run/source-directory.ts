@@ -4,6 +4,7 @@
  */
 import ignore, { type Ignore } from 'ignore';
 import { exclusionMatcher, sourceMatcher } from '../../core/patterns/selection.ts';
+import { grouped } from '../../core/text/count.ts';
 import { IGNORED_BY_DEFAULT, patternsIn, rebased } from '../../pipeline/files/ignore-patterns.ts';
 import { SOURCE_BYTES_MAX, SOURCE_FILES_MAX } from '../../pipeline/limits.ts';
 
@@ -146,7 +147,7 @@ export class SourceDirectory<F extends Readable> {
     const bytes = [...files.values()].reduce((sum, { size }) => sum + size, 0);
     if (files.size > SOURCE_FILES_MAX || bytes > SOURCE_BYTES_MAX)
       throw new Error(
-        `\`source\` includes more than ${SOURCE_FILES_MAX.toLocaleString('en')} files or ${SOURCE_BYTES_MAX / 2 ** 30} GiB. Add what no module needs to \`.skeinignore\`.`,
+        `\`source\` includes more than ${grouped(SOURCE_FILES_MAX)} files or ${SOURCE_BYTES_MAX / 2 ** 30} GiB. Add what no module needs to \`.skeinignore\`.`,
       );
     return { files, bytes, ignored: [...ignored].filter((path) => !taken.has(path)).length };
   }

@@ -1,6 +1,7 @@
 /** Turns the prediction for a node's failure into a list of consequences, worst first. */
+import { groupedCount } from '../../core/text/count.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { NodeLossJson } from '../../http/views/cluster.ts';
-import { amount, bytes } from '../ui/format.ts';
 import { nameList } from './node-status.ts';
 
 export interface Consequence {
@@ -57,8 +58,8 @@ function workConsequences(loss: NodeLossJson): Consequence[] {
     .filter(([kind]) => loss[kind].count > 0)
     .map(([kind, state, verb, lead, remark]) => {
       const { count, modules, bytes: size } = loss[kind];
-      const title = `${amount(count, 'module')} ${verb}`;
-      const sized = lead === onlyCopy ? ` (${bytes(size)})` : '';
+      const title = `${groupedCount(count, 'module')} ${verb}`;
+      const sized = lead === onlyCopy ? ` (${shortSize(size)})` : '';
       const note = `${lead} ${nameList(modules, count)}${sized}. ${remark}`.trim();
       return { state, title, note, brief: title };
     });
@@ -80,7 +81,7 @@ function clusterConsequence(
     const seconds = Math.round(takeoverMs / 1000);
     return {
       state: 'info',
-      title: `Runs would pause for about ${amount(seconds, 'second')}`,
+      title: `Runs would pause for about ${groupedCount(seconds, 'second')}`,
       note: `Then ${nameList(others)} takes over.`,
       brief: `Runs pause for ${seconds}s`,
     };
@@ -98,7 +99,7 @@ function clusterConsequence(
   const reserve =
     lossesTolerated === 0
       ? 'A further failure could pause runs.'
-      : `${amount(lossesTolerated, 'more node')} could fail after that.`;
+      : `${groupedCount(lossesTolerated, 'more node')} could fail after that.`;
   return {
     state: 'succeeded',
     title: `Runs would continue on ${nameList(others)}`,

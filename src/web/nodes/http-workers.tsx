@@ -1,10 +1,11 @@
 /** The programs that claim modules over HTTP. Nothing is shown if none is registered. */
+import { groupedCount } from '../../core/text/count.ts';
 import type { WorkerJson, WorkerListJson } from '../../http/workers/schemas.ts';
 import { apiFetch } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { Button } from '../ui/button.tsx';
 import { Link, Params } from '../ui/components.tsx';
-import { ago, amount } from '../ui/format.ts';
+import { ago } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { Slots } from './slots.tsx';
@@ -49,7 +50,7 @@ export function HttpWorkers() {
         </table>
       </div>
       {value.count > WORKERS_SHOWN ? (
-        <p class="card-foot">and {amount(value.count - WORKERS_SHOWN, 'more worker')}</p>
+        <p class="card-foot">and {groupedCount(value.count - WORKERS_SHOWN, 'more worker')}</p>
       ) : null}
     </Card>
   );

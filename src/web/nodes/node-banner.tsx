@@ -1,4 +1,5 @@
 /** The banner of the Nodes page, with the actions that only an operator can take. */
+import { roughDuration } from '../../core/text/duration.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
@@ -6,7 +7,6 @@ import { ConfirmOff, HealthBanner } from '../shell/health-banner.tsx';
 import { health, lastSeen } from '../shell/health-store.ts';
 import { unconfirmed } from '../shell/health.ts';
 import { Button } from '../ui/button.tsx';
-import { roughly } from '../ui/format.ts';
 import { Banner } from '../ui/layout.tsx';
 import { RemoveNode } from './node-state.tsx';
 import { isOnline, nameList } from './node-status.ts';
@@ -40,7 +40,7 @@ function OfflineBanner({ node }: { node: NodeJson }) {
   return (
     <Banner
       state="offline"
-      title={`${node.name} has been offline for ${roughly(now.value - lastSeen(node))}`}
+      title={`${node.name} has been offline for ${roughDuration(now.value - lastSeen(node))}`}
       actions={<RemoveNode node={node} />}
     >
       Runs continue on {nameList(online)}.{' '}

@@ -1,17 +1,19 @@
 /** The cards for the selected node: what it is doing, and what its failure would cost. */
 import { buildText } from '../../core/lib/build-text.ts';
 import { isNotice } from '../../core/lib/node-condition.ts';
+import { roughDuration } from '../../core/text/duration.ts';
+import { capitalized } from '../../core/text/phrase.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { status } from '../api/cluster.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
-import { bytes, roughly } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Card, Empty } from '../ui/layout.tsx';
 import type { Consequence } from './failure-cost.ts';
 import { NodeModules } from './node-modules.tsx';
 import { currentStatus, NodeButtons } from './node-state.tsx';
-import { capitalized, hostOf, isOnline, systemName } from './node-status.ts';
+import { hostOf, isOnline, systemName } from './node-status.ts';
 import { NodeUsage } from './node-usage.tsx';
 
 export function NodeCard({ node, onWorkChange }: { node: NodeJson; onWorkChange: () => void }) {
@@ -38,7 +40,7 @@ export function NodeCard({ node, onWorkChange }: { node: NodeJson; onWorkChange:
               <span class="grow">
                 <InlineCodeText text={capitalized(condition.text)} />
               </span>
-              <span class="soft small num">for {roughly(condition.forMs)}</span>
+              <span class="soft small num">for {roughDuration(condition.forMs)}</span>
             </p>
           ))}
           <NodeUsage node={node} />
@@ -63,7 +65,11 @@ function Facts({ node }: { node: NodeJson }) {
   const facts = {
     Labels: Object.entries(labels).map(([key, value]) => (value === '' ? key : `${key}=${value}`)),
     GPUs: gpuDevices.map(({ name, memory }, at) =>
-      [name, memory > 0 && bytes(memory), isOnline(node) && node.gpusUsed?.includes(at) && 'in use']
+      [
+        name,
+        memory > 0 && shortSize(memory),
+        isOnline(node) && node.gpusUsed?.includes(at) && 'in use',
+      ]
         .filter(Boolean)
         .join(' · '),
     ),

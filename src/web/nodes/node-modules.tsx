@@ -1,10 +1,11 @@
 /** The modules that are running on a node. Those of the run selected by `?run=` come first. */
 import { useEffect } from 'preact/hooks';
+import { grouped } from '../../core/text/count.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
-import { duration, grouped } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 
 const MODULES_SHOWN = 8;
@@ -37,7 +38,7 @@ export function NodeModules({ nodeId, onChange }: { nodeId: string; onChange: ()
             <bdi>{one.run}</bdi> {one.shortId}
           </span>
           <span class="muted small num">
-            {duration(
+            {shortDuration(
               Math.max(1, Math.floor((now.value - Date.parse(one.startedAt!)) / 1000)) * 1000,
             )}
           </span>

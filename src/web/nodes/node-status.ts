@@ -1,5 +1,6 @@
 /** Describes a node's state and hardware in the words of the web UI. */
 import { isNotice } from '../../core/lib/node-condition.ts';
+import { formatList } from '../../core/text/list.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { when } from '../ui/format.ts';
 
@@ -69,11 +70,5 @@ export function gpuText(devices: readonly { readonly name: string }[]): string {
 
 /** Joins names as `a, b and c`. Names beyond the third are only counted. */
 export function nameList(names: readonly string[], total = names.length): string {
-  const shown = names.slice(0, 3);
-  if (total > shown.length) shown.push(`${total - shown.length} more`);
-  return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
-}
-
-export function capitalized(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
+  return formatList(names, { max: 3, total });
 }

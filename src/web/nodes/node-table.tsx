@@ -1,10 +1,11 @@
 /** The table of all nodes that have joined, including those that are offline. */
 import { buildText } from '../../core/lib/build-text.ts';
+import { groupedCount } from '../../core/text/count.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodes, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
-import { amount, bytes } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import type { Consequence } from './failure-cost.ts';
@@ -138,7 +139,7 @@ function SelectedRunCount({ nodeId }: { nodeId: string }) {
   const modules = useQuery('work', [nodeId], everyMs)?.modules ?? [];
   const count = modules.filter(({ shortId }) => shortId === query('run')).length;
   return count === 0 ? null : (
-    <span class="sub toned run">{amount(count, 'module')} of the selected run</span>
+    <span class="sub toned run">{groupedCount(count, 'module')} of the selected run</span>
   );
 }
 
@@ -160,7 +161,7 @@ function DiskCell({ node }: { node: NodeJson }) {
   if (diskFree === undefined || diskTotal === 0) return null;
   return (
     <>
-      {bytes(diskFree)} free
+      {shortSize(diskFree)} free
       <span class="sub">
         {isOnline(node) ? <Meter share={1 - diskFree / diskTotal} tone="plain" /> : 'Last known'}
       </span>

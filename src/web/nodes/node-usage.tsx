@@ -1,7 +1,7 @@
 /** Charts of a node's load, memory and disk over the last ten minutes. */
+import { shortSize } from '../../core/text/size.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
-import { bytes } from '../ui/format.ts';
 import { areaPath, linePath, rangeOf } from '../ui/sparkline.ts';
 
 const HISTORY_MS = 5000;
@@ -25,7 +25,7 @@ export function NodeUsage({ node }: { node: NodeJson }) {
       {diskFree === undefined || diskTotal === 0 ? null : (
         <Chart
           name="Disk"
-          value={`${bytes(diskFree)} free`}
+          value={`${shortSize(diskFree)} free`}
           shares={scaled(history?.diskFree ?? [], (free) => 1 - free / diskTotal)}
         />
       )}
@@ -35,7 +35,7 @@ export function NodeUsage({ node }: { node: NodeJson }) {
 
 /** Formats a share such as `19 of 32 GB`. A common unit appears only once. */
 function usedOf(used: number, total: number): string {
-  return `${bytes(used)} of ${bytes(total)}`.replace(/ (\w+)( of .+ \1)$/, '$2');
+  return `${shortSize(used)} of ${shortSize(total)}`.replace(/ (\w+)( of .+ \1)$/, '$2');
 }
 
 function scaled(samples: Samples, scale: (sample: number) => number): Samples {

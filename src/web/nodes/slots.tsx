@@ -1,5 +1,5 @@
 /** Draws used and free slots: one mark per slot, or a bar if there are many. */
-import { grouped } from '../ui/format.ts';
+import { grouped } from '../../core/text/count.ts';
 
 const MARKS_MAX = 16;
 

@@ -1,11 +1,12 @@
 /** The overview's cards for modules that wait for approval. */
 import { useSignal } from '@preact/signals';
+import { groupedCount } from '../../core/text/count.ts';
+import { roughDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { Link } from '../ui/components.tsx';
-import { amount, roughly } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 
 const SHOWN = 5;
@@ -23,7 +24,9 @@ export function Approvals({ runs }: { runs: readonly RunSummaryJson[] }) {
         <ApprovalCard key={`${run.runId} ${approval.module}`} run={run} approval={approval} />
       ))}
       {all.length > SHOWN && (
-        <p class="approval muted small">{amount(all.length - SHOWN, 'more approval')} waiting</p>
+        <p class="approval muted small">
+          {groupedCount(all.length - SHOWN, 'more approval')} waiting
+        </p>
       )}
     </>
   );
@@ -41,7 +44,9 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
         <StatusIcon state="approval" label="" />
         <h2>Approval needed</h2>
         {expiresAt !== null && (
-          <span class="small push">Expires in {roughly(Date.parse(expiresAt) - now.value)}</span>
+          <span class="small push">
+            Expires in {roughDuration(Date.parse(expiresAt) - now.value)}
+          </span>
         )}
       </header>
       <div class="card-body stack tight">
@@ -52,7 +57,7 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
               {run.name} {run.shortId}
             </Link>
             {' · '}
-            {amount(run.modules.succeeded, 'module')} succeeded
+            {groupedCount(run.modules.succeeded, 'module')} succeeded
             {run.modules.failed > 0 && (
               <span class="toned bad"> · {run.modules.failed} failed</span>
             )}

@@ -2,6 +2,9 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { isNotice } from '../../core/lib/node-condition.ts';
+import { groupedCount } from '../../core/text/count.ts';
+import { roughDuration } from '../../core/text/duration.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { QueueExplanationJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { nodes, now, status } from '../api/cluster.ts';
@@ -9,7 +12,7 @@ import { write } from '../api/writes.tsx';
 import { go } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
-import { ago, amount, bytes, roughly } from '../ui/format.ts';
+import { ago } from '../ui/format.ts';
 import { StatusIcon, type Status } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { DAY_MS } from './figures.tsx';
@@ -143,7 +146,7 @@ function conditions(): Problem[] {
       text: (
         <>
           <b>{name}</b>: <InlineCodeText text={text} />{' '}
-          <span class="muted small">for {roughly(forMs)}</span>
+          <span class="muted small">for {roughDuration(forMs)}</span>
         </>
       ),
       actions: <Drain nodeId={nodeId} name={name} />,
@@ -160,7 +163,7 @@ function fullDisks(): Problem[] {
       key: `${nodeId} disk`,
       text: (
         <>
-          The disk on <b>{name}</b> is nearly full ({bytes(diskFree)} free).
+          The disk on <b>{name}</b> is nearly full ({shortSize(diskFree)} free).
         </>
       ),
       actions: self ? (
@@ -191,9 +194,10 @@ function stuckModules(waits: QueueExplanationJson | undefined): Problem[] {
       text: (
         <>
           <RunLink run={first!} query={`?module=${encodeURIComponent(first!.modules[0]!)}`} />{' '}
-          {runsCount > 1 && `and ${amount(runsCount - 1, 'more run')} `}
+          {runsCount > 1 && `and ${groupedCount(runsCount - 1, 'more run')} `}
           <span class="soft">
-            {amount(count, 'module')} cannot run on any node: <InlineCodeText text={summary} />
+            {groupedCount(count, 'module')} cannot run on any node:{' '}
+            <InlineCodeText text={summary} />
           </span>
         </>
       ),

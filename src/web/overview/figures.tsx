@@ -1,9 +1,9 @@
 /** The overview's row of figures: capacity in use, queued modules and the last day's runs. */
 import type { ComponentChildren } from 'preact';
+import { grouped } from '../../core/text/count.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { queuedCount } from '../api/queued-count.ts';
-import { grouped } from '../ui/format.ts';
 
 export const DAY_MS = 86_400_000;
 const HOURS = 24;

@@ -1,10 +1,12 @@
 /** The overview's list of runs in progress. */
+import { grouped, groupedCount } from '../../core/text/count.ts';
+import { roughDuration, shortDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Bar, countsOf, Link } from '../ui/components.tsx';
-import { amount, duration, grouped, roughly, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card, Empty } from '../ui/layout.tsx';
 import { causeOf, elapsedMs, queueReason } from './run-facts.ts';
@@ -75,7 +77,7 @@ export function InProgress({
         </ul>
       )}
       {count > SHOWN && (
-        <p class="card-foot">{amount(count - listed.length, 'more run')} in progress</p>
+        <p class="card-foot">{groupedCount(count - listed.length, 'more run')} in progress</p>
       )}
     </Card>
   );
@@ -97,11 +99,13 @@ function progressText(run: RunSummaryJson, reason: string): string {
 
 function timeText(run: RunSummaryJson): string {
   const since = run.approvals?.[0]?.since;
-  if (since) return `Waiting ${roughly(now.value - Date.parse(since))}`;
-  return run.phase === 'running' ? duration(elapsedMs(run, now.value)) : statuses[statusOf(run)][2];
+  if (since) return `Waiting ${roughDuration(now.value - Date.parse(since))}`;
+  return run.phase === 'running'
+    ? shortDuration(elapsedMs(run, now.value))
+    : statuses[statusOf(run)][2];
 }
 
 function Estimate({ run }: { run: RunSummaryJson }) {
   const etaMs = useQuery('progress', [run.runId], ESTIMATE_EVERY_MS)?.etaMs ?? 0;
-  return <>{etaMs < 1000 ? timeText(run) : `~${roughly(etaMs)} left`}</>;
+  return <>{etaMs < 1000 ? timeText(run) : `~${roughDuration(etaMs)} left`}</>;
 }

@@ -1,12 +1,13 @@
 /** The overview's chart of how busy each node was in the last ten minutes. */
 import { useMemo } from 'preact/hooks';
+import { groupedCount } from '../../core/text/count.ts';
 import type { ActivityJson, NodeJson } from '../../http/views/cluster.ts';
 import { nodeNow } from '../api/api.ts';
 import { nodes, now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { go } from '../route.ts';
 import { Link } from '../ui/components.tsx';
-import { amount, clock, when } from '../ui/format.ts';
+import { clock, when } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { BINS, binsOf } from './activity-bins.ts';
@@ -35,7 +36,7 @@ export function NodeActivity() {
           <Lane key={node.nodeId} node={node} activity={activity} />
         ))}
         <span class="muted small">
-          {all.length > NODES_SHOWN && amount(all.length - NODES_SHOWN, 'more node')}
+          {all.length > NODES_SHOWN && groupedCount(all.length - NODES_SHOWN, 'more node')}
         </span>
         <svg class="chart" height="16" aria-hidden="true">
           <text x="0" y="10">
@@ -66,7 +67,7 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
   const isLost = state === 'dead' && !absence;
   const bins = useMemo(() => (activity ? binsOf(activity, name) : []), [activity, name]);
   const peak = Math.max(0, ...bins.map(({ running }) => running));
-  const usage = `${slotsUsed} of ${amount(slots, 'slot')}`;
+  const usage = `${slotsUsed} of ${groupedCount(slots, 'slot')}`;
   return (
     <>
       <div class="row">
@@ -95,7 +96,7 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
         class="chart"
         height={HEIGHT}
         role="img"
-        aria-label={`${name} in the last ten minutes: ${peak === 0 ? 'idle' : `up to ${amount(Math.ceil(peak), 'module')} running`}`}
+        aria-label={`${name} in the last ten minutes: ${peak === 0 ? 'idle' : `up to ${groupedCount(Math.ceil(peak), 'module')} running`}`}
       >
         {bins.map(({ running, execution }, at) => {
           const height = 2 + (running / Math.max(1, slots, peak)) * (HEIGHT - 2);

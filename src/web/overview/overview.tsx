@@ -1,11 +1,12 @@
 /** The Overview page: problems and approvals first, then runs, schedules and nodes. */
+import { roughDuration, shortDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now, runs, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { HealthBanner } from '../shell/health-banner.tsx';
 import { Button } from '../ui/button.tsx';
 import { Link, stateOfRun } from '../ui/components.tsx';
-import { duration, roughly, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Card, Page, PageHeader } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
@@ -112,7 +113,7 @@ function Upcoming({ times }: { times: readonly { id: string; name: string; at: n
           <li key={id}>
             <span class="when">{when(at, now.value)}</span>
             <b class="clip">{name}</b>
-            <span class="muted small push num">in {roughly(at - now.value)}</span>
+            <span class="muted small push num">in {roughDuration(at - now.value)}</span>
           </li>
         ))}
       </ul>
@@ -139,7 +140,7 @@ function RecentlyFinished({ runs: finished }: { runs: readonly RunSummaryJson[] 
                 title={causeOf(run)}
               >
                 {run.phase === 'succeeded'
-                  ? duration(elapsedMs(run, 0))
+                  ? shortDuration(elapsedMs(run, 0))
                   : run.phase === 'failed'
                     ? causeOf(run)
                     : 'Cancelled'}

@@ -1,9 +1,11 @@
 /** The recent history of pipelines, as one bar per run. */
+import { groupedCount } from '../../core/text/count.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import type { RunGroupJson } from '../../http/views/run-lists.ts';
 import { now } from '../api/cluster.ts';
 import { follow } from '../route.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
-import { ago, amount, duration } from '../ui/format.ts';
+import { ago } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { elapsedMs } from './run-facts.ts';
 
@@ -20,9 +22,9 @@ export function Pipelines({ groups }: { groups: readonly RunGroupJson[] }) {
             <b class="clip">{name}</b>
           </Link>
           <span class="sub">
-            {amount(count, 'run')}
+            {groupedCount(count, 'run')}
             {failed > 0 && ` · ${Math.round((100 * failed) / count) || 'under 1'}% failed`}
-            {succeeded > 0 && ` · ${duration(succeededMs / succeeded)} on average`}
+            {succeeded > 0 && ` · ${shortDuration(succeededMs / succeeded)} on average`}
           </span>
           <Bars name={name} runs={runs.toReversed()} />
         </li>
@@ -49,7 +51,7 @@ function Bars({ name, runs }: { name: string; runs: RunGroupJson['runs'] }) {
         const [, tone, word] = statuses[state];
         const ms = elapsedMs(run, now.value);
         const height = Math.max(HEIGHT_MIN, (HEIGHT * ms) / longest);
-        const text = `${run.shortId}: ${word}, ${duration(ms)}, ${ago(run.submittedAt, now.value)}`;
+        const text = `${run.shortId}: ${word}, ${shortDuration(ms)}, ${ago(run.submittedAt, now.value)}`;
         return (
           <li key={run.runId}>
             <a

@@ -1,6 +1,8 @@
 /** Words the queue's reasons for the web UI: in local time, and without commands to type. */
+import { groupedCount } from '../../core/text/count.ts';
+import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
-import { amount, roughly, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 
 type Group = QueueExplanationJson['groups'][number];
 type Reason = NonNullable<Group['reasons']>[number];
@@ -49,8 +51,8 @@ export function waitingText({ waits, wait, behind }: WaitingRun, now: number): s
   }[kind];
   return [
     `${module} ${what}${message && `: ${message}`}`,
-    expiresAt !== null && `Expires in ${roughly(Date.parse(expiresAt) - now)}`,
-    count > 1 && amount(count - 1, 'more wait'),
+    expiresAt !== null && `Expires in ${roughDuration(Date.parse(expiresAt) - now)}`,
+    count > 1 && groupedCount(count - 1, 'more wait'),
   ]
     .filter(Boolean)
     .join(' · ');

@@ -1,6 +1,8 @@
 /** The Queue page: why modules and runs are queued, and who holds each mutex and limit. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { grouped, groupedCount } from '../../core/text/count.ts';
+import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { get } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
@@ -11,7 +13,7 @@ import { usePolled } from '../nodes/use-polled.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link } from '../ui/components.tsx';
 import { Dialog } from '../ui/dialog.tsx';
-import { ago, amount, grouped, roughly } from '../ui/format.ts';
+import { ago } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { errorText } from '../ui/toasts.tsx';
@@ -30,7 +32,7 @@ export function Queue() {
   const [queue, waits] = value ?? [];
   return (
     <Page class="queue-page">
-      <PageHeader title="Queue" note={queue && `${amount(queue.runs, 'run')} in progress`}>
+      <PageHeader title="Queue" note={queue && `${groupedCount(queue.runs, 'run')} in progress`}>
         {queue?.paused === null ? (
           <Button icon="pause" role="admin" onClick={() => (isPausing.value = true)}>
             Pause queue…
@@ -201,7 +203,7 @@ function QueuedModules({
             >
               {oldest.title ?? oldest.module}
             </Link>
-            {oldest.since && `, for ${roughly(now.value - Date.parse(oldest.since))}`}
+            {oldest.since && `, for ${roughDuration(now.value - Date.parse(oldest.since))}`}
           </span>
         </p>
       )}
@@ -221,7 +223,7 @@ function Reason({ group }: { group: QueueExplanationJson['groups'][number] }) {
           <b class="grow">
             <InlineCodeText text={title} />
           </b>
-          <span class="soft num">{amount(count, 'module')}</span>
+          <span class="soft num">{groupedCount(count, 'module')}</span>
         </div>
         {note !== '' && (
           <span class="note">
@@ -237,7 +239,9 @@ function Reason({ group }: { group: QueueExplanationJson['groups'][number] }) {
           </div>
         ))}
         {runsCount > shown.length ? (
-          <div class="queue-entry muted">and {amount(runsCount - shown.length, 'more run')}</div>
+          <div class="queue-entry muted">
+            and {groupedCount(runsCount - shown.length, 'more run')}
+          </div>
         ) : null}
       </div>
     </li>
@@ -352,7 +356,7 @@ function Limit({ limit: { key, max, held, holders } }: { limit: QueueJson['limit
               <span class="id num">{runId.split('-')[0]}</span>
               <span class="muted small push clip" title={text}>
                 {node}
-                {since && ` · ${roughly(now.value - Date.parse(since))}`}
+                {since && ` · ${roughDuration(now.value - Date.parse(since))}`}
               </span>
             </div>
           ),

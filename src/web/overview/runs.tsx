@@ -1,11 +1,13 @@
 /** The Runs page: a table of all runs, with filters that are kept in the URL. */
+import { grouped, groupedCount } from '../../core/text/count.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { Bar, countsOf, Link, Params } from '../ui/components.tsx';
-import { amount, clock, duration, grouped, when } from '../ui/format.ts';
+import { clock, when } from '../ui/format.ts';
 import { Icon, statuses, StatusIcon, type IconName } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { Pipelines } from './pipelines.tsx';
@@ -222,7 +224,7 @@ function Table({
       </div>
       <footer class="card-foot">
         {runs.length < count && `Showing ${runs.length} of `}
-        {amount(count, 'run')}
+        {groupedCount(count, 'run')}
         {runs.length < count && (
           <div class="actions">
             <Button
@@ -281,7 +283,7 @@ function Row({ run }: { run: RunSummaryJson }) {
         {started === clock(submittedAt) && <span class="muted">Today </span>}
         {started}
       </td>
-      <td class="num of-duration">{duration(elapsedMs(run, now.value))}</td>
+      <td class="num of-duration">{shortDuration(elapsedMs(run, now.value))}</td>
     </tr>
   );
 }

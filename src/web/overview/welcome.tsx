@@ -1,13 +1,13 @@
 /** The first-run screen, which replaces the overview until there is a run or a schedule. */
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
+import { groupedCount } from '../../core/text/count.ts';
 import { nodes } from '../api/cluster.ts';
 import { Submitter } from '../api/submit.ts';
 import { example } from '../new-run/example.ts';
 import { Button } from '../ui/button.tsx';
 import { Link } from '../ui/components.tsx';
 import { copyText } from '../ui/copy.ts';
-import { amount } from '../ui/format.ts';
 import { toast } from '../ui/toasts.tsx';
 import { fanOut, matrix, sweep } from './examples.ts';
 
@@ -46,7 +46,7 @@ export function Welcome() {
         <h1>Run your first pipeline</h1>
         <p>
           {online.length > 0 &&
-            `Skein is ready on ${online.length === 1 ? online[0]!.name : amount(online.length, 'node')}, with ${amount(slots, 'slot')}${gpus > 0 ? ` and ${amount(gpus, 'GPU')}` : ''}.`}
+            `Skein is ready on ${online.length === 1 ? online[0]!.name : groupedCount(online.length, 'node')}, with ${groupedCount(slots, 'slot')}${gpus > 0 ? ` and ${groupedCount(gpus, 'GPU')}` : ''}.`}
           <br />
           Open a pipeline file or start from an example.
         </p>

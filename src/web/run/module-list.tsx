@@ -1,10 +1,11 @@
 /** The Modules tab of a run: a filtered list, or a grid with one square per module. */
 import { useSignal } from '@preact/signals';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { grouped } from '../../core/text/count.ts';
 import { nodeNow } from '../api/api.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { clock, grouped } from '../ui/format.ts';
+import { clock } from '../ui/format.ts';
 import { Icon, statuses, StatusIcon } from '../ui/icon.tsx';
 import { Empty } from '../ui/layout.tsx';
 import { GridView } from './grid-view.tsx';

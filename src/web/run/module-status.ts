@@ -1,7 +1,7 @@
 /** Describes the state of one module for the graph and the module list. */
+import { shortDuration } from '../../core/text/duration.ts';
 import { nodeNow } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
-import { duration } from '../ui/format.ts';
 import { statuses, type Status } from '../ui/icon.tsx';
 import { stateOf, type RunModel } from './run-model.ts';
 
@@ -17,9 +17,9 @@ export function timeOf(model: RunModel, position: number): string {
   if (model.startedAt[position] === 0) return '';
   if (state === 'running') {
     const elapsed = Math.max(now.value, nodeNow()) - model.startedAt[position]!;
-    return duration(Math.floor(elapsed / 1000) * 1000 || elapsed);
+    return shortDuration(Math.floor(elapsed / 1000) * 1000 || elapsed);
   }
-  return state === 'done' || state === 'failed' ? duration(model.durations[position]!) : '';
+  return state === 'done' || state === 'failed' ? shortDuration(model.durations[position]!) : '';
 }
 
 /** Returns the word or the duration that is shown beside a module's status icon. */

@@ -1,10 +1,13 @@
 /** The header of a run's page: its name, status, actions and facts. */
 import type { ComponentChildren } from 'preact';
+import { grouped, groupedCount } from '../../core/text/count.ts';
+import { roughDuration, shortDuration } from '../../core/text/duration.ts';
+import { shortSize } from '../../core/text/size.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Badge, Bar, Link, Params, stateOfRun } from '../ui/components.tsx';
-import { amount, bytes, clock, duration, grouped, roughly, when } from '../ui/format.ts';
+import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
 import type { RunModel } from './run-model.ts';
@@ -67,24 +70,26 @@ export function RunHeader({
         </Fact>
         {finishedAt === null ? (
           <>
-            <Fact name="Elapsed">{duration(Math.max(1, Math.floor(tookMs / 1000)) * 1000)}</Fact>
+            <Fact name="Elapsed">
+              {shortDuration(Math.max(1, Math.floor(tookMs / 1000)) * 1000)}
+            </Fact>
             {run.phase === 'running' && !isAsking ? <Estimate run={run.runId} /> : null}
             <Fact name="Progress">
               <Bar class="short" counts={counts} />
               {grouped(size - counts.running - counts.ready - counts.waiting)} of{' '}
-              {amount(size, 'module')}
+              {groupedCount(size, 'module')}
             </Fact>
           </>
         ) : (
-          <Fact name="Duration">{duration(tookMs)}</Fact>
+          <Fact name="Duration">{shortDuration(tookMs)}</Fact>
         )}
         {finishedAt === null || !artifacts?.count ? null : (
           <Fact name="Artifacts" class="desktop-only">
             <Icon name="box" />
             <Link class="link" to={`/runs/${run.runId}?tab=artifacts`}>
-              {amount(artifacts.count, 'file')}
+              {groupedCount(artifacts.count, 'file')}
             </Link>
-            <span class="muted">{bytes(artifacts.size)}</span>
+            <span class="muted">{shortSize(artifacts.size)}</span>
           </Fact>
         )}
         {run.rerunOf === '' ? null : (
@@ -136,7 +141,7 @@ function Estimate({ run }: { run: string }) {
   return (
     <Fact name="Estimated finish">
       {when(now.peek() + leftMs, now.peek())}{' '}
-      <span class="muted clip">in about {roughly(leftMs)}</span>
+      <span class="muted clip">in about {roughDuration(leftMs)}</span>
     </Fact>
   );
 }

@@ -1,4 +1,5 @@
 /** Loads a trigger's history, and joins each occasion with the outcome of its run. */
+import { shortDuration } from '../../core/text/duration.ts';
 import type {
   OccasionJson,
   TriggerJson,
@@ -9,7 +10,6 @@ import type { RunSummaryJson } from '../../http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import { useResource } from '../api/resources.tsx';
 import { causeOf } from '../overview/run-facts.ts';
-import { duration } from '../ui/format.ts';
 import { statuses, type Status, type Tone } from '../ui/icon.tsx';
 
 /** Changes in the trigger's summary reload its history at once, so polling can be slow. */
@@ -67,8 +67,9 @@ function outcomeOf(occasion: OccasionJson, run: RunSummaryJson | undefined): Out
     return { occasion, state: 'info', tone: 'idle', word: 'Started', detail: '' };
   const [, tone, word] = statuses[run.phase];
   const lateMs = kind === 'schedule' ? between(time, run.submittedAt) : 0;
-  const took = run.phase === 'succeeded' ? duration(between(run.submittedAt, run.finishedAt)) : '';
-  const late = lateMs > LATE_MS ? `started ${duration(lateMs)} late` : '';
+  const took =
+    run.phase === 'succeeded' ? shortDuration(between(run.submittedAt, run.finishedAt)) : '';
+  const late = lateMs > LATE_MS ? `started ${shortDuration(lateMs)} late` : '';
   const detail = [took || causeOf(run), late].filter((part) => part !== '').join(', ');
   return { occasion, state: run.phase, tone, word, detail };
 }

@@ -1,6 +1,6 @@
 /** Formats the registered parameters of a trigger. */
+import { groupedCount } from '../../core/text/count.ts';
 import type { TriggerJson } from '../../http/automation/trigger-views.ts';
-import { amount } from '../ui/format.ts';
 
 /** Returns the parameters that have a value. A file is shown by name, and a directory by its count. */
 export function paramTexts(trigger: TriggerJson | undefined): Record<string, string> {
@@ -11,5 +11,5 @@ export function paramTexts(trigger: TriggerJson | undefined): Record<string, str
 function textOf(value: unknown): string {
   if (typeof value === 'string') return value;
   const { name, count } = value as { name?: string; count?: number };
-  return count === undefined ? JSON.stringify(value) : name || amount(count, 'file');
+  return count === undefined ? JSON.stringify(value) : name || groupedCount(count, 'file');
 }

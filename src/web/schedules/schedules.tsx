@@ -1,10 +1,10 @@
 /** The Schedules page: schedules, webhooks and watched folders. */
 import { useSignal } from '@preact/signals';
+import { grouped } from '../../core/text/count.ts';
 import type { TriggerListJson, TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
 import { useResource } from '../api/resources.tsx';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { grouped } from '../ui/format.ts';
 import { Banner, Card, Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { settingsOf } from './history.tsx';

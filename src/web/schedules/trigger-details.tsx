@@ -1,6 +1,8 @@
 /** The history and the configuration of the selected trigger. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { roughDuration, shortDuration } from '../../core/text/duration.ts';
+import { capitalized } from '../../core/text/phrase.ts';
 import type {
   OccasionJson,
   TriggerJson,
@@ -13,7 +15,7 @@ import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link, Params } from '../ui/components.tsx';
 import { Dialog } from '../ui/dialog.tsx';
-import { duration, roughly, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
@@ -99,10 +101,7 @@ function Problems({
 }
 
 function sentence(text: string): string {
-  return text.replace(
-    /^(?:run|the|too|left|no|started) /,
-    (word) => word[0]!.toUpperCase() + word.slice(1),
-  );
+  return text.replace(/^(?:run|the|too|left|no|started) /, (word) => capitalized(word));
 }
 
 function causeOf({ kind, id }: OccasionJson): string {
@@ -170,9 +169,9 @@ function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[]
     ['Secret', webhook && <code>{webhook.secret}</code>],
     ['Branches', webhook?.branches.join(', ')],
     ['Tags', webhook?.tags.join(', ')],
-    ['A file is complete', files && `After ${duration(files.settledMs)} without changes`],
+    ['A file is complete', files && `After ${shortDuration(files.settledMs)} without changes`],
     ['If still running', overlaps[overlap === 'default' ? usual : overlap]],
-    ['If missed', isScheduled && `Catch up within ${roughly(catchUpMs)}`],
+    ['If missed', isScheduled && `Catch up within ${roughDuration(catchUpMs)}`],
     [
       'Next three',
       next

@@ -1,4 +1,6 @@
 /** The table of triggers, with the controls to pause and run each one. */
+import { groupedCount } from '../../core/text/count.ts';
+import { roughDuration } from '../../core/text/duration.ts';
 import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
 import type { AcceptedJson } from '../../http/views/runs.ts';
 import { ApiError } from '../api/api.ts';
@@ -8,7 +10,7 @@ import { whyNot } from '../api/viewer.ts';
 import { write } from '../api/writes.tsx';
 import { isUnmodifiedClick, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { amount, roughly, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
 import { errorText, toast } from '../ui/toasts.tsx';
@@ -162,7 +164,7 @@ function Next({ kind, trigger: { paused, next, watch, liveRuns } }: CellProps) {
     return (
       <>
         <span class="next-run">{dayAndTime(next[0], now.value)}</span>
-        <span class="sub">in {roughly(Date.parse(next[0]) - now.value)}</span>
+        <span class="sub">in {roughDuration(Date.parse(next[0]) - now.value)}</span>
       </>
     );
   if (kind.id === 'folders' && watch !== undefined)
@@ -170,11 +172,13 @@ function Next({ kind, trigger: { paused, next, watch, liveRuns } }: CellProps) {
       <>
         {watch.watchers.length === 0 ? 'Not watched' : `Watched by ${watch.watchers.join(', ')}`}
         <span class={watch.problems.length === 0 ? 'sub' : 'sub clip toned warn'}>
-          {watch.problems[0] ?? `${amount(watch.seen, 'file')} seen`}
+          {watch.problems[0] ?? `${groupedCount(watch.seen, 'file')} seen`}
         </span>
       </>
     );
-  return <>{liveRuns.length === 0 ? 'Ready' : `${amount(liveRuns.length, 'run')} in progress`}</>;
+  return (
+    <>{liveRuns.length === 0 ? 'Ready' : `${groupedCount(liveRuns.length, 'run')} in progress`}</>
+  );
 }
 
 function Last({ outcome }: { outcome: Outcome | undefined }) {

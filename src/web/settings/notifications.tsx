@@ -1,10 +1,11 @@
 /** The channels that receive the cluster's notifications. The API calls them receivers. */
 import { useSignal } from '@preact/signals';
+import { groupedCount } from '../../core/text/count.ts';
 import type { ReceiverListJson, ReceiverTestedJson } from '../../http/automation/receivers.ts';
 import { nodeNow } from '../api/api.ts';
 import { change, useResource } from '../api/resources.tsx';
 import { Button } from '../ui/button.tsx';
-import { amount, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import {
   FormDialog,
@@ -163,7 +164,7 @@ function Delivery({ receiver: { problem, pending } }: { receiver: Receiver }) {
   return (
     <span class="row">
       <StatusIcon state={pending === 0 ? 'succeeded' : 'queued'} label="" />
-      {pending === 0 ? 'Nothing pending' : `Sending ${amount(pending, 'notification')}`}
+      {pending === 0 ? 'Nothing pending' : `Sending ${groupedCount(pending, 'notification')}`}
     </span>
   );
 }

@@ -1,5 +1,7 @@
 /** The banners that say what is wrong with the cluster, what still works and what to do. */
 import type { ComponentChildren } from 'preact';
+import { groupedCount, isOrAre } from '../../core/text/count.ts';
+import { roughDuration } from '../../core/text/duration.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { isUnresponsive, nodes, now, status } from '../api/cluster.ts';
 import { viewer } from '../api/viewer.ts';
@@ -7,7 +9,7 @@ import { write } from '../api/writes.tsx';
 import { path } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
-import { amount, roughly, when } from '../ui/format.ts';
+import { when } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Banner } from '../ui/layout.tsx';
 import { dismissed, health, lastSeen, returned } from './health-store.ts';
@@ -74,7 +76,7 @@ function Returned() {
   const { name, offlineMs } = returned.value;
   return (
     <Banner state="succeeded" title={`${name} is back online`}>
-      It was offline for {roughly(offlineMs)}.
+      It was offline for {roughDuration(offlineMs)}.
     </Banner>
   );
 }
@@ -132,9 +134,10 @@ function Outage({ status: known }: { status: StatusJson }) {
     (sum, { capabilities }) => sum + (capabilities.gpuDevices?.length ?? 0),
     0,
   );
-  const capacity = [slots > 0 && amount(slots, 'slot'), gpus > 0 && amount(gpus, 'GPU')].filter(
-    (part) => part !== false,
-  );
+  const capacity = [
+    slots > 0 && groupedCount(slots, 'slot'),
+    gpus > 0 && groupedCount(gpus, 'GPU'),
+  ].filter((part) => part !== false);
   const seenAt = lost.length === 1 ? lastSeen(lost[0]!) : undefined;
   return (
     <section class="banner major bad">
@@ -143,7 +146,7 @@ function Outage({ status: known }: { status: StatusJson }) {
         <h2>{report.summary}</h2>
         {seenAt === undefined ? null : (
           <span class="soft">
-            Last seen at {when(seenAt, now.value)}, {roughly(now.value - seenAt)} ago
+            Last seen at {when(seenAt, now.value)}, {roughDuration(now.value - seenAt)} ago
           </span>
         )}
       </div>
@@ -160,7 +163,7 @@ function Outage({ status: known }: { status: StatusJson }) {
           <dd>
             {capacity.length === 0
               ? ''
-              : `${listed(capacity)} ${slots + gpus === 1 ? 'is' : 'are'} unavailable. `}
+              : `${listed(capacity)} ${isOrAre(slots + gpus)} unavailable. `}
             {known.lossesTolerated > 0
               ? 'The cluster can tolerate another failure.'
               : 'Another failure could pause runs.'}

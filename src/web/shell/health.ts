@@ -1,6 +1,7 @@
 /** Describes the health of the cluster for the sidebar and the banners. This file has no side effects. */
+import { groupedCount, isOrAre } from '../../core/text/count.ts';
 import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
-import { amount, clock } from '../ui/format.ts';
+import { clock } from '../ui/format.ts';
 
 export type HealthStatus = Pick<
   StatusJson,
@@ -58,9 +59,9 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
   if (health === undefined) return connecting;
   const offline = health.offline.map(({ name }) => name);
   const apart = status.apart?.nodes.map(({ name }) => name) ?? [];
-  const share = `${health.online} of ${amount(health.online + offline.length, 'node')}`;
+  const share = `${health.online} of ${groupedCount(health.online + offline.length, 'node')}`;
   const running = `Runs continue on ${listed(onlineNames(health, nodes))}.`;
-  const online = `${amount(health.online, 'node')} online`;
+  const online = `${groupedCount(health.online, 'node')} online`;
   const down = {
     state: 'offline',
     title:
@@ -150,7 +151,7 @@ function outOfContact(
       text: `No new modules start until enough nodes are in contact. ${data}`,
     };
   const { inSeconds, yields } = takeover;
-  const wait = amount(inSeconds, 'second');
+  const wait = groupedCount(inSeconds, 'second');
   return yields
     ? {
         ...base,
@@ -174,7 +175,7 @@ function tolerance(
   const note = 'Ready to run';
   if (online === 1 && away !== undefined)
     return {
-      note: `${listed(away)} ${away.length === 1 ? 'is' : 'are'} away`,
+      note: `${listed(away)} ${isOrAre(away.length)} away`,
       text: 'If this node fails, runs wait until it returns.',
     };
   if (online === 1) return { note, text: 'Add a second node to keep running if this one fails.' };
@@ -182,10 +183,10 @@ function tolerance(
   const risk =
     single === 0
       ? ''
-      : ` ${amount(single, 'stored file has', 'stored files have')} no second copy yet.`;
+      : ` ${groupedCount(single, 'stored file has', 'stored files have')} no second copy yet.`;
   if (lossesTolerated > 0)
     return {
-      note: `Tolerates ${amount(lossesTolerated, 'failure')}`,
+      note: `Tolerates ${groupedCount(lossesTolerated, 'failure')}`,
       text: `Runs continue if any ${lossesTolerated === 1 ? 'one node fails' : 'two nodes fail'}.${risk}`,
     };
   const roaming = new Set(nodes.filter((one) => one.capabilities?.roaming).map(({ name }) => name));
@@ -195,7 +196,7 @@ function tolerance(
     online === 2 ? 'If either node fails, the other' : 'If the leader fails, another node';
   return {
     note: 'Tolerates 1 failure',
-    text: `${who} takes over in about ${amount(Math.round(takeoverMs / 1000), 'second')}.${risk}`,
+    text: `${who} takes over in about ${groupedCount(Math.round(takeoverMs / 1000), 'second')}.${risk}`,
   };
 }
 

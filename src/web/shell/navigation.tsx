@@ -1,12 +1,12 @@
 /** The sidebar, and the top bar and tab bar that replace it on phones. */
 import type { ComponentChildren } from 'preact';
+import { grouped } from '../../core/text/count.ts';
 import { status } from '../api/cluster.ts';
 import { queuedCount } from '../api/queued-count.ts';
 import { viewer } from '../api/viewer.ts';
 import { mainPages, toolPages, type pages } from '../pages.ts';
 import { follow, path } from '../route.ts';
 import { Badge, Link } from '../ui/components.tsx';
-import { grouped } from '../ui/format.ts';
 import { Icon, Logo, statuses, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
 import { health } from './health-store.ts';

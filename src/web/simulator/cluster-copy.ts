@@ -3,11 +3,11 @@
  * effects.
  */
 import type { Step as Simulated, SimPipelines } from '../../../sim/browser/pipelines.ts';
+import { groupedCount } from '../../core/text/count.ts';
 import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
 import { RunModel, stateOf } from '../run/run-model.ts';
 import { inOrder, stepsOf, sumOf } from '../run/steps.ts';
-import { amount } from '../ui/format.ts';
 
 /** The node count is limited because all simulated nodes run in one browser thread. */
 const MACHINES_MAX = 25;
@@ -62,7 +62,7 @@ export function copyCluster(
   const shown = nodes.filter((node) => kept.has(node));
   const remarks: string[] = [];
   if (shown.length < nodes.length)
-    remarks.push(`Showing ${MACHINES_MAX} of ${amount(nodes.length, 'node')}.`);
+    remarks.push(`Showing ${MACHINES_MAX} of ${groupedCount(nodes.length, 'node')}.`);
   const places = (which: (node: Node) => boolean): number[] =>
     shown.flatMap((node, at) => (which(node) ? [at + 1] : []));
   const first = [
@@ -122,7 +122,9 @@ function worksOf(
   for (const table of tables) {
     const steps = stepsLeft(table, nodes, nowMs);
     if (steps.length > room)
-      remarks.push(`Simulating ${room} of ${amount(steps.length, 'module')} in ${table.run.name}.`);
+      remarks.push(
+        `Simulating ${room} of ${groupedCount(steps.length, 'module')} in ${table.run.name}.`,
+      );
     // The modules are in topological order, so truncating the list never removes a dependency of a
     // remaining module.
     if (room > 0 && steps.length > 0)

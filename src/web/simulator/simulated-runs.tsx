@@ -1,9 +1,9 @@
 /** Lists the runs of the simulated cluster with their progress, and has buttons to submit more. */
 import type { Action } from '../../../sim/browser/story.ts';
 import type { RunView, SessionView } from '../../../sim/browser/view.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import { Bar, Badge } from '../ui/components.tsx';
 import { noCounts, type State } from '../run/run-model.ts';
-import { duration } from '../ui/format.ts';
 import { exampleWorkloads } from './example-workloads.ts';
 
 const RUNS_SHOWN = 4;
@@ -55,8 +55,8 @@ export function SimulatedRuns({
               <strong>{run.name.replace(/#[^#]*$/, '')}</strong> <Badge state={stateOf(run)} />{' '}
               <span class="muted small push">
                 {run.endedMs === -1
-                  ? `for ${duration(Math.floor((nowMs - run.submittedMs) / 1000) * 1000)}`
-                  : `in ${duration(run.endedMs - run.submittedMs)}`}
+                  ? `for ${shortDuration(Math.floor((nowMs - run.submittedMs) / 1000) * 1000)}`
+                  : `in ${shortDuration(run.endedMs - run.submittedMs)}`}
               </span>
               <Bar counts={countsOf(run)} />
             </li>

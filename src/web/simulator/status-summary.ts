@@ -3,7 +3,7 @@
  */
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
-import { amount } from '../ui/format.ts';
+import { groupedCount } from '../../core/text/count.ts';
 import { partitionsOf } from './node-appearance.ts';
 
 export interface StatusSummary {
@@ -72,7 +72,7 @@ export function suggestionsFor(view: SessionView): Suggestion[] {
       text:
         down.length === 1
           ? `Restart ${machines[down[0]!]!.name}`
-          : `Restart ${amount(down.length, 'node')}`,
+          : `Restart ${groupedCount(down.length, 'node')}`,
       action: { type: 'start', nodes: down },
     });
   else if (leader !== -1)

@@ -1,5 +1,5 @@
 /** The simulator's playback controls: play, pause, speed and a seek bar. */
-import { duration } from '../ui/format.ts';
+import { shortDuration } from '../../core/text/duration.ts';
 import { speeds, type Player } from './player.ts';
 
 /** The seek bar always covers at least this much simulated time. */
@@ -47,7 +47,7 @@ export function TimeBar({ player }: { player: Player }) {
         <input
           type="range"
           aria-label="Timeline"
-          aria-valuetext={duration(nowMs)}
+          aria-valuetext={shortDuration(nowMs)}
           min="0"
           max={lengthMs}
           step="100"

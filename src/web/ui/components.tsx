@@ -1,10 +1,10 @@
 /** Small components shared by all views. */
 import type { ComponentChildren } from 'preact';
+import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { follow } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { sharesOf } from './progress-shares.ts';
-import { amount, grouped } from './format.ts';
 import { statuses, StatusIcon, type Status } from './icon.tsx';
 
 export function Link({
@@ -97,7 +97,7 @@ export function Bar({
     .map(({ state }) => `${counts[state]} ${statuses[state][2].toLowerCase()}`)
     .join(', ');
   return (
-    <svg class={`bar ${look}`} role="img" aria-label={`${amount(total, 'module')}: ${text}`}>
+    <svg class={`bar ${look}`} role="img" aria-label={`${groupedCount(total, 'module')}: ${text}`}>
       {shown
         .filter(({ state }) => state !== 'ready' && state !== 'waiting')
         .map(({ state, x, width }) => (

@@ -1,8 +1,8 @@
 /** The building blocks of a page: its frame and header, cards, tabs, banners and empty states. */
 import { createContext, type ComponentChildren } from 'preact';
 import { useContext } from 'preact/hooks';
+import { grouped } from '../../core/text/count.ts';
 import { follow } from '../route.ts';
-import { grouped } from './format.ts';
 import { Icon, statuses, StatusIcon, type IconName, type Status } from './icon.tsx';
 
 /** Content for the top of every page. */

@@ -2,21 +2,15 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import {
-  age,
-  afterLastReturn,
-  clock,
-  estimate,
-  nodeLabel,
-  oneLine,
-} from '../../../src/cli/output/format.ts';
+import { afterLastReturn, nodeLabel, oneLine } from '../../../src/cli/output/format.ts';
 import { newRequestKey } from '../../../src/cli/client/request-key.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { uuidV7Time } from '../../../src/core/lib/uuid-v7.ts';
+import { clockDuration, shortSpan, wholeDuration } from '../../../src/core/text/duration.ts';
 import { sanitize } from '../../../src/terminal/sanitize.ts';
 
 test('durations', () => {
-  assert.deepEqual([0, 499, 8000, 3_600_000, 359_999_000, -5].map(clock), [
+  assert.deepEqual([0, 499, 8000, 3_600_000, 359_999_000, -5].map(clockDuration), [
     '00:00:00',
     '00:00:00',
     '00:00:08',
@@ -24,7 +18,7 @@ test('durations', () => {
     '99:59:59',
     '00:00:00',
   ]);
-  assert.deepEqual([0, 119_000, 120_000, 7_199_000, 7_200_000, 172_800_000].map(age), [
+  assert.deepEqual([0, 119_000, 120_000, 7_199_000, 7_200_000, 172_800_000].map(shortSpan), [
     '0s',
     '119s',
     '2m',
@@ -32,7 +26,10 @@ test('durations', () => {
     '2h',
     '2d',
   ]);
-  assert.deepEqual([0, 59_000, 250_000, 3_600_000].map(estimate), ['0s', '59s', '4m10s', '1h00m']);
+  assert.deepEqual(
+    [0, 59_000, 250_000, 3_600_000].map((ms) => wholeDuration(ms)),
+    ['0s', '59s', '4m10s', '1h00m'],
+  );
 });
 
 test('node labels carry the end of the peer id', () => {

@@ -18,8 +18,8 @@ import {
   type ExplainInit,
 } from '../../../src/core/plan/explain/explain.ts';
 import type { SessionStatus } from '../../../src/core/plan/explain/nodes.ts';
-import { formatSpan } from '../../../src/core/plan/explain/format.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy } from '../../../src/core/cell/spec/types.ts';
+import { formatSpan } from '../../../src/core/text/duration.ts';
 import { TestCell, failed, module, succeeded } from '../cell/support/cells.ts';
 
 const policy = (more: Partial<ModulePolicy>): { readonly policy: ModulePolicy } => ({

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { shellQuote } from '../../../src/core/lib/shell-quote.ts';
+import { shellQuote } from '../../../src/core/text/shell-quote.ts';
 
 export interface Execution {
   readonly runId: string;

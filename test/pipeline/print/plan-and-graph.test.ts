@@ -5,11 +5,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';
+import { formatDuration } from '../../../src/core/text/duration.ts';
 import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { formatGraph } from '../../../src/pipeline/print/graph.ts';
 import { formatPlan, planData } from '../../../src/pipeline/print/plan-text.ts';
 import { editDistance, suggest } from '../../../src/pipeline/text/suggest.ts';
-import { formatDuration, parseDuration, parseSize } from '../../../src/pipeline/text/units.ts';
+import { parseDuration, parseSize } from '../../../src/pipeline/text/units.ts';
 import { load } from '../helpers.ts';
 
 const spec = await compileRun(

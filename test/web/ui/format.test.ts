@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ago, amount, bytes, duration, roughly, when } from '../../../src/web/ui/format.ts';
+import { groupedCount } from '../../../src/core/text/count.ts';
+import { roughDuration, shortDuration } from '../../../src/core/text/duration.ts';
+import { shortSize } from '../../../src/core/text/size.ts';
+import { ago, when } from '../../../src/web/ui/format.ts';
 
 test('durations have two parts at most', () => {
   const cases: readonly (readonly [number, string])[] = [
@@ -14,18 +17,18 @@ test('durations have two parts at most', () => {
     [3 * 86_400_000 + 4 * 3_600_000 + 61_000, '3d 4h'],
   ];
   assert.deepEqual(
-    cases.map(([ms]) => duration(ms)),
+    cases.map(([ms]) => shortDuration(ms)),
     cases.map(([, text]) => text),
   );
 });
 
 test('sizes and ages', () => {
-  assert.deepEqual([0, 999, 1000, 1_500_000, 123_456_789].map(bytes), [
+  assert.deepEqual([0, 999, 1024, 1_500_000, 123_456_789].map(shortSize), [
     '0 B',
     '999 B',
-    '1.0 KB',
-    '1.5 MB',
-    '123 MB',
+    '1 KiB',
+    '1.4 MiB',
+    '118 MiB',
   ]);
   const at = '2026-03-01T12:00:00.000Z';
   assert.equal(ago(at, Date.parse(at) + 90_400), '2 min ago');
@@ -49,7 +52,7 @@ test('a time names its day unless it is today', () => {
 
 test('amounts are grouped by thousands', () => {
   assert.deepEqual(
-    [0, 1, 999, 1000, 12_345, 1_234_567].map((count) => amount(count, 'module')),
+    [0, 1, 999, 1000, 12_345, 1_234_567].map((count) => groupedCount(count, 'module')),
     [
       '0 modules',
       '1 module',
@@ -62,5 +65,5 @@ test('amounts are grouped by thousands', () => {
 });
 
 test('the estimated time left is rounded', () => {
-  assert.deepEqual([12_345, 372_000].map(roughly), ['12 s', '6 min']);
+  assert.deepEqual([12_345, 372_000].map(roughDuration), ['12 s', '6 min']);
 });

@@ -1,6 +1,7 @@
 /** `skein token create|list|revoke`: manages the tokens of the cluster. */
 import { randomUUID } from 'node:crypto';
 import { Option, type Command } from 'commander';
+import { shortSpan } from '../../../core/text/duration.ts';
 import type {
   TokenCreatedJson,
   TokenListJson,
@@ -11,7 +12,7 @@ import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { age, timeOf } from '../../output/format.ts';
+import { timeOf } from '../../output/format.ts';
 import {
   isHumanReadable,
   outputOption,
@@ -104,7 +105,8 @@ async function list(io: CliIo, flags: TokenFlags): Promise<ExitCode> {
       { head: 'ROLE', cell: ({ role }) => role },
       {
         head: 'AGE',
-        cell: ({ createdAt }) => (createdAt === null ? '' : age(io.now() - timeOf(createdAt))),
+        cell: ({ createdAt }) =>
+          createdAt === null ? '' : shortSpan(io.now() - timeOf(createdAt)),
       },
       { head: 'CREATED BY', cell: ({ createdBy }) => createdBy },
       { head: 'ID', cell: ({ id }) => id },

@@ -1,13 +1,14 @@
 /** `skein secret set|list|rm`: manages the secrets of the cluster. */
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
+import { shortSpan } from '../../../core/text/duration.ts';
 import type { SecretChangedJson, SecretListJson } from '../../../http/automation/secrets.ts';
 import { checkSecretName, checkSecretValue } from '../../../io/key/secret-checks.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { age, timeOf } from '../../output/format.ts';
+import { timeOf } from '../../output/format.ts';
 import {
   isHumanReadable,
   outputOption,
@@ -95,7 +96,8 @@ async function list(io: CliIo, flags: SecretFlags): Promise<ExitCode> {
       { head: 'STATE', cell: ({ state }) => state },
       {
         head: 'AGE',
-        cell: ({ updatedAt }) => (updatedAt === null ? '' : age(io.now() - timeOf(updatedAt))),
+        cell: ({ updatedAt }) =>
+          updatedAt === null ? '' : shortSpan(io.now() - timeOf(updatedAt)),
       },
       { head: 'SET BY', cell: ({ updatedBy }) => updatedBy },
       { head: 'ID', cell: ({ id }) => id },

@@ -1,12 +1,12 @@
 /** Describes triggers for people. Times are shown in the local time zone. */
 import { paramText } from '../../../core/cell/spec/param-text.ts';
+import { formatDuration } from '../../../core/text/duration.ts';
 import type {
   OccasionJson,
   TriggerJson,
   TriggerSummaryJson,
 } from '../../../http/automation/trigger-views.ts';
 import type { RunListJson } from '../../../http/views/run-lists.ts';
-import { formatDuration } from '../../../pipeline/text/units.ts';
 import { localTime, oneLine, shortLine } from '../../output/format.ts';
 import { table, type Column } from '../../output/table.ts';
 

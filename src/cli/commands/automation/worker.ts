@@ -1,5 +1,6 @@
 /** `skein worker list|remove`: manages HTTP workers. */
 import type { Command } from 'commander';
+import { shortSpan } from '../../../core/text/duration.ts';
 import type {
   WorkerJson,
   WorkerListJson,
@@ -9,7 +10,7 @@ import type { EndpointFlags } from '../../client/endpoints.ts';
 import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import type { CliIo } from '../../io.ts';
-import { age, timeOf } from '../../output/format.ts';
+import { timeOf } from '../../output/format.ts';
 import { outputOption, printList, printOne, type Format } from '../../output/output.ts';
 import type { Column } from '../../output/table.ts';
 
@@ -58,7 +59,7 @@ function columns(now: number): Column<WorkerJson>[] {
     {
       head: 'LAST SEEN',
       cell: ({ lastSeenAt }) =>
-        lastSeenAt === null ? '' : `${age(Math.max(0, now - timeOf(lastSeenAt)))} ago`,
+        lastSeenAt === null ? '' : `${shortSpan(Math.max(0, now - timeOf(lastSeenAt)))} ago`,
     },
     { head: 'MODULES', cell: modulesText },
     { head: 'LABELS', cell: labelsText, wide: true },

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { cp, lstat, realpath, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { formatCount } from '../../../core/text/count.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
@@ -101,7 +102,7 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
   if (problems.length > PROBLEMS_SHOWN_MAX)
     line(io.stderr, `skein: … and ${problems.length - PROBLEMS_SHOWN_MAX} more problems`);
   if (setAside.length > 0) {
-    const count = setAside.length === 1 ? '1 file' : `${setAside.length} files`;
+    const count = formatCount(setAside.length, 'file');
     const where = new Set(setAside).size === 1 ? `${setAside[0]}/` : `${aside}/, by item number`;
     line(io.stderr, `skein: ${count} that may be incomplete or misplaced went to ${where}`);
   }

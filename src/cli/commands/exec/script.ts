@@ -4,6 +4,7 @@
  * standard streams beside them.
  */
 import path from 'node:path';
+import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
 import { EXEC_FAILED } from './flags.ts';
@@ -78,13 +79,15 @@ export SKEIN_ITEM SKEIN_ITEM_STEM; unset EXEC_ITEM EXEC_FILE`;
 /** @throws SkeinError OPTION_INVALID if a placeholder is where a shell cannot take a value */
 export function scriptOf(invocation: Invocation, kind: ModuleKind): string {
   const { env, directory, directories, hasStdin, capturesStdout } = invocation;
-  const exports = Array.from(env, ([name, value]) => `export ${name}=${quoted(value)}; `).join('');
+  const exports = Array.from(env, ([name, value]) => `export ${name}=${singleQuote(value)}; `).join(
+    '',
+  );
   const input = hasStdin ? ` < "$skein_work/${STDIN}"` : '';
   // `exec` runs the program itself, even if the shell has a builtin of that name.
   const run = `(${exports}exec ${commandLine(invocation, kind !== 'command')})${input}`;
   return [
     'set +e; skein_work=$PWD',
-    `mkdir -p ${[directory, ...directories].map(quoted).join(' ')} && cd ${quoted(`./${directory}`)} || exit ${EXEC_FAILED}`,
+    `mkdir -p ${[directory, ...directories].map(singleQuote).join(' ')} && cd ${singleQuote(`./${directory}`)} || exit ${EXEC_FAILED}`,
     ...(invocation.isShell ? ['skein_shell=$(command -v bash) || skein_shell=sh'] : []),
     ...(kind === 'command'
       ? []
@@ -100,21 +103,23 @@ export function scriptOf(invocation: Invocation, kind: ModuleKind): string {
 }
 
 function commandLine({ words, isShell }: Invocation, hasItems: boolean): string {
-  const script = (text: string): string => quoted(hasItems ? withVariables(text) : text);
+  const script = (text: string): string => singleQuote(hasItems ? withVariables(text) : text);
   if (isShell) return `"$skein_shell" -c -- ${script(words.join(' '))}`;
   const shell = words.findIndex((word) => SHELLS.test(path.posix.basename(word)));
   const option = words.findIndex((word, at) => at > shell && /^-[a-z]*c[a-z]*$/.test(word));
   const scriptAt =
     shell === -1 || option === -1 ? -1 : option + (words[option + 1] === '--' ? 2 : 1);
   return words
-    .map((word, at) => (at === scriptAt ? script(word) : hasItems ? withItem(word) : quoted(word)))
+    .map((word, at) =>
+      at === scriptAt ? script(word) : hasItems ? withItem(word) : singleQuote(word),
+    )
     .join(' ');
 }
 
 function withItem(word: string): string {
   return word
     .split(PLACEHOLDER)
-    .map((piece, at) => (at % 2 === 0 ? quoted(piece) : `"$${variableOf(piece)}"`))
+    .map((piece, at) => (at % 2 === 0 ? singleQuote(piece) : `"$${variableOf(piece)}"`))
     .join('');
 }
 
@@ -149,8 +154,4 @@ function withVariables(script: string): string {
 
 function variableOf(placeholder: string): string {
   return placeholder === '{}' ? 'SKEIN_ITEM' : 'SKEIN_ITEM_STEM';
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -1,4 +1,5 @@
 /** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
+import { commaList } from '../../../core/text/list.ts';
 import { SkeinError } from '../../../errors.ts';
 import {
   isKept,
@@ -12,11 +13,6 @@ import { subjectOf } from '../../../core/cell/cache/parts.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;
-
-function listOf(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN_MAX;
-  return names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '');
-}
 
 function titleOf({ name, items }: Verdict): string {
   if (items === undefined) return name;
@@ -98,7 +94,7 @@ export function reportLines(
   );
   const lines = [`Resuming run ${run} with the current pipeline and files.`];
   const add = (label: string, names: readonly string[]): void => {
-    if (names.length > 0) lines.push(`  ${label}: ${listOf(names)}`);
+    if (names.length > 0) lines.push(`  ${label}: ${commaList(names, NAMES_SHOWN_MAX)}`);
   };
   if (kept.length === 0) lines.push('  Nothing can be reused.');
   const rows = Map.groupBy(predicted, ({ module }) => module);
@@ -137,7 +133,7 @@ export function checkpointLines(verdicts: readonly CheckpointVerdict[]): string[
       const names = group.map(({ name, hasImages }) =>
         hasImages && change === '' ? `${name} (even if its images have changed)` : name,
       );
-      return `  ${label}: ${listOf(names)}`;
+      return `  ${label}: ${commaList(names, NAMES_SHOWN_MAX)}`;
     },
   );
 }
@@ -155,16 +151,16 @@ export function staleWarnings(
   const lines: string[] = [];
   if (stale.length > 0)
     lines.push(
-      `warning: the source files have changed, but these results were made with the old ones: ${listOf(stale)}. Add \`${option} MODULE\` if the change affects one of them.`,
+      `warning: the source files have changed, but these results were made with the old ones: ${commaList(stale, NAMES_SHOWN_MAX)}. Add \`${option} MODULE\` if the change affects one of them.`,
     );
   if (params.length > 0)
     lines.push(
-      `warning: the reused results were made with the old value of ${listOf(params)}. Add \`${option} MODULE\` if a script reads it indirectly.`,
+      `warning: the reused results were made with the old value of ${commaList(params, NAMES_SHOWN_MAX)}. Add \`${option} MODULE\` if a script reads it indirectly.`,
     );
   return lines;
 }
 
 /** Warns that a rerun has taken over results for which `--resume` ignored a change. */
 export function ignoredWarning({ part, modules }: StaleResults['ignored'][number]): string {
-  return `warning: ${subjectOf(part)} has changed since these results were made: ${listOf([...modules])}. Add \`--module MODULE\` if the change affects one of them.`;
+  return `warning: ${subjectOf(part)} has changed since these results were made: ${commaList([...modules], NAMES_SHOWN_MAX)}. Add \`--module MODULE\` if the change affects one of them.`;
 }

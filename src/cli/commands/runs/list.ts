@@ -1,12 +1,13 @@
 /** `skein runs list`, and its shortcut `ps`. */
 import { Option, type Command } from 'commander';
 import { finishedCount } from '../../../core/lib/module-counts.ts';
+import { clockDuration, shortSpan } from '../../../core/text/duration.ts';
 import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
 import type { RunSummaryJson } from '../../../http/views/runs.ts';
 import type { RunListJson } from '../../../http/views/run-lists.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
-import { age, clock, localTime, shortLine, oneLine, timeOf } from '../../output/format.ts';
+import { localTime, shortLine, oneLine, timeOf } from '../../output/format.ts';
 import { line, type CliIo } from '../../io.ts';
 import { outputOption, printList, type Format } from '../../output/output.ts';
 import { durationOf } from '../../output/render.ts';
@@ -79,9 +80,9 @@ function runColumns(
     },
     {
       head: 'DURATION',
-      cell: (run) => (run.startedAt === null ? '' : clock(durationOf(run, now))),
+      cell: (run) => (run.startedAt === null ? '' : clockDuration(durationOf(run, now))),
     },
-    { head: 'AGE', cell: (run) => age(now - timeOf(run.submittedAt)) },
+    { head: 'AGE', cell: (run) => shortSpan(now - timeOf(run.submittedAt)) },
     { head: 'PRIORITY', cell: (run) => String(run.priority), wide: true },
     { head: 'SUBMITTED', cell: (run) => run.submittedAt ?? '', wide: true },
     { head: 'ID', cell: (run) => run.runId, wide: true },

@@ -2,7 +2,9 @@
 import { createReadStream } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { shellQuoteFile } from '../../../core/lib/shell-quote.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import { shellQuoteFile } from '../../../core/text/shell-quote.ts';
+import { shortSize } from '../../../core/text/size.ts';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { BackupSummary } from '../../../io/backup/format.ts';
 import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
@@ -13,7 +15,6 @@ import { clientFor } from '../../command.ts';
 import { pathExists } from '../../download/backup-file.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { size } from '../../output/format.ts';
 import { printOne, type Format } from '../../output/output.ts';
 import { dataDirOf } from './local-node.ts';
 
@@ -173,9 +174,7 @@ async function* read(file: string): AsyncGenerator<Uint8Array> {
 }
 
 function contents({ runs, files, bytes }: BackupSummary): string {
-  const counted = (count: number, noun: string): string =>
-    `${count} ${noun}${count === 1 ? '' : 's'}`;
-  return `${counted(runs, 'run')} and ${counted(files, 'file')} (${size(bytes)})`;
+  return `${formatCount(runs, 'run')} and ${formatCount(files, 'file')} (${shortSize(bytes)})`;
 }
 
 /** Reports what the backup lacks. Returns a failure if a later backup could be more complete. */

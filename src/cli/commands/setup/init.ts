@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { Argument } from 'commander';
+import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
 import { action, type AddCommand } from '../../command.ts';
@@ -69,5 +70,5 @@ function init(io: CliIo, name: TemplateName, { dir = '.' }: InitFlags): ExitCode
 /** Quotes a path for the user's shell, if it needs quotes. */
 function quoted(path: string): string {
   if (/^[\w./-]+$/.test(path)) return path;
-  return process.platform === 'win32' ? `"${path}"` : `'${path.replaceAll("'", String.raw`'\''`)}'`;
+  return process.platform === 'win32' ? `"${path}"` : singleQuote(path);
 }

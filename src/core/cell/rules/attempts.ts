@@ -2,9 +2,9 @@
  * Handles a module whose claim ended without success. Every function here expects that the claim
  * has already been dropped.
  */
+import { sizeText } from '../../text/size.ts';
 import { logOf } from '../state/execution-log.ts';
 import type { Fence, NodeId } from '../../lib/ids.ts';
-import { sizeText } from '../../lib/size-text.ts';
 import { specOf } from '../state/accessors.ts';
 import { endModule, maybeEndRun, moduleEvent } from './finish.ts';
 import {

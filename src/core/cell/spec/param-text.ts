@@ -1,5 +1,7 @@
 /** Formats the parameters of a run for people. */
 import { jsonText } from '../../lib/json-text.ts';
+import { formatCount } from '../../text/count.ts';
+import { fitWidth } from '../../text/phrase.ts';
 import { filesOfParam } from './files.ts';
 import { declaredParams } from './source.ts';
 import type { Json, RunSpec } from './types.ts';
@@ -14,7 +16,7 @@ type Params = Readonly<Record<string, Json>>;
 /** Returns a parameter's value as text. A file is shown by name, and a directory by its file count. */
 export function paramText(params: Params, name: string): string {
   const files = filesOfParam(params, name);
-  if (files?.kind === 'tree') return `(${files.count} ${files.count === 1 ? 'file' : 'files'})`;
+  if (files?.kind === 'tree') return `(${formatCount(files.count, 'file')})`;
   if (files !== undefined) return files.name;
   const value = params[name] ?? null;
   return typeof value === 'string' ? value : jsonText(value);
@@ -29,12 +31,8 @@ export function paramSummary({ params, origin }: Pick<RunSpec, 'params' | 'origi
   const given = { ...declaredParams(params), ...origin?.written };
   const pairs = Object.keys(given)
     .sort()
-    .map((name) => `${name}=${shorten(paramText(given, name), VALUE_LENGTH_MAX)}`);
-  const summary = shorten(pairs.join(', '), SUMMARY_LENGTH_MAX);
+    .map((name) => `${name}=${fitWidth(paramText(given, name), VALUE_LENGTH_MAX)}`);
+  const summary = fitWidth(pairs.join(', '), SUMMARY_LENGTH_MAX);
   summaries.set(params, summary);
   return summary;
-}
-
-function shorten(text: string, lengthMax: number): string {
-  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`;
 }

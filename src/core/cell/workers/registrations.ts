@@ -1,8 +1,8 @@
 /** Queries about registered HTTP workers, and about what each of them may claim. */
 import type { WorkerValue } from '../../../records/http-workers.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { sizeText } from '../../lib/size-text.ts';
 import { holderOf } from '../../lib/worker-ids.ts';
+import { sizeText } from '../../text/size.ts';
 import { supports } from '../spec/level.ts';
 import { hasLabel, MILLI, type Requirement } from '../spec/matching.ts';
 import type { CellState, ExecutionEnd, ModuleRecord } from '../state/state.ts';

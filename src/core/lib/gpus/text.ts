@@ -1,11 +1,12 @@
 /** Describes GPU requests and devices for people. */
 import type { GpuDevice, GpuRequest } from '../../../records/gpus.ts';
-import { sizeText } from '../size-text.ts';
+import { formatCount } from '../../text/count.ts';
+import { sizeText } from '../../text/size.ts';
 
 /** Returns text such as `2 GPUs with 20 GB each`. */
 export function gpuRequestText({ count, memory }: GpuRequest): string {
   const size = memory === 0 ? '' : ` with ${sizeText(memory)}${count === 1 ? '' : ' each'}`;
-  return `${count} GPU${count === 1 ? '' : 's'}${size}`;
+  return `${formatCount(count, 'GPU')}${size}`;
 }
 
 /** Returns text such as `2 with 16 GB, 1 with unknown memory`, or `none`. */

@@ -17,6 +17,7 @@ import { isFiles, itemsOf, producersOf } from '../../cell/state/foreach.ts';
 import { itemName, moduleTitle } from '../../cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { formatCount } from '../../text/count.ts';
 import { CACHE_CHANGES_MAX, CACHE_RUNS_COMPARED_MAX } from '../limits.ts';
 import { mustExecute } from '../../cell/lookups/replacing.ts';
 import type { FillValues } from '../../cell/state/packs/contents.ts';
@@ -223,7 +224,7 @@ function compared(state: CellState, module: ModuleRecord, earlier: ModuleRecord)
     ...imageChanges(module, earlier),
   ];
   if (changes.length > 0) {
-    const count = changes.length === 1 ? '1 change' : `${changes.length} changes`;
+    const count = formatCount(changes.length, 'change');
     const text = `not cached: ${count} since run ${run.shortId}`;
     return { ...verdict('changed', text, run), changes: changes.slice(0, CACHE_CHANGES_MAX) };
   }

@@ -22,8 +22,10 @@ import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { shownError, shownNote } from '../../cell/spec/sentences.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { memoryText } from '../../lib/memory-text.ts';
-import { sizeText } from '../../lib/size-text.ts';
 import type { Slice } from '../../lib/slice.ts';
+import { formatSpan } from '../../text/duration.ts';
+import { formatList } from '../../text/list.ts';
+import { sizeText } from '../../text/size.ts';
 import { Competition, priorityOf } from './competition.ts';
 import { isStopping, overdueText, stoppingText } from './grace.ts';
 import { inputLocations, missingBytes, type InputLocations } from '../locality.ts';
@@ -51,7 +53,7 @@ import {
   waitReasons,
 } from './reasons.ts';
 import { awaitedService, failedService } from './services.ts';
-import { formatList, nodeName, onNode, formatSpan } from './format.ts';
+import { nodeName, onNode } from './format.ts';
 import { EXPLAIN_GROUP_NAMES_MAX, EXPLAIN_GROUPS_MAX, FETCHED_BYTES_MIN } from '../limits.ts';
 import { gpuListText } from '../../lib/gpus/text.ts';
 import { triedNodes } from '../tried.ts';

@@ -4,8 +4,9 @@ import { graceMsOf } from '../../cell/spec/policy.ts';
 import type { CellState, ModuleRecord } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import type { SessionId } from '../../lib/ids.ts';
+import { formatSpan } from '../../text/duration.ts';
 import type { SessionStatus } from './nodes.ts';
-import { nodeName, formatSpan } from './format.ts';
+import { nodeName } from './format.ts';
 import { kindOf } from '../../../records/actions.ts';
 
 /**

@@ -2,7 +2,7 @@
  * Describes the health of the cluster: what is wrong, what still works and what to do. The command
  * line and the web UI show this text.
  */
-import { formatCount } from './format.ts';
+import { formatCount } from '../../text/count.ts';
 
 /**
  * Identifies the state that a health report describes.

@@ -1,8 +1,9 @@
 /** Describes the impact of a node failure in sentences. */
 import { majorityOf } from '../../raft/quorum.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { sizeText } from '../../lib/size-text.ts';
-import { formatCount, formatList } from './format.ts';
+import { formatCount } from '../../text/count.ts';
+import { formatList } from '../../text/list.ts';
+import { sizeText } from '../../text/size.ts';
 import type { Affected, WorkLoss } from './loss.ts';
 
 interface Voter {

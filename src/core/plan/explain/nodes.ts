@@ -4,6 +4,10 @@
  */
 import type { GpuHolder } from '../../../records/gpus.ts';
 import { gpuRequestText } from '../../lib/gpus/text.ts';
+import { formatCount } from '../../text/count.ts';
+import { formatSpan } from '../../text/duration.ts';
+import { formatList } from '../../text/list.ts';
+import { sizeText } from '../../text/size.ts';
 import { FreeGpus } from '../gpus/free-gpus.ts';
 import {
   gpusOn,
@@ -15,10 +19,8 @@ import {
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
 import type { RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
-import { sizeText } from '../../lib/size-text.ts';
 import type { Reason } from './reason-code.ts';
 import type { Competition } from './competition.ts';
-import { formatCount, formatList, formatSpan } from './format.ts';
 import { isResting } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { probesOf } from './probe-failures.ts';

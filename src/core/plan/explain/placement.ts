@@ -1,12 +1,12 @@
 /** Explains a placement decision with text and cost estimates. */
 import type { ModuleRecord } from '../../cell/state/state.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { secondsText } from '../../lib/seconds-text.ts';
-import { sizeText } from '../../lib/size-text.ts';
 import { specOf } from '../../cell/state/accessors.ts';
+import { secondsText } from '../../text/duration.ts';
+import { formatList } from '../../text/list.ts';
+import { sizeText } from '../../text/size.ts';
 import type { GpuHold } from '../gpus/hold.ts';
 import type { Reason } from './reason-code.ts';
-import { formatList } from './format.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';
 

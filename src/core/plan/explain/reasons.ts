@@ -27,21 +27,16 @@ import {
   type Permit,
 } from '../../cell/state/state.ts';
 import type { Limit } from '../../cell/spec/types.ts';
-import { sizeText } from '../../lib/size-text.ts';
 import { awaitsCondition } from '../../cell/state/waves.ts';
-import { shellQuote } from '../../lib/shell-quote.ts';
+import { formatCount, ordinal } from '../../text/count.ts';
+import { formatSpan } from '../../text/duration.ts';
+import { commaList, formatList } from '../../text/list.ts';
+import { shellQuote } from '../../text/shell-quote.ts';
+import { sizeText } from '../../text/size.ts';
 import { absentSources } from '../absent-inputs.ts';
 import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';
-import {
-  formatCount,
-  formatList,
-  nodeName,
-  moduleLabel,
-  onNode,
-  ordinal,
-  formatSpan,
-} from './format.ts';
+import { nodeName, moduleLabel, onNode } from './format.ts';
 import { keyAdvice } from './health.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
@@ -366,10 +361,10 @@ function limitText(
   now: number,
 ): string {
   const shown = holders.slice(0, NAMES_SHOWN_MAX).map((seat) => holderText(state, seat, now));
-  const more = holders.length > shown.length ? ` and ${holders.length - shown.length} more` : '';
+  const names = commaList(shown, NAMES_SHOWN_MAX, holders.length);
   return max === 1
-    ? `mutex ${key} is held by ${shown.join(', ')}${more}`
-    : `limit ${key}: ${holders.length} of ${max} held by ${shown.join(', ')}${more}`;
+    ? `mutex ${key} is held by ${names}`
+    : `limit ${key}: ${holders.length} of ${max} held by ${names}`;
 }
 
 /**

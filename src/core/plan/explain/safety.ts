@@ -2,9 +2,9 @@
  * Describes the fault tolerance of the cluster: how many nodes can fail now, and how to tolerate
  * more. `skein status`, the web UI and the startup log all show this text.
  */
-import { sizeText } from '../../lib/size-text.ts';
 import { majorityOf } from '../../raft/quorum.ts';
-import { formatCount } from './format.ts';
+import { formatCount, isOrAre } from '../../text/count.ts';
+import { sizeText } from '../../text/size.ts';
 
 export interface ClusterCounts {
   /** Number of voters, including offline ones. */
@@ -107,7 +107,7 @@ function queueSafety(seats: ClusterCounts): Safety {
   if (voters === 1) return oneVoter(seats);
   const spare = Math.max(0, alive - majorityOf(voters));
   if (alive < voters) {
-    const gone = `${voters - alive} of ${voters} voters ${voters - alive === 1 ? 'is' : 'are'} offline`;
+    const gone = `${voters - alive} of ${voters} voters ${isOrAre(voters - alive)} offline`;
     const left = spare === 0 ? 'no other voter can fail' : 'only one more voter can fail';
     return {
       losses: `${gone}: ${left} until the offline ${voters - alive === 1 ? 'voter is' : 'voters are'} replaced`,

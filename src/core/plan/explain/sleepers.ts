@@ -4,7 +4,7 @@ import { lacking, type Requirement } from '../../cell/spec/matching.ts';
 import type { CellState } from '../../cell/state/state.ts';
 import { allSleepers } from '../../cell/tables/sleepers.ts';
 import { wakeObstacle, WAKES_MAX } from '../../elastic/wake.ts';
-import { formatList } from './format.ts';
+import { formatList } from '../../text/list.ts';
 import type { NodeAssessment } from './nodes.ts';
 
 /** @param now The time in Unix milliseconds. */

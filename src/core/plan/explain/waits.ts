@@ -3,7 +3,7 @@ import { moduleName } from '../../cell/state/accessors.ts';
 import type { ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import { isoTime } from '../../cell/waits/iso-time.ts';
 import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../cell/waits/status.ts';
-import { shellQuote } from '../../lib/shell-quote.ts';
+import { shellQuote } from '../../text/shell-quote.ts';
 
 /** Describes an open wait. The text does not change while the wait is open. */
 export function waitText(module: ModuleRecord): string {

@@ -10,7 +10,8 @@ import {
   workerHasRoom,
   workerLacks,
 } from '../../cell/workers/registrations.ts';
-import { formatList, formatSpan } from './format.ts';
+import { formatSpan } from '../../text/duration.ts';
+import { formatList } from '../../text/list.ts';
 import type { Reason } from './reason-code.ts';
 import { runsOfKey } from '../../cell/state/requests/duplicates.ts';
 

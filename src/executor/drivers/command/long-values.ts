@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { singleQuote } from '../../../core/text/shell-quote.ts';
 import type { Shell } from './shell.ts';
 
 /** Linux limits one `NAME=value` string, including its terminator, to 128 KiB. */
@@ -60,8 +61,8 @@ export function spillLongValues(
     writeFileSync(file, env[name]!, { mode: 0o600 });
     delete kept[name];
     kept[`${name}_FILE`] ??= file;
-    read += readers[shell](name, quoted(file));
-    readInScript += readers.sh(name, quoted(file));
+    read += readers[shell](name, singleQuote(file));
+    readInScript += readers.sh(name, singleQuote(file));
   }
   // The shell of `shell:` is another process, so it must read the values again. The code shares the
   // script's first line, so that line numbers in errors match the user's text.
@@ -98,8 +99,4 @@ function longOnes(
     return false;
   });
   return fitting === -1 ? longest : longest.slice(0, fitting);
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

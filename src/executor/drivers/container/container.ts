@@ -6,6 +6,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../core/lib/assert.ts';
 import { optionValue } from '../../../core/lib/container-arguments.ts';
+import { singleQuote } from '../../../core/text/shell-quote.ts';
 import type { SkeinError } from '../../../errors.ts';
 import type { Engine } from '../../../io/containers/engine.ts';
 import { baseEnvironment } from '../../shared/environment.ts';
@@ -28,7 +29,7 @@ import {
 } from './leftovers.ts';
 import type { ContainerRequest } from './request.ts';
 import { runArguments, type ContainerSettings } from './run-arguments.ts';
-import { commandScript, quoted, WATCHER_COMMAND } from './scripts.ts';
+import { commandScript, WATCHER_COMMAND } from './scripts.ts';
 
 /** A container that is still running this long after a stop request is removed by force. */
 const CLOSE_MS = 5_000;
@@ -151,13 +152,13 @@ export class Container implements Enclosure {
     if (!sharesFiles) {
       const env = withGpus({ ...init.env, ...marked }, gpus, 'container');
       const { name, path } = this.#shell;
-      const code = `exec ${quoted(path)} ${name === 'bash' ? '--norc ' : ''}-c 'eval "$SKEIN_COMMAND"'`;
+      const code = `exec ${singleQuote(path)} ${name === 'bash' ? '--norc ' : ''}-c 'eval "$SKEIN_COMMAND"'`;
       return commandScript({ ...env, SKEIN_COMMAND: init.command }, code);
     }
     const inside = { ...init.tools.init, env: this.#defaults, openFiles: 0 };
     const tools = { ...init.tools, shell: this.#shell, init: inside };
     const { argv, env, cwd } = startOf({ ...init, tools });
-    const code = `cd ${quoted(cwd)} && exec ${argv.map(quoted).join(' ')}`;
+    const code = `cd ${singleQuote(cwd)} && exec ${argv.map(singleQuote).join(' ')}`;
     return commandScript(withGpus({ ...env, ...marked }, gpus, 'container'), code);
   }
 

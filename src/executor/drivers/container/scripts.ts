@@ -1,12 +1,9 @@
 /** The shell code that runs inside a container. It needs nothing but a POSIX `sh` and /proc. */
+import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 
 /** Separates a report from the output around it. Text rarely contains it, so little is held back. */
 export const REPORT_START = '\u001E';
-
-export function quoted(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
-}
 
 /**
  * Returns the container's main program. It describes the image, and then sends the signals that it
@@ -15,7 +12,7 @@ export function quoted(text: string): string {
  * @param restore A directory to give to `owner` once nothing can write to it any more.
  */
 export function keeperScript(restore?: { readonly owner: string; readonly path: string }): string {
-  const chown = restore && `; chown -hR ${restore.owner} ${quoted(restore.path)}`;
+  const chown = restore && `; chown -hR ${restore.owner} ${singleQuote(restore.path)}`;
   return [
     // In a shared process namespace, `kill -1` would reach processes outside the container.
     `[ "$PPID" = 1 ] || { echo 'the container has no process namespace of its own' >&2; exit 1; }`,
@@ -88,7 +85,7 @@ export function commandScript(env: Readonly<Record<string, string>>, code: strin
         'MODULE_SPAWN',
         `cannot pass the environment variable ${JSON.stringify(name)} into a container: its name must consist of letters, digits and _, and its value must not contain a NUL byte`,
       );
-    return `export ${name}=${quoted(value)}\n`;
+    return `export ${name}=${singleQuote(value)}\n`;
   });
   const report = 'skein_code=$?; skein_left; skein_report exit $skein_left $skein_code';
   return `(\n${exports.join('')}${code}\n) < /dev/null 2>&1; ${report}\n`;

@@ -4,6 +4,7 @@
  * module find it by name.
  */
 import { optionValue } from '../../../core/lib/container-arguments.ts';
+import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { ServiceSpec } from '../../../records/stored-services.ts';
 import { callEngine, type Engine } from '../../../io/containers/engine.ts';
@@ -13,7 +14,7 @@ import { Container, hostNetwork, type ContainerInit } from './container.ts';
 import { engineFor, startFailure } from './failures.ts';
 import { containerName } from './leftovers.ts';
 import type { ServiceContainerRequest } from './request.ts';
-import { listeningScript, quoted } from './scripts.ts';
+import { listeningScript } from './scripts.ts';
 
 export interface ServiceContainerInit extends Pick<ContainerInit, 'mark' | 'gpus' | 'tools'> {
   readonly request: ServiceContainerRequest;
@@ -94,7 +95,7 @@ export class ServiceContainer {
 
   #entrypointOf({ Entrypoint, Cmd }: ImageConfig): string {
     const argv = [...(Entrypoint ?? []), ...(Cmd ?? [])];
-    if (argv.length > 0) return `exec ${argv.map(quoted).join(' ')}`;
+    if (argv.length > 0) return `exec ${argv.map(singleQuote).join(' ')}`;
     throw this.#error(`needs \`run\`, because ${this.#init.request.image} has no entrypoint`);
   }
 

@@ -1,5 +1,5 @@
 /** Reads the paths and patterns that actions take, and writes them as shell words. */
-import { shellQuote } from '../../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { ExpressionProblem, parseTemplate } from '../../../pipeline/expressions/syntax.ts';
 
 export const WILDCARD = /[*?[]/;

@@ -1,5 +1,5 @@
 /** Popular actions whose effect is known: they can be left out, or they run one command. */
-import { shellQuote } from '../../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import { has } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';

@@ -2,7 +2,7 @@
  * Translates `actions/upload-artifact`. A step copies the files to `.artifacts/NAME`, laid out as
  * in the original artifact, and that directory is the module's output.
  */
-import { shellQuote } from '../../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import type { ActionTranslation } from '../action-use.ts';
 import { info } from '../../notes.ts';

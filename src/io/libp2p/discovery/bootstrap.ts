@@ -4,7 +4,7 @@
  * that peer stays connected.
  */
 import type { NodeId } from '../../../core/lib/ids.ts';
-import { shellQuote } from '../../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../../core/text/shell-quote.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
 import {
   addressAt,

@@ -6,6 +6,7 @@ import { titleField } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, RunPhase } from '../../../core/cell/spec/types.ts';
 import { shownNote, shownReason } from '../../../core/cell/spec/sentences.ts';
+import { formatCount } from '../../../core/text/count.ts';
 import type { RunEvent } from '../../api.ts';
 import { nodeName, shownPhase } from '../views/views.ts';
 import { isOpen } from '../../../core/cell/waits/status.ts';
@@ -111,7 +112,7 @@ function saidOfModule(
       attempt: 0,
       fence: 0,
       durationMs: 0,
-      note: event.count === 1 ? '1 item' : `${event.count} items`,
+      note: formatCount(event.count, 'item'),
       items: event.count,
     };
   const node = nodeName(state, state.sessions.get(event.session)?.nodeId ?? record?.nodeId ?? '');

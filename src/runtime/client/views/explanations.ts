@@ -16,7 +16,8 @@ import type { Slice } from '../../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
 import type { NodeExplanation } from '../../../core/plan/explain/nodes.ts';
 import { pauseReasons } from '../../../core/plan/explain/reasons.ts';
-import { formatSpan } from '../../../core/plan/explain/format.ts';
+import { formatCount } from '../../../core/text/count.ts';
+import { formatSpan } from '../../../core/text/duration.ts';
 import type { ModuleExplanation, NodeView, RunExplanation } from '../../api.ts';
 import { shownPhase } from './views.ts';
 import { openWaitsOf } from '../../../core/cell/waits/status.ts';
@@ -57,9 +58,7 @@ export function* runExplanation(
   const files =
     taken === 0
       ? []
-      : [
-          `checking that the files of ${taken} earlier ${taken === 1 ? 'result' : 'results'} still exist`,
-        ];
+      : [`checking that the files of ${formatCount(taken, 'earlier result')} still exist`];
   const summary = [
     counts,
     ...(waits === 0 ? [] : [runWaitText(run)]),

@@ -1,11 +1,12 @@
 /** Lists the artifacts of some modules, and previews the selected file. */
 import { useSignal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
+import { grouped, groupedCount } from '../../../core/text/count.ts';
+import { shortSize } from '../../../core/text/size.ts';
 import type { BlobFilesJson } from '../../../http/views/blobs.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { query, setQuery } from '../../route.ts';
-import { amount, bytes, grouped } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import { contentUrl, isImage, Preview, type ArtifactFile } from './preview.tsx';
@@ -116,7 +117,7 @@ function FileRow({
         <Icon name="file" class="muted" />
       )}
       <bdi class="grow clip">{label}</bdi>
-      <span class="num muted small">{bytes(file.size)}</span>
+      <span class="num muted small">{shortSize(file.size)}</span>
     </button>
   );
 }
@@ -149,7 +150,7 @@ function Directory({
           <Icon name="folder" class="muted" />
           <bdi class="grow clip">{output}</bdi>
           <span class="num muted small">
-            {amount(count, 'file')}, {bytes(size)}
+            {groupedCount(count, 'file')}, {shortSize(size)}
           </span>
         </button>
         <a

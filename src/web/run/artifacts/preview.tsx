@@ -5,8 +5,8 @@
  */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import { shortSize } from '../../../core/text/size.ts';
 import { apiFetch } from '../../api/api.ts';
-import { bytes } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import { errorText } from '../../ui/toasts.tsx';
@@ -38,7 +38,7 @@ export function Preview({ file }: { file: ArtifactFile }) {
         <b class="clip">
           <bdi>{file.name}</bdi>
         </b>
-        <span class="num muted small">{bytes(file.size)}</span>
+        <span class="num muted small">{shortSize(file.size)}</span>
         <a class="button small push" href={contentUrl(file)} download>
           <Icon name="download" />
           Download
@@ -96,7 +96,9 @@ function Text({ file: { cid, name, size }, onError }: { file: ArtifactFile; onEr
   return (
     <>
       {/\.(?:md|markdown)$/i.test(name) ? <Markdown text={text} /> : <pre>{text}</pre>}
-      {length < size ? <p class="browser-note">Only the first {bytes(length)} are shown.</p> : null}
+      {length < size ? (
+        <p class="browser-note">Only the first {shortSize(length)} are shown.</p>
+      ) : null}
     </>
   );
 }

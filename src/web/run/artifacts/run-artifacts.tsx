@@ -1,9 +1,10 @@
 /** The Artifacts tab of a run: the artifacts of all its modules. */
 import { useRef } from 'preact/hooks';
+import { grouped, groupedCount } from '../../../core/text/count.ts';
+import { shortSize } from '../../../core/text/size.ts';
 import type { RunArtifactsJson } from '../../../http/views/artifacts.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { query, setQuery } from '../../route.ts';
-import { amount, bytes, grouped } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import type { RunModel } from '../run-model.ts';
@@ -42,7 +43,7 @@ export function RunArtifacts({ model }: { model: RunModel }) {
     <>
       <div class="row wrap">
         <span class="soft grow artifact-total">
-          {amount(value.files, 'file')}, {bytes(value.size)}
+          {groupedCount(value.files, 'file')}, {shortSize(value.size)}
         </span>
         {groups.length < value.count ? <Pages page={value} /> : null}
         <a class="button small" href={`/api/v1/${path}/files?layout=final`} download>

@@ -1,6 +1,6 @@
 /** Shows a module's command as it was written, its services, environment variables and limits. */
+import { shortDuration } from '../../../core/text/duration.ts';
 import type { ModuleDefinitionJson } from '../../../http/views/specs.ts';
-import { duration } from '../../ui/format.ts';
 import { Values } from './values.tsx';
 
 export function CommandPane({ spec, terms }: { spec: ModuleDefinitionJson; terms: string }) {
@@ -32,8 +32,8 @@ export function CommandPane({ spec, terms }: { spec: ModuleDefinitionJson; terms
           ['Working directory', spec.workingDirectory ?? ''],
           ['Condition', terms],
           ['Max attempts', String(spec.attempts)],
-          ['Timeout', timeoutMs === 0 ? 'None' : `${duration(timeoutMs)} per attempt`],
-          ['Grace period', duration(spec.graceMs)],
+          ['Timeout', timeoutMs === 0 ? 'None' : `${shortDuration(timeoutMs)} per attempt`],
+          ['Grace period', shortDuration(spec.graceMs)],
         ]}
       />
     </>

@@ -1,11 +1,13 @@
 /** The header of the module drawer: the module's name, its result and its key figures. */
 import type { ComponentChildren } from 'preact';
+import { shortDuration } from '../../../core/text/duration.ts';
+import { shortSize } from '../../../core/text/size.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { setQuery } from '../../route.ts';
 import { Button } from '../../ui/button.tsx';
 import { InlineCodeText, Link } from '../../ui/components.tsx';
-import { bytes, clock, duration } from '../../ui/format.ts';
+import { clock } from '../../ui/format.ts';
 import { statuses, StatusIcon } from '../../ui/icon.tsx';
 import { useMatrixKeys } from '../graph/matrix-keys.ts';
 import { Approval } from '../graph/waits.tsx';
@@ -94,14 +96,14 @@ export function DrawerHead({
         <Fact name="Started" class="desktop-only">
           {startedAt !== 0 && clock(startedAt, true)}
         </Fact>
-        <Fact name="Duration">{length > 0 && duration(length)}</Fact>
+        <Fact name="Duration">{length > 0 && shortDuration(length)}</Fact>
         <Fact name="Attempt">
           {attempt > 0 &&
             startedAt !== 0 &&
             (attempts === undefined ? attempt : `${attempt} of ${attempts}`)}
         </Fact>
         <Fact name="Peak memory" class="desktop-only">
-          {memoryUsed > 0 && bytes(memoryUsed)}
+          {memoryUsed > 0 && shortSize(memoryUsed)}
         </Fact>
       </dl>
       {status === 'approval' ? (

@@ -1,9 +1,10 @@
 /** Shows where a module ran: each execution, its memory use, and which nodes hold its artifacts. */
 import { memoryAdvice, memoryCell } from '../../../core/lib/memory-text.ts';
+import { shortDuration } from '../../../core/text/duration.ts';
 import type { ModuleExecutionsJson, ModuleJson } from '../../../http/views/runs.ts';
 import { paths } from '../../api/api.ts';
 import { useJson } from '../../api/use-json.tsx';
-import { clock, duration } from '../../ui/format.ts';
+import { clock } from '../../ui/format.ts';
 import { Empty } from '../../ui/layout.tsx';
 import { Values } from './values.tsx';
 
@@ -41,7 +42,7 @@ export function NodePane({ run, module }: { run: string; module: ModuleJson }) {
             clock(each.claimedAt, true),
             outcomes[each.state] ?? each.state,
             each.code,
-            each.durationMs === 0 ? '' : duration(each.durationMs),
+            each.durationMs === 0 ? '' : shortDuration(each.durationMs),
           ]
             .filter(Boolean)
             .join(' · '),

@@ -1,7 +1,7 @@
 /** What the drawer says about a module that has not finished: why it waits, or how far it is. */
+import { roughDuration } from '../../../core/text/duration.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { InlineCodeText } from '../../ui/components.tsx';
-import { roughly } from '../../ui/format.ts';
 
 const WHY_EVERY_MS = 3000;
 const PROGRESS_EVERY_MS = 1000;
@@ -29,7 +29,7 @@ export function Progress({ run, module }: { run: string; module: string }) {
   const own = progress?.modules.find((each) => each.module === module);
   if (own === undefined || (own.fraction === null && own.message === '')) return null;
   const percent = own.fraction === null ? '' : `${Math.round(own.fraction * 100)}%`;
-  const left = (own.etaMs ?? 0) < 1000 ? '' : `about ${roughly(own.etaMs!)} left`;
+  const left = (own.etaMs ?? 0) < 1000 ? '' : `about ${roughDuration(own.etaMs!)} left`;
   return (
     <div class="stack tight">
       <div class="row">

@@ -3,9 +3,11 @@
  * modules: as a list, as tiles or, if there are many, as totals.
  */
 import { useMemo } from 'preact/hooks';
+import { grouped } from '../../../core/text/count.ts';
+import { shortDuration } from '../../../core/text/duration.ts';
 import { setQuery } from '../../route.ts';
 import { Bar } from '../../ui/components.tsx';
-import { duration, grouped, termsText } from '../../ui/format.ts';
+import { termsText } from '../../ui/format.ts';
 import { statuses, StatusIcon } from '../../ui/icon.tsx';
 import { captionOf, statusOf } from '../module-status.ts';
 import { states, type RunModel } from '../run-model.ts';
@@ -232,7 +234,7 @@ export function GraphCard({ model, step, shape, box, chosen, keys, description }
           <span class="sub clip">
             {counts.done + counts.failed === 0
               ? 'None finished'
-              : `Typically ${duration(typicalMs)} · slowest ${duration(slowestMs)}`}
+              : `Typically ${shortDuration(typicalMs)} · slowest ${shortDuration(slowestMs)}`}
           </span>
         </div>
       )}

@@ -1,12 +1,13 @@
 /** Shows a run's failures with their last log lines, grouped by cause and earliest first. */
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
+import { grouped, groupedCount } from '../../../core/text/count.ts';
+import { capitalized } from '../../../core/text/phrase.ts';
 import { Lines } from '../../logs/log-lines.tsx';
 import { linesOf } from '../../logs/log-text.ts';
 import { Button } from '../../ui/button.tsx';
 import { Link } from '../../ui/components.tsx';
 import { copyText } from '../../ui/copy.ts';
-import { amount, grouped } from '../../ui/format.ts';
 import { StatusIcon } from '../../ui/icon.tsx';
 import type { FailureGroup, RunModel } from '../run-model.ts';
 import { ModuleLink } from './module-link.tsx';
@@ -37,11 +38,11 @@ export function Failures({ model }: { model: RunModel }) {
         <p class="row roomy">
           {shown.length < groups.length ? (
             <Button onClick={() => (showsAll.value = true)}>
-              Show {amount(groups.length - shown.length, 'more cause')}
+              Show {groupedCount(groups.length - shown.length, 'more cause')}
             </Button>
           ) : null}
           <Link class="link" to={`/runs/${model.runId}?tab=modules&state=failed`}>
-            List all {amount(failed, 'failed module')}
+            List all {groupedCount(failed, 'failed module')}
           </Link>
         </p>
       ) : null}
@@ -67,7 +68,7 @@ function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean
   const step = first.error?.step;
   const facts = [
     isFirst ? 'First failure' : '',
-    `${reason.charAt(0).toUpperCase()}${reason.slice(1)}${step === undefined || reason.includes(step) ? '' : ` in “${step}”`}`,
+    `${capitalized(reason)}${step === undefined || reason.includes(step) ? '' : ` in “${step}”`}`,
     nodes.length === 0 ? '' : `On ${nodes.join(', ')}`,
     mayFail ? 'Allowed to fail' : '',
   ];

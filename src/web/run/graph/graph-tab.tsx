@@ -1,8 +1,8 @@
 /** The Graph tab of a run: what needs an answer, the graph, the failures and the queue. */
+import { groupedCount } from '../../../core/text/count.ts';
 import type { RunTableJson } from '../../../http/views/runs.ts';
 import { InlineCodeText } from '../../ui/components.tsx';
 import { Icon, statuses, StatusIcon } from '../../ui/icon.tsx';
-import { amount } from '../../ui/format.ts';
 import { Banner } from '../../ui/layout.tsx';
 import { lazy } from '../../ui/lazy.tsx';
 import type { RunModel } from '../run-model.ts';
@@ -50,7 +50,7 @@ export function GraphTab({
         >
           <StatusIcon state="failed" label="" />
           <span class="clip">
-            <b class="toned">{amount(failed, 'module')} failed.</b> Jump to the log
+            <b class="toned">{groupedCount(failed, 'module')} failed.</b> Jump to the log
           </span>
           <Icon name="down" />
         </button>

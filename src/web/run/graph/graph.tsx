@@ -1,9 +1,9 @@
 /** Draws the dependency graph of a run, with one card for each group of similar modules. */
 import { useSignal } from '@preact/signals';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { grouped } from '../../../core/text/count.ts';
 import { query } from '../../route.ts';
 import { Button } from '../../ui/button.tsx';
-import { grouped } from '../../ui/format.ts';
 import { statuses, StatusIcon } from '../../ui/icon.tsx';
 import { states, type RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';

@@ -1,7 +1,7 @@
 /** Explains why modules are queued, which is the most common question about a run. */
+import { grouped } from '../../../core/text/count.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { InlineCodeText } from '../../ui/components.tsx';
-import { grouped } from '../../ui/format.ts';
 import { StatusIcon } from '../../ui/icon.tsx';
 import { Card } from '../../ui/layout.tsx';
 import type { RunModel } from '../run-model.ts';

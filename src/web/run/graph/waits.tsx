@@ -1,11 +1,13 @@
 /** Shows the open waits of a run, and lets the user approve or reject. */
 import { useSignal } from '@preact/signals';
+import { groupedCount } from '../../../core/text/count.ts';
+import { roughDuration } from '../../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { can } from '../../api/viewer.ts';
 import { write } from '../../api/writes.tsx';
 import { Button } from '../../ui/button.tsx';
-import { amount, roughly, when } from '../../ui/format.ts';
+import { when } from '../../ui/format.ts';
 import { StatusIcon } from '../../ui/icon.tsx';
 import { Banner } from '../../ui/layout.tsx';
 import type { RunModel, Wait } from '../run-model.ts';
@@ -42,14 +44,16 @@ export function Waits({ model, run }: { model: RunModel; run: RunSummaryJson }) 
         );
       })}
       {waits.length > WAITS_SHOWN ? (
-        <p class="muted">and {amount(waits.length - WAITS_SHOWN, 'more wait')}</p>
+        <p class="muted">and {groupedCount(waits.length - WAITS_SHOWN, 'more wait')}</p>
       ) : null}
     </>
   );
 }
 
 function expiryOf({ submittedAt }: RunModel, { endsAfterMs }: Wait): string {
-  return endsAfterMs < 0 ? '' : `Expires in ${roughly(submittedAt + endsAfterMs - now.value)}`;
+  return endsAfterMs < 0
+    ? ''
+    : `Expires in ${roughDuration(submittedAt + endsAfterMs - now.value)}`;
 }
 
 export function Approval({ model, wait }: { model: RunModel; wait: Wait }) {

@@ -1,7 +1,7 @@
 /** Shows one output of a sweep as a grid, in which better values are darker. */
 import { useMemo } from 'preact/hooks';
+import { grouped } from '../../../core/text/count.ts';
 import { setQuery } from '../../route.ts';
-import { grouped } from '../../ui/format.ts';
 import { ItemIcon, statusOf, type Items } from './item-status.tsx';
 import { labelOf, numberIn, type Column, type Pivot, type Row } from './sweep.ts';
 

@@ -1,5 +1,6 @@
 /** Plots one output of a sweep against one key, with a series for each combination of the others. */
 import { useMemo } from 'preact/hooks';
+import { fitWidth } from '../../../core/text/phrase.ts';
 import { setQuery } from '../../route.ts';
 import { alignedTickTexts, scaleOf, tickText } from './scale.ts';
 import {
@@ -200,9 +201,6 @@ function horizontal(
   const letters = Math.min(10, Math.floor((to - from + 2 * INSET) / labelled.length / LETTER_PX));
   return {
     xOf: (value) => places.get(value)!,
-    xTicks: labelled.map((value) => [
-      places.get(value)!,
-      value.length > letters ? `${value.slice(0, letters - 1)}…` : value,
-    ]),
+    xTicks: labelled.map((value) => [places.get(value)!, fitWidth(value, letters)]),
   };
 }

@@ -1,8 +1,8 @@
 /** The sortable table of a sweep. It renders only the rows near the visible ones. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { shortDuration } from '../../../core/text/duration.ts';
 import { nodeNow } from '../../api/api.ts';
 import { setQuery } from '../../route.ts';
-import { duration } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { ItemIcon, statusOf, type Items } from './item-status.tsx';
 import {
@@ -216,7 +216,7 @@ function LiveCells({ row, items, tag }: { row: Row; items: Items; tag: string })
         <Value text={hasRun ? model.nodeOf(position) : ''} />
       </td>
       <td class="num">
-        <Value text={hasRun && ms > 0 ? duration(ms) : ''} />
+        <Value text={hasRun && ms > 0 ? shortDuration(ms) : ''} />
       </td>
     </>
   );

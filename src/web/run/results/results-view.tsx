@@ -1,10 +1,10 @@
 /** The Results tab of a sweep: a table, a plot and a matrix that share one selection. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { grouped, groupedCount } from '../../../core/text/count.ts';
 import type { RunResultsJson } from '../../../http/views/results.ts';
 import { get } from '../../api/api.ts';
 import { query, setQuery } from '../../route.ts';
 import { Empty } from '../../ui/layout.tsx';
-import { amount, grouped } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import type { RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
@@ -130,7 +130,7 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
   const selected = rows.find((row) => row.name === item) ?? rows[0];
   const done = sweep.rows.filter(({ phase }) => phase === 'succeeded' || phase === 'cached').length;
   const dropped = sweep.rows.filter(({ valuesDropped }) => valuesDropped).length;
-  const total = amount(sweep.rows.length, sweep.module === '' ? 'module' : 'item');
+  const total = groupedCount(sweep.rows.length, sweep.module === '' ? 'module' : 'item');
   const metricPicker = (
     <Picker
       label="Value to plot"
@@ -193,7 +193,7 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
         )}
         {dropped === 0 ? null : (
           <footer class="card-foot">
-            The values of {amount(dropped, 'row')} are missing, because{' '}
+            The values of {groupedCount(dropped, 'row')} are missing, because{' '}
             {sweep.rows.some(({ valuesUnavailable }) => valuesUnavailable === true)
               ? 'no reachable node has them.'
               : 'an older version of Skein dropped them.'}

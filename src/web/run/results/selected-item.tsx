@@ -1,9 +1,10 @@
 /** The card of the selected item, which opens it and downloads its artifacts. */
+import { groupedCount } from '../../../core/text/count.ts';
+import { shortSize } from '../../../core/text/size.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { paths } from '../../api/api.ts';
 import { useJson } from '../../api/use-json.tsx';
 import { setQuery } from '../../route.ts';
-import { amount, bytes } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { ItemIcon, statusOf, type Items } from './item-status.tsx';
 import type { Row } from './sweep.ts';
@@ -15,7 +16,7 @@ export function SelectedItem({ row, items }: { row: Row; items: Items }) {
   const artifacts = Object.values(value?.files ?? {});
   const [first] = artifacts;
   const file = artifacts.length === 1 && first?.kind !== 'tree' ? first : undefined;
-  const what = file?.name ?? amount(artifacts.length, 'artifact');
+  const what = file?.name ?? groupedCount(artifacts.length, 'artifact');
   const size = artifacts.reduce((sum, each) => sum + each.size, 0);
   const href =
     file === undefined
@@ -33,7 +34,7 @@ export function SelectedItem({ row, items }: { row: Row; items: Items }) {
             word
           ) : (
             <>
-              <bdi>{what}</bdi>, {bytes(size)}
+              <bdi>{what}</bdi>, {shortSize(size)}
             </>
           )}
         </span>

@@ -1,8 +1,9 @@
 /** Finds the critical path of a run and summarizes where its time went. */
+import { grouped } from '../../../core/text/count.ts';
+import { shortDuration } from '../../../core/text/duration.ts';
 import { isEarlier, moduleOf, type Times } from './executions.ts';
 import type { RunModel } from '../run-model.ts';
 import { groupName } from '../steps.ts';
-import { duration, grouped } from '../../ui/format.ts';
 
 /**
  * Returns the executions on the critical path, in time order. The predecessor of each execution is
@@ -125,12 +126,12 @@ export function summaryOf(
   const wait =
     stalledMs > 0 && stalledMs === most.longestMs ? 'is still in progress' : `was before ${title}`;
   const longest =
-    most.kind === 'waited' ? ` The longest wait, ${duration(most.longestMs)}, ${wait}.` : '';
+    most.kind === 'waited' ? ` The longest wait, ${shortDuration(most.longestMs)}, ${wait}.` : '';
   const percent = Math.round((100 * most.ms) / (reached - begin));
   const soFar = running + ready + waiting > 0 ? ' so far' : '';
   return {
     headline: `${percent}% of the critical path${soFar} was spent ${activity}.`,
-    detail: `That is ${duration(most.ms)} of ${duration(reached - begin)}.${longest}`,
+    detail: `That is ${shortDuration(most.ms)} of ${shortDuration(reached - begin)}.${longest}`,
   };
 }
 

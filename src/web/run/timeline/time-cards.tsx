@@ -1,6 +1,8 @@
 /** The cards below the timeline: where the time went, and the events of the run. */
 import { useMemo } from 'preact/hooks';
-import { amount, clock, duration } from '../../ui/format.ts';
+import { groupedCount } from '../../../core/text/count.ts';
+import { shortDuration } from '../../../core/text/duration.ts';
+import { clock } from '../../ui/format.ts';
 import { Icon, StatusIcon } from '../../ui/icon.tsx';
 import type { RunModel } from '../run-model.ts';
 import { summaryOf } from './critical-path.ts';
@@ -62,7 +64,7 @@ export function TimeSpent({
                   />
                 </svg>
               </span>
-              <span class="num when">{duration(ms)}</span>
+              <span class="num when">{shortDuration(ms)}</span>
             </li>
           ))}
       </ul>
@@ -122,7 +124,7 @@ export function Events({
           </li>
         ))}
         {events.length > EVENTS_MAX ? (
-          <li class="muted">{amount(events.length - EVENTS_MAX, 'earlier event')}</li>
+          <li class="muted">{groupedCount(events.length - EVENTS_MAX, 'earlier event')}</li>
         ) : null}
         <li>
           <Icon name="clock" class="muted" />

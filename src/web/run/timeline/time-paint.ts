@@ -1,6 +1,6 @@
 /** Paints the bars of the timeline: executions, outages, the forecast and the critical path. */
+import { groupedCount } from '../../../core/text/count.ts';
 import type { Canvas } from '../../ui/canvas.ts';
-import { amount } from '../../ui/format.ts';
 import { states, type RunModel, type State } from '../run-model.ts';
 import type { Box } from '../squares.ts';
 import type { Bars } from './bars.ts';
@@ -192,8 +192,8 @@ export function paintOutlook(
   canvas.draw.setLineDash([]);
   if (hasRoom(box))
     paintLabel(canvas, box, forecast, [
-      amount(rest.count, 'more module'),
-      amount(rest.count, 'module'),
+      groupedCount(rest.count, 'more module'),
+      groupedCount(rest.count, 'module'),
     ]);
 }
 

@@ -1,12 +1,13 @@
 /** The Timeline tab of a run: when and where each module ran, and what is still to come. */
 import { computed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
+import { groupedCount } from '../../../core/text/count.ts';
+import { shortDuration } from '../../../core/text/duration.ts';
 import { nodeNow } from '../../api/api.ts';
 import { nodes, now as clock } from '../../api/cluster.ts';
 import { query, setQuery } from '../../route.ts';
 import { lastSeen } from '../../shell/health-store.ts';
 import { Empty } from '../../ui/layout.tsx';
-import { amount, duration } from '../../ui/format.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Chart } from '../chart.tsx';
 import { useMatching } from '../module-filter.ts';
@@ -147,7 +148,7 @@ export function TimelineView({
           <Legend model={model} outlook={outlook} />
           {all.length > lanes.length && lanes.length === LANES_MAX ? (
             <span class="push">
-              Showing the first {amount(LANES_MAX, 'row')}. Zoom in to see the others.
+              Showing the first {groupedCount(LANES_MAX, 'row')}. Zoom in to see the others.
             </span>
           ) : null}
         </footer>
@@ -319,9 +320,9 @@ function story(model: RunModel, times: Times, execution: number): string {
       ? ''
       : `earlier execution (${earlier === 'returned' ? 'requeued' : earlier === 'lost' ? 'interrupted' : earlier})`,
     node,
-    waited < 1 ? '' : `queued ${duration(waited)}`,
-    fetchedMs < 1 ? '' : `fetched inputs for ${duration(fetchedMs)}`,
-    `ran ${duration(to[execution]! - fetched[execution]!)}`,
+    waited < 1 ? '' : `queued ${shortDuration(waited)}`,
+    fetchedMs < 1 ? '' : `fetched inputs for ${shortDuration(fetchedMs)}`,
+    `ran ${shortDuration(to[execution]! - fetched[execution]!)}`,
   ]
     .filter((part) => part !== '')
     .join(' · ');

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/core/cell/spec/sentences.ts';
 import { jsonProblem } from '../../../../src/core/lib/json-text.ts';
 import { combinationsOfValue } from '../../../../src/core/lib/matrix/combinations.ts';
-import { sizeText } from '../../../../src/core/lib/size-text.ts';
+import { sizeText } from '../../../../src/core/text/size.ts';
 import type { Json } from '../../../../src/records/json.ts';
 
 type Rows = Readonly<Record<string, { readonly stored: string; readonly shown?: string }>>;

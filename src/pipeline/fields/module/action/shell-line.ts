@@ -1,5 +1,5 @@
 /** Translates a `#!` line that names a POSIX-style shell. The script still stops at its first error. */
-import { shellQuote } from '../../../../core/lib/shell-quote.ts';
+import { shellQuote } from '../../../../core/text/shell-quote.ts';
 import { fromFirstLine, shebangOf, shells } from './shebang.ts';
 
 export type ShellLine =

@@ -1,6 +1,13 @@
+/** Quotes text for a POSIX shell. */
+
+/** Quotes any text as one word. Stored commands contain the result, so it must not change. */
+export function singleQuote(text: string): string {
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}
+
 /** Quotes an argument, if necessary, for a command that users copy into a shell. */
 export function shellQuote(text: string): string {
-  return /^[\w./@%+:,-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return /^[\w./@%+:,-]+$/.test(text) ? text : singleQuote(text);
 }
 
 /** Quotes a file name for the shell, prefixing `./` if it could be mistaken for an option. */
