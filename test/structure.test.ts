@@ -1,11 +1,14 @@
-/** Checks the size of directories, the order of their layers, and that imports have no cycles. */
+/** Checks the size and names of directories, the order of their layers, and that imports have no cycles. */
 import assert from 'node:assert/strict';
-import { globSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 
 const root = path.join(import.meta.dirname, '..');
 const FILES_PER_DIRECTORY_MAX = 30;
+
+/** These directories in test/ hold unit tests of something other than src/ and sim/. */
+const UNMIRRORED = ['build', 'differential', 'docker', 'docs'];
 
 /** Subdirectories, lowest first. A file may import only from its own layer and from lower ones. */
 const layers = {
@@ -72,12 +75,27 @@ test('imports have no cycles', () => {
   assert.deepEqual(cyclesIn(imports), []);
 });
 
-test(`no directory in src has more than ${FILES_PER_DIRECTORY_MAX} files`, () => {
-  const files = list('src/**/*').filter((file) => statSync(path.join(root, file)).isFile());
+test(`no directory in src, sim or test has more than ${FILES_PER_DIRECTORY_MAX} files`, () => {
+  const files = list('{src,sim,test}/**/*').filter((file) =>
+    statSync(path.join(root, file)).isFile(),
+  );
   const large = [...Map.groupBy(files, (file) => path.posix.dirname(file))]
     .filter(([, own]) => own.length > FILES_PER_DIRECTORY_MAX)
     .map(([directory, own]) => `${directory}: ${own.length}`);
   assert.deepEqual(large, []);
+});
+
+test('unit tests are in directories that mirror src and sim', () => {
+  const directories = new Set(
+    list('test/*/**/*.test.ts').map((file) => path.posix.dirname(file).slice('test/'.length)),
+  );
+  assert.ok(directories.size > 50);
+  const unmatched = [...directories].filter((directory) => {
+    const [top = ''] = directory.split('/');
+    const source = path.join(root, top === 'sim' ? '' : 'src', directory);
+    return !UNMIRRORED.includes(top) && !existsSync(source) && !existsSync(`${source}.ts`);
+  });
+  assert.deepEqual(unmatched, []);
 });
 
 for (const [directory, order] of Object.entries(layers))
