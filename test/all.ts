@@ -107,7 +107,7 @@ function describe({ name, failed, seconds, counts }: Outcome): string {
   return `${name}${failed ? ' FAILED' : ''}${tests}${failures} (${seconds.toFixed(0)} s)`;
 }
 
-/** Repeats the failures, because they are thousands of lines up and many CI logs keep only the end. */
+/** Repeats the failures, because they are hundreds of lines up and many CI logs keep only the end. */
 function summarize(outcomes: readonly Outcome[], note: string | undefined): string {
   const failures = outcomes.filter(({ failed }) => failed);
   const failedFiles = new Set(outcomes.flatMap((outcome) => outcome.failedFiles));

@@ -41,12 +41,13 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { tier: { type: 'string' } },
 });
+const files =
+  positionals.length > 0 ? positionals : longFirst(endToEndFiles(parseTier(values.tier)), LONG);
 const tests = run({
-  files:
-    positionals.length > 0 ? positionals : longFirst(endToEndFiles(parseTier(values.tier)), LONG),
+  files,
   timeout: TEST_MS_MAX,
   concurrency: Math.min(2, availableParallelism()),
   execArgv: withTimes,
 });
 failWhenStalled(tests, TEST_MS_MAX);
-report(tests);
+report(tests, files);

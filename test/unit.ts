@@ -74,4 +74,4 @@ const tests = run({
 // V8 ignores the compile cache once a flag has changed.
 if (part === 'timeless') tests.once('test:dequeue', tuneGcForBuffers);
 failWhenStalled(tests, timeout);
-report(tests);
+report(tests, files, part !== undefined);

@@ -1,7 +1,8 @@
 /** Prints the results of a test run, and reads them back for the summary of `npm test`. */
 import path from 'node:path';
 import type { TestsStream } from 'node:test';
-import { spec } from 'node:test/reporters';
+import { spec, type TestEvent } from 'node:test/reporters';
+import { withFileLines } from './file-lines.ts';
 
 const ERROR_LENGTH_MAX = 300;
 
@@ -15,8 +16,11 @@ export interface Results {
   readonly failedTests: readonly string[];
 }
 
-/** Prints every result, followed by the skipped tests, the failed tests and their files. Sets the exit code. */
-export function report(tests: TestsStream): void {
+/**
+ * Prints one line per file, or one per test if there is only one file. Then lists the skipped tests, the failed tests and
+ * their files. Sets the exit code.
+ */
+export function report(tests: TestsStream, files: readonly string[], sharesProcess = false): void {
   const skipped: string[] = [];
   const failedTests: string[] = [];
   const failedFiles = new Set<string>();
@@ -38,6 +42,9 @@ export function report(tests: TestsStream): void {
     if (!success) addFile(file);
   });
   tests
+    .compose((events: AsyncIterable<TestEvent>) =>
+      files.length > 1 ? withFileLines(events, files, sharesProcess) : events,
+    )
     .compose(spec)
     .on('end', () => process.stdout.write([...skipped, ...failedTests, ...failedFiles].join('')))
     .pipe(process.stdout);
