@@ -6,6 +6,7 @@
  * idle CPU time: they run in the background at the lowest priority, and their output is printed last.
  */
 import { existsSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isEndToEnd } from './support/files.ts';
 import { RunningStep, type Outcome, type Step } from './support/step.ts';
@@ -26,6 +27,9 @@ Options:
   --check PROGRAM             Also run PROGRAM in the full tier, with the built checkout in $SKEIN. Repeatable.
   --no-build                  Test dist/ as it is.
 `;
+
+/** The type checker and the linter are Go programs, which run faster with more memory. */
+const GO_SETTINGS = totalmem() > 7 * 2 ** 30 ? { GOGC: '400', GOMEMLIMIT: '4GiB' } : {};
 
 interface Plan {
   /** Steps that start first and run alongside all others. */
@@ -59,7 +63,7 @@ function planTier(tier: Tier, names: readonly string[], checks: readonly string[
     background: unit('timeless'),
     stages: [
       ...['types', 'format:check', 'lint', 'knip', 'python'].map((name) =>
-        ifSelected(name, script(name)),
+        ifSelected(name, { ...script(name), env: GO_SETTINGS }),
       ),
       needsBuild ? [script('build')] : [],
       [...unit('timed'), ...(checks.length > 0 ? ifSelected('check', check) : [])],

@@ -124,6 +124,7 @@ const shell: Fixture = {
 const sequence: Fixture = {
   ...shell,
   name: 'steps',
+  isSlow: true,
   execution: (behaviour, options) => steps(['true', scripts[behaviour], 'true'], options),
 };
 
@@ -151,7 +152,8 @@ const noSandbox = !(await canSandbox(process.env['PATH'] ?? '')) && 'needs bubbl
 function inSandbox(fixture: Fixture): Fixture {
   return {
     ...fixture,
-    name: `${fixture.name} in a sandbox [full]`,
+    name: `${fixture.name} in a sandbox`,
+    isSlow: true,
     skip: noSandbox,
     directory: '/dev/shm',
     execution: (behaviour, options) =>
@@ -165,6 +167,7 @@ export const fixtures: Readonly<Record<NodeAction['type'], readonly Fixture[]>> 
     {
       ...shell,
       name: 'command started by a launcher',
+      isSlow: true,
       skip: hasLaunchers ? false : 'needs launchers',
       prepare: (executor) => withLaunchers(executor, 2),
     },
@@ -175,6 +178,7 @@ export const fixtures: Readonly<Record<NodeAction['type'], readonly Fixture[]>> 
   bundle: [
     {
       name: 'bundled function',
+      isSlow: true,
       processes: 2,
       execution: (behaviour, options) => bundled(bundle, behaviour, options),
       stopNotice: (code) => code,
