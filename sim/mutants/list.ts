@@ -1,7 +1,7 @@
 /** Lists all mutants. A mutant disables one protocol rule through a flag that only tests set. */
-import { cellMutants, policyMutants, triggerMutants } from '../../src/core/cell/spec/mutants.ts';
-import { raftMutants } from '../../src/core/raft/mutants.ts';
-import { runtimeMutants } from '../../src/runtime/mutants.ts';
+import { cellMutants, policyMutants, triggerMutants } from './flags/cell.ts';
+import { raftMutants } from './flags/raft.ts';
+import { runtimeMutants } from './flags/runtime.ts';
 import { ackMutants } from './early-acks.ts';
 import { levelMutants } from './early-level.ts';
 import { portMutants } from './ports.ts';

@@ -1,382 +1,75 @@
-/**
- * Test-only switches for the runtime. Each one introduces the bug that it describes, and the
- * simulator must detect it (`npm run sim:mutants`). The build removes them.
- */
-export const runtimeMutants = [
-  {
-    name: 'poll-key-ignored',
-    rule: 'HTTP workers',
-    breaks: 'A poll that is repeated after a lost reply gets a second claim.',
-  },
-  {
-    name: 'worker-slots-ignored',
-    rule: 'HTTP workers',
-    breaks: 'A worker gets more claims than it has slots.',
-  },
-  {
-    name: 'worker-result-unrecorded',
-    rule: 'HTTP workers',
-    breaks: 'The result of a worker is acknowledged before it is in the log.',
-  },
-  {
-    name: 'unfenced-worker-reclaims',
-    rule: 'HTTP workers',
-    breaks: 'A worker without fences gets the module that it lost, while it may still answer.',
-  },
-  {
-    name: 'commit-mark-ignored',
-    rule: 'merges: takeover',
-    breaks: 'A node that takes over after a restart gives new ids to runs that were committed.',
-  },
-  {
-    name: 'unknown-claim-ended',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A minority tells an HTTP worker that a claim which the majority granted has ended.',
-  },
-  {
-    name: 'uncommitted-claim-answered',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A cut-off node acknowledges the result of an HTTP worker from an uncommitted entry.',
-  },
-  {
-    name: 'uncommitted-worker-answered',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A cut-off node acknowledges the registration of a worker from an uncommitted entry.',
-  },
-  {
-    name: 'uncommitted-removal-answered',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A cut-off node reports a worker as already removed from an uncommitted entry.',
-  },
-  {
-    name: 'repeated-vouch-refused',
-    rule: 'merges: takeover',
-    breaks: 'The retry of an interrupted recovery is refused, although it has taken effect.',
-  },
-  {
-    name: 'minority-founds-at-once',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A minority founds a cell although no client wants to write.',
-  },
-  {
-    name: 'write-founds-no-cell',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A cut-off node keeps waiting although a client wants to write.',
-  },
-  {
-    name: 'abandoned-request-carried',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A request is carried into a new cell after its client has hung up.',
-  },
-  {
-    name: 'unanswered-run-accepted-again',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A minority accepts an effectful run that it had already sent to the majority.',
-  },
-  {
-    name: 'uncommitted-entries-inherited',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A former leader takes requests that it could not commit into its new cell.',
-  },
-  {
-    name: 'minority-reports-others',
-    rule: 'merges: cut-off nodes',
-    breaks: 'A minority reports the nodes of the majority as offline.',
-  },
-  {
-    name: 'old-log-ignores-successor',
-    rule: 'merges: takeover',
-    breaks: 'A node whose log is below level 3 stays in a cell that the others have replaced.',
-  },
-  {
-    name: 'damaged-log-has-no-heir',
-    rule: 'merges: takeover',
-    breaks: 'A node with a damaged log waits for ever for a cell that has been succeeded.',
-  },
-  {
-    name: 'damaged-voters-trusted',
-    rule: 'merges: takeover',
-    breaks: 'A node gives up a damaged log although the damage may hide a change of voters.',
-  },
-  {
-    name: 'cut-off-voter-counted',
-    rule: 'merges: restart after a shutdown',
-    breaks: 'A node waits for an election by a voter that has passed its vote on.',
-  },
-  {
-    name: 'secrets-not-given',
-    rule: 'secrets',
-    breaks: 'A module is started without the secrets that it names.',
-  },
-  {
-    name: 'only-leader-reseals',
-    rule: 'secrets',
-    breaks: 'Only the leader reseals secrets, although it may lack their key.',
-  },
-  {
-    name: 'tables-not-sent',
-    rule: 'merges: tables',
-    breaks: 'A cell closes without sending its replicated tables to the merge target.',
-  },
-  {
-    name: 'assign-before-commit',
-    rule: 'claims: plan on append',
-    breaks: 'A claim is sent to its node when it is appended, under the fence that it will have.',
-  },
-  {
-    name: 'no-self-fence',
-    rule: 'leases: fencing',
-    breaks:
-      'The supervisor is never given a deadline: a worker without contact with the leader keeps running effectful modules.',
-  },
-  {
-    name: 'late-start',
-    rule: 'leases: fencing',
-    breaks: 'An effectful module is started although the fence deadline has passed.',
-  },
-  {
-    name: 'conditions-left-open',
-    rule: 'claims: conditions',
-    breaks: 'A new leader does not evaluate the conditions that its predecessor left open.',
-  },
-  {
-    name: 'step-is-sleep',
-    rule: 'leases: suspend',
-    breaks:
-      'A wall clock that is set forward counts as sleep: effectful modules are stopped and restarted.',
-  },
-  {
-    name: 'ages-by-log-time',
-    rule: 'leases: retention',
-    breaks: 'The age of a finished run is taken from log time, even after log time has jumped.',
-  },
-  {
-    name: 'code-not-awaited',
-    rule: 'claims: files',
-    breaks: 'A function is started before the blob with its code has arrived.',
-  },
-  {
-    name: 'needs-ignored',
-    rule: 'claims: files',
-    breaks: 'A sweep removes old blobs even if an unfinished run refers to them.',
-  },
-  {
-    name: 'damage-forgotten',
-    rule: 'raft: accepted runs',
-    breaks:
-      'A log that is damaged, or that cannot be applied without a quorum, is treated as having no runs.',
-  },
-  {
-    name: 'reads-go-back',
-    rule: 'S23',
-    breaks:
-      'A local read is answered from any available replica, even one older than a state that this node already returned.',
-  },
-  {
-    name: 'number-outlives-cell',
-    rule: 'merges: run numbers',
-    breaks:
-      'A request that names a run by its number is repeated in whatever cell the node is in by then.',
-  },
-  {
-    name: 'gpu-memory-ignored',
-    rule: 'claims: GPUs',
-    breaks: 'A node assigns a GPU that has less memory than the module requests.',
-  },
-  {
-    name: 'gpus-freed-at-stop',
-    rule: 'claims: GPUs',
-    breaks: 'A node frees the GPUs of a cancelled module before its processes have exited.',
-  },
-  {
-    name: 'gpus-freed-by-merge',
-    rule: 'claims: GPUs',
-    breaks: 'A node frees the GPUs of the executions that it carries into another cell.',
-  },
-  {
-    name: 'work-left-behind',
-    rule: 'merges: carried executions',
-    breaks: 'A node cancels its executions when it joins the cell that imported its runs.',
-  },
-  {
-    name: 'nobody-goes-on',
-    rule: 'merges: takeover',
-    breaks: 'The remaining nodes of a cell wait forever for a quorum instead of taking over.',
-  },
-  {
-    name: 'stale-beacons-confirmed',
-    rule: 'leases: idle cells',
-    breaks: 'A dead node is listed as alive again once the cell is idle.',
-  },
-  {
-    name: 'held-up-goes-on',
-    rule: 'merges: takeover',
-    breaks: 'A member that was paused mistakes the pause for a silent leader, and takes over.',
-  },
-  {
-    name: 'stranger-takes-all',
-    rule: 'merges: takeover',
-    breaks:
-      'The standby of a two-node cell continues all runs even if it has not seen a leader since it started.',
-  },
-  {
-    name: 'vote-not-returned',
-    rule: 'merges: takeover',
-    breaks: 'The node that took over keeps the only vote after the merge.',
-  },
-  {
-    name: 'roaming-votes',
-    rule: 'merges: roaming nodes',
-    breaks: 'A roaming node votes and leads although another node could.',
-  },
-  {
-    name: 'roaming-takes-over',
-    rule: 'merges: roaming nodes',
-    breaks: 'A roaming standby takes over runs and schedules.',
-  },
-  {
-    name: 'roaming-reported',
-    rule: 'merges: roaming nodes',
-    breaks: 'The absence of a roaming node is reported as a failure.',
-  },
-  {
-    name: 'shutdown-unexplained',
-    rule: 'merges: restart after a shutdown',
-    breaks: 'Nodes that wait for the one that stopped last do not say how to continue.',
-  },
-  {
-    name: 'former-members-ignored',
-    rule: 'merges: restart after a shutdown',
-    breaks: 'The node that stopped last repeats effects before it finds the recovered cluster.',
-  },
-  {
-    name: 'reachable-node-vouched',
-    rule: 'merges: restart after a shutdown',
-    breaks: 'A recovery confirms that a node is off although it is reachable.',
-  },
-  {
-    name: 'no-look-around',
-    rule: 'merges: diverged cells',
-    breaks:
-      'The only voter assigns work right after a restart, before it can discover a successor cell.',
-  },
-  {
-    name: 'rival-gone-early',
-    rule: 'merges: diverged cells',
-    breaks:
-      'The executions of a diverged cell count as ended as soon as that cell can no longer have a leader.',
-  },
-  {
-    name: 'move-not-taken-back',
-    rule: 'merges: merge steps',
-    breaks: 'A cell never resumes scheduling if its merge target disappears during the merge.',
-  },
-  {
-    name: 'closed-unsent',
-    rule: 'merges: merge steps',
-    breaks: 'A cell closes after sending only its finished runs to the merge target.',
-  },
-  {
-    name: 'no-back-pressure',
-    rule: 'raft: transfers',
-    breaks: 'All messages of a large payload are queued at once, and overflow the channel.',
-  },
-  {
-    name: 'known-cell-forgotten',
-    rule: 'merges: known cell',
-    breaks: 'A node without a log forgets its cell at every restart.',
-  },
-  {
-    name: 'known-cell-late',
-    rule: 'merges: known cell',
-    breaks:
-      'A node waits for the log before it records its cell, although the cell needs no member.',
-  },
-  {
-    name: 'new-key-trusted',
-    rule: 'merges: replaced key',
-    breaks: 'A node with a new cluster key leads or takes over before it has met a member.',
-  },
-  {
-    name: 'stranger-confirms-key',
-    rule: 'merges: replaced key',
-    breaks: 'Any node with the new cluster key ends the wait for a member.',
-  },
-  {
-    name: 'previous-log-wiped',
-    rule: 'raft: previous log',
-    breaks: 'A node that moves to another cell wipes its log before it has received the new one.',
-  },
-  {
-    name: 'previous-log-released-early',
-    rule: 'raft: previous log',
-    breaks: 'A joining node removes its previous log as soon as it has any part of the new one.',
-  },
-  {
-    name: 'own-image-preferred',
-    rule: 'images',
-    breaks: 'A node uses its own image although another node has rebuilt it since.',
-  },
-  {
-    name: 'image-rollback-unseen',
-    rule: 'images',
-    breaks: 'A tag that was moved back to an older image loses against a newer build.',
-  },
-  {
-    name: 'every-node-pulls',
-    rule: 'images',
-    breaks: 'Each node that needs an image pulls it from the registry itself.',
-  },
-  {
-    name: 'all-layers-sent',
-    rule: 'images',
-    breaks: 'A node fetches layers that its engine already has.',
-  },
-  {
-    name: 'notified-before-sending',
-    rule: 'notifications',
-    breaks: 'The leader records a delivery before the receiver has answered.',
-  },
-  {
-    name: 'retry-after-ignored',
-    rule: 'notifications',
-    breaks: 'The leader retries a delivery sooner than the receiver has requested.',
-  },
-  {
-    name: 'alert-at-once',
-    rule: 'notifications',
-    breaks: 'A node is reported as offline during a brief restart.',
-  },
-  {
-    name: 'stall-repeated',
-    rule: 'notifications',
-    breaks: 'A node reports the same stall again and again.',
-  },
-  {
-    name: 'pin-ignored',
-    rule: 'claims: images',
-    breaks: 'Each execution uses the image that its own node has resolved.',
-  },
-  {
-    name: 'no-repair',
-    rule: 'claims: repair',
-    breaks: 'Retained artifacts and logs that have one copy are counted, but never copied.',
-  },
-  {
-    name: 'voter-sleeps',
-    rule: 'elastic capacity',
-    breaks: 'A node is asked to sleep before another has taken over its vote.',
-  },
-  {
-    name: 'sole-copy-sleeps',
-    rule: 'elastic capacity',
-    breaks: 'A node is asked to sleep although no other node has copied its files.',
-  },
-  {
-    name: 'works-while-resting',
-    rule: 'elastic capacity',
-    breaks: 'A node starts modules after it has been asked to sleep.',
-  },
-] as const;
-
-export type RuntimeMutant = (typeof runtimeMutants)[number]['name'];
+/** The rules of the runtime that a test can break. `sim/mutants/flags/runtime.ts` describes each. */
+export type RuntimeMutant =
+  | 'poll-key-ignored'
+  | 'worker-slots-ignored'
+  | 'worker-result-unrecorded'
+  | 'unfenced-worker-reclaims'
+  | 'commit-mark-ignored'
+  | 'unknown-claim-ended'
+  | 'uncommitted-claim-answered'
+  | 'uncommitted-worker-answered'
+  | 'uncommitted-removal-answered'
+  | 'repeated-vouch-refused'
+  | 'minority-founds-at-once'
+  | 'write-founds-no-cell'
+  | 'abandoned-request-carried'
+  | 'unanswered-run-accepted-again'
+  | 'uncommitted-entries-inherited'
+  | 'minority-reports-others'
+  | 'old-log-ignores-successor'
+  | 'damaged-log-has-no-heir'
+  | 'damaged-voters-trusted'
+  | 'cut-off-voter-counted'
+  | 'secrets-not-given'
+  | 'only-leader-reseals'
+  | 'tables-not-sent'
+  | 'assign-before-commit'
+  | 'no-self-fence'
+  | 'late-start'
+  | 'conditions-left-open'
+  | 'step-is-sleep'
+  | 'ages-by-log-time'
+  | 'code-not-awaited'
+  | 'needs-ignored'
+  | 'damage-forgotten'
+  | 'reads-go-back'
+  | 'number-outlives-cell'
+  | 'gpu-memory-ignored'
+  | 'gpus-freed-at-stop'
+  | 'gpus-freed-by-merge'
+  | 'work-left-behind'
+  | 'nobody-goes-on'
+  | 'stale-beacons-confirmed'
+  | 'held-up-goes-on'
+  | 'stranger-takes-all'
+  | 'vote-not-returned'
+  | 'roaming-votes'
+  | 'roaming-takes-over'
+  | 'roaming-reported'
+  | 'shutdown-unexplained'
+  | 'former-members-ignored'
+  | 'reachable-node-vouched'
+  | 'no-look-around'
+  | 'rival-gone-early'
+  | 'move-not-taken-back'
+  | 'closed-unsent'
+  | 'no-back-pressure'
+  | 'known-cell-forgotten'
+  | 'known-cell-late'
+  | 'new-key-trusted'
+  | 'stranger-confirms-key'
+  | 'previous-log-wiped'
+  | 'previous-log-released-early'
+  | 'own-image-preferred'
+  | 'image-rollback-unseen'
+  | 'every-node-pulls'
+  | 'all-layers-sent'
+  | 'notified-before-sending'
+  | 'retry-after-ignored'
+  | 'alert-at-once'
+  | 'stall-repeated'
+  | 'pin-ignored'
+  | 'no-repair'
+  | 'voter-sleeps'
+  | 'sole-copy-sleeps'
+  | 'works-while-resting';

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';
-import { policyMutants } from '../../../src/core/cell/spec/mutants.ts';
+import { policyMutants } from '../../../sim/mutants/flags/cell.ts';
 import { followLog } from './support/follow-log.ts';
 import { steps } from './support/random-log.ts';
 

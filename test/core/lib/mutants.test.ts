@@ -2,17 +2,30 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { build } from 'esbuild';
-import { cellMutants, policyMutants, reducerMutants } from '../../../src/core/cell/spec/mutants.ts';
-import { raftMutants } from '../../../src/core/raft/mutants.ts';
-import { runtimeMutants } from '../../../src/runtime/mutants.ts';
+import {
+  cellMutants,
+  policyMutants,
+  reducerMutants,
+  triggerMutants,
+} from '../../../sim/mutants/flags/cell.ts';
+import { raftMutants } from '../../../sim/mutants/flags/raft.ts';
+import { runtimeMutants } from '../../../sim/mutants/flags/runtime.ts';
 
 const names = [
   ...cellMutants,
   ...policyMutants,
   ...reducerMutants,
+  ...triggerMutants,
   ...raftMutants,
   ...runtimeMutants,
 ].map(({ name }) => name);
+
+test('every mutant in src has exactly one description in sim', () => {
+  const declared = globSync('src/**/mutants.ts').flatMap(
+    (file) => readFileSync(file, 'utf8').match(/(?<=\| ')[^']+/g) ?? [],
+  );
+  assert.deepEqual(names.toSorted(), declared.toSorted());
+});
 
 test('every reducer mutant is named by a test', () => {
   const tests = globSync('test/core/cell/**/*.test.ts')

@@ -1,7 +1,7 @@
 /** Tests of the tests: each rule that is switched off is noticed by a rule check or by the storm. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { raftMutants } from '../../../src/core/raft/mutants.ts';
+import { raftMutants } from '../../../sim/mutants/flags/raft.ts';
 import { diskRules } from './support/rules-disk.ts';
 import { fastPathRules } from './support/rules-fast-path.ts';
 import { electionRules } from './support/rules.ts';

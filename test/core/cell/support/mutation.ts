@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { reducerMutants } from '../../../../src/core/cell/spec/mutants.ts';
+import type { reducerMutants } from '../../../../sim/mutants/flags/cell.ts';
 import { hooks } from './cells.ts';
 
 export type ReducerMutant = (typeof reducerMutants)[number]['name'];
