@@ -8,18 +8,10 @@
  * only to nodes whose level supports it.
  */
 import { replyShape, resultVerdict } from '../core/cell/spec/reply.ts';
-import { AUDIT_BATCH_MAX, ROW_VALUE_LENGTH_MAX, UNABLE_MAX } from '../core/cell/spec/limits.ts';
+import { UNABLE_MAX } from '../core/cell/spec/limits.ts';
 import type { FilesRef, Json, ResultItem, RunningClaim } from '../core/cell/spec/types.ts';
 import type { CellId, MemberId, NodeId, RunId } from '../core/lib/ids.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
-import { actor, change } from '../records/access.ts';
-import { forgetFilesFields, watcherFields } from '../records/automation/files.ts';
-import {
-  expectedVersion,
-  fileTimes,
-  fireFields,
-  triggerWriteFields,
-} from '../records/automation/trigger.ts';
 import { gpuHolder, GPUS_MAX } from '../records/gpus.ts';
 import { nodeCapabilities, type Capabilities } from '../records/capabilities.ts';
 import { imagePins } from '../records/image-pin.ts';
@@ -42,6 +34,7 @@ import {
 } from '../records/shape.ts';
 import { tables } from '../records/tables.ts';
 import { assignFields, readAssign, type AssignItem } from './assign-codec.ts';
+import { clientRequest, type ClientRequest } from './client-request.ts';
 import { readOne, readResult, readRunning, resultFields, runningFields } from './command-codec.ts';
 import {
   BEACON_BYTES_MAX,
@@ -59,7 +52,6 @@ import {
 import { customCodec, unchecked } from './record-codec.ts';
 import { filesRefFields, readFilesRef } from './spec-codec.ts';
 import { deliveryProblem, PROBLEMS_SENT_MAX } from '../records/automation/notifications.ts';
-import { answerFields } from '../records/automation/wait.ts';
 import {
   backlogFacts,
   elasticReport,
@@ -122,66 +114,6 @@ const progressItem = struct({
   message: name,
   /** The service that the execution is waiting for, if any. */
   awaitedService: added(5, name),
-});
-
-/** Identifies a write, so that a resent copy is applied only once (`core/cell/state/writes.ts`). */
-const write = added(5, name);
-
-/**
- * The requests that a client can send to the leader. The specification for `submit` is in the
- * `bytes` of the enclosing message.
- */
-const clientRequest = union({
-  submit: struct({ requestKey: name, by: added(5, actor) }),
-  cancel: struct({ run: count, reason: longText, write }),
-  drain: struct({ node, on: flag, write }),
-  pauseRun: struct({ run: count, on: flag, reason: longText, write }),
-  pauseQueue: struct({ on: flag, reason: longText, write }),
-  rerun: struct({
-    requestKey: name,
-    run: count,
-    failedOnly: flag,
-    /**
-     * Positions of modules to run again even though they succeeded. The sender must check that the
-     * leader supports this field before setting it.
-     */
-    modules: added(0, values(count, LIST_LENGTH_MAX), []),
-    by: added(5, actor),
-    keepFailed: added(5, flag),
-    noCache: added(6, flag),
-  }),
-  removeRun: struct({ run: count, write }),
-  /**
-   * Imports one chunk of another cell's state during a merge. The chunk is in the `bytes` of the
-   * enclosing message.
-   */
-  adopt: struct({ cell, key: name }),
-  /**
-   * Reports that a merge is complete: `cell` has closed, and the recipient's cell has imported
-   * all of its state.
-   */
-  closed: struct({ cell, write }),
-  vouch: struct({ node, by: longText, write }),
-  insist: struct({ write }),
-  /**
-   * `put` and `delete` write to a replicated table. Their fields match the log commands of the same
-   * names.
-   */
-  put: struct({
-    table: name,
-    key: name,
-    row: name,
-    value: text(ROW_VALUE_LENGTH_MAX),
-    write,
-    reseals: added(5, name),
-  }),
-  delete: struct({ table: name, key: name, row: name, write }),
-  audit: struct({ changes: list(change, AUDIT_BATCH_MAX) }),
-  trigger: struct({ ...triggerWriteFields, write, expectedVersion }),
-  fire: struct({ ...fireFields, by: added(5, actor), fileTimes: added(6, fileTimes) }),
-  forgetFiles: struct({ ...forgetFilesFields, write }),
-  watcher: struct({ ...watcherFields, write }),
-  answer: struct({ run: count, ...answerFields, write }),
 });
 
 export const workMessage = union({
@@ -576,7 +508,7 @@ export const beaconShape = struct({
 
 export type Contact = Infer<typeof contact>;
 export type LeaderHint = Infer<typeof leaderHint>;
-export type ClientRequest = Infer<typeof clientRequest>;
+export type { ClientRequest };
 /**
  * The requests that are deduplicated by a write ID. The excluded ones have a request key (`submit`,
  * `rerun`) or belong to a merge (`adopt`).

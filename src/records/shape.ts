@@ -191,6 +191,9 @@ type StructOf<F extends Fields> = Flat<
   }
 >;
 
+/** The member of a tagged union that has this tag and these fields. */
+export type Variant<Type, F extends Fields> = Flat<{ readonly type: Type } & StructOf<F>>;
+
 type Variants = Readonly<Record<string, StructShape>>;
 
 type UnionOf<V extends Variants> = {

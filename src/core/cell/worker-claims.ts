@@ -4,9 +4,10 @@
  */
 import type { Fence, LogIndex } from '../lib/ids.ts';
 import { holderOf, workerIdOf } from '../lib/worker-ids.ts';
+import type { CommandOf } from './spec/commands.ts';
 import { supports } from './spec/level.ts';
 import { ok, type Applied } from './spec/reply.ts';
-import type { CellEvent, Command } from './spec/types.ts';
+import type { CellEvent } from './spec/types.ts';
 import { isForWorkers, openNeeds } from './state/accessors.ts';
 import { admissionProblem } from './state/admission.ts';
 import { aheadOf } from './state/groups.ts';
@@ -30,8 +31,6 @@ import { lastCharacters } from './state/execution-log.ts';
 
 /** The most characters of a worker's log that the state keeps. The leader keeps more. */
 export const WORKER_LOG_TAIL_LENGTH_MAX = 4096;
-
-type CommandOf<Type> = Extract<Command, { type: Type }>;
 
 function mayClaim(state: CellState, module: ModuleRecord, id: string, key: string): boolean {
   const worker = workerOf(state, id);

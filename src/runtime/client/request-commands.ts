@@ -1,6 +1,7 @@
 /** Turns a client's request into the log commands that record it. */
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
+import { requestRow } from '../../protocol/client-request.ts';
 import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { decodeSpec } from '../../protocol/spec-codec.ts';
@@ -15,16 +16,6 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
   const request = requestAtLevel(given, leader.level);
   const now = leader.stamp();
   switch (request.type) {
-    case 'cancel':
-    case 'vouch':
-    case 'insist':
-    case 'put':
-    case 'delete':
-    case 'forgetFiles':
-    case 'watcher':
-    case 'answer':
-    case 'audit':
-      return [{ ...request, now }];
     case 'trigger':
       return [{ ...request, now, wall: leader.wall() }];
     case 'fire': {
@@ -32,17 +23,11 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
       const fields = supports(leader.level, 'fileTimes') ? request : released;
       return [{ ...fields, now, wall: leader.wall(), ...keyScheme(leader) }];
     }
-    case 'drain':
-      return [{ ...request, type: 'nodeDrain', now }];
-    case 'pauseRun':
-      return [{ ...request, type: 'runPause', now }];
-    case 'pauseQueue':
-      return [{ ...request, type: 'queuePause', now }];
     case 'closed':
       return [{ ...request, type: 'rival', now, to: 'over' }];
     case 'removeRun':
       return [
-        leader.level >= 1
+        supports(leader.level, 'runRemoval')
           ? { ...request, type: 'remove', now }
           : { type: 'retire', now, runs: [request.run] },
       ];
@@ -55,12 +40,14 @@ export function commandsOf(given: ClientRequest, bytes: Uint8Array, leader: Lead
     }
     case 'adopt':
       return partsOf(bytes).map((part) => ({ ...request, now, ...part }));
+    default:
+      return [{ ...request, type: requestRow(request).command, now } as Command];
   }
 }
 
 /** Removes the actor from a request for a new run if `level` cannot record it. */
 export function requestAtLevel(request: ClientRequest, level: number): ClientRequest {
-  if (supports(level, 'tables') || (request.type !== 'submit' && request.type !== 'rerun'))
+  if (supports(level, 'access') || (request.type !== 'submit' && request.type !== 'rerun'))
     return request;
   const { by: _by, ...rest } = request;
   return rest;

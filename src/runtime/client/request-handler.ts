@@ -9,6 +9,7 @@ import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
+import { requestRow } from '../../protocol/client-request.ts';
 import type { ClientRequest, LeaderHint, WorkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Leader } from '../leader/leader.ts';
@@ -255,19 +256,14 @@ export function supportedAt(level: number, request: ClientRequest): ClientReques
   return { ...request, value: encodeValue('triggers', { ...value, spec }) };
 }
 
-/** Returns the lowest protocol level that supports this kind of request. */
+/** Returns the lowest protocol level that supports this request. */
 function levelOf(request: ClientRequest): number {
-  if (request.type === 'answer') return featureLevels.tables;
-  if (request.type === 'put' || request.type === 'delete' || request.type === 'audit')
-    return featureLevels.tables;
-  if (request.type === 'rerun' && request.noCache === true) return featureLevels.repeats;
-  if (request.type === 'rerun' && request.keepFailed === true) return featureLevels.tables;
-  if (request.type === 'trigger' || request.type === 'fire') return featureLevels.tables;
-  if (request.type === 'forgetFiles' || request.type === 'watcher') return featureLevels.tables;
-  if (isOfCells(request)) return 3;
-  return request.type === 'removeRun' || (request.type === 'rerun' && request.modules.length > 0)
-    ? 1
-    : 0;
+  if (request.type === 'rerun') {
+    if (request.noCache === true) return featureLevels.repeats;
+    if (request.keepFailed === true) return featureLevels.keepFailed;
+    if (request.modules.length > 0) return featureLevels.moduleReruns;
+  }
+  return requestRow(request).since;
 }
 
 export const tooOld: Reply = {
@@ -282,16 +278,7 @@ export const tooOld: Reply = {
  * they reuse their message ID when they retry, so the caller derives `write` from that.
  */
 function withWriteId(request: ClientRequest, write: string): ClientRequest {
-  const { type } = request;
-  if (type === 'fire') return request;
-  return type === 'submit' || type === 'rerun' || type === 'adopt' || type === 'audit'
-    ? request
-    : { write, ...request };
-}
-
-/** Whether the request concerns merges or the fencing of other cells. */
-function isOfCells({ type }: ClientRequest): boolean {
-  return type === 'adopt' || type === 'closed' || type === 'vouch' || type === 'insist';
+  return 'write' in requestRow(request).fields ? ({ write, ...request } as ClientRequest) : request;
 }
 
 function unreadable({ code, message }: SkeinError): Reply {

@@ -1,4 +1,5 @@
 /** Tells the requests of clients from a node's own, which wait for a leader while it is cut off. */
+import { requestRow } from '../../protocol/client-request.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 
 /** The node acts on the answers to these queries, so they must come from a leader. */
@@ -15,18 +16,7 @@ export function isClientQuery(query: string): boolean {
 }
 
 export function isClientWrite(request: ClientRequest): boolean {
-  switch (request.type) {
-    case 'adopt':
-    case 'closed':
-    case 'audit':
-    case 'watcher':
-    case 'forgetFiles':
-      return false;
-    case 'fire':
-      return request.kind !== 'files';
-    case 'put':
-      return request.reseals === undefined;
-    default:
-      return true;
-  }
+  if (request.type === 'fire') return request.kind !== 'files';
+  if (request.type === 'put') return request.reseals === undefined;
+  return !requestRow(request).isInternal;
 }

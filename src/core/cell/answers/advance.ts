@@ -1,8 +1,9 @@
 /** The `waits` command, with which the leader opens waits and ends those whose time has come. */
+import type { CommandOf } from '../spec/commands.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { sentence } from '../spec/sentences.ts';
-import type { CellEvent, Command, Outcome } from '../spec/types.ts';
+import type { CellEvent, Outcome } from '../spec/types.ts';
 import { notifyApproval } from '../notifications/causes.ts';
 import { endModule, maybeEndRun, moduleEvent } from '../rules/finish.ts';
 import { ownFailure } from '../rules/outcome.ts';
@@ -24,15 +25,9 @@ import {
 } from '../waits/status.ts';
 import { takeEarlier } from '../rules/reuse.ts';
 
-export function advanceWaits(
-  state: CellState,
-  { runs }: Extract<Command, { type: 'waits' }>,
-): Applied {
+export function advanceWaits(state: CellState, { runs }: CommandOf<'waits'>): Applied {
   if (runs.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`);
   const events: CellEvent[] = [];
   for (const number of runs) {
     const run = state.runs.get(number);

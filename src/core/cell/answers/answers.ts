@@ -2,10 +2,11 @@
 import type { Answer } from '../../../records/automation/wait.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { VALUES_PER_RUN_BYTES_MAX } from '../spec/limits.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { sentence, shownNote } from '../spec/sentences.ts';
-import type { CellEvent, Command, Outcome } from '../spec/types.ts';
+import type { CellEvent, Outcome } from '../spec/types.ts';
 import { ownFailure } from '../rules/outcome.ts';
 import { valuesBytes } from '../rules/summary.ts';
 import { isRejected, moduleName } from '../state/accessors.ts';
@@ -27,16 +28,12 @@ const OWN_OUTPUTS: readonly string[] = ['answer', 'by', 'at'];
 const VALUE_NAME = /^[A-Za-z_][A-Za-z0-9_-]{0,99}$/;
 const NAMES_SHOWN_MAX = 10;
 
-export function answer(state: CellState, command: Extract<Command, { type: 'answer' }>): Applied {
+export function answer(state: CellState, command: CommandOf<'answer'>): Applied {
   const events: CellEvent[] = [];
   return { reply: take(state, command, events), events };
 }
 
-function take(
-  state: CellState,
-  given: Extract<Command, { type: 'answer' }>,
-  events: CellEvent[],
-): Reply {
+function take(state: CellState, given: CommandOf<'answer'>, events: CellEvent[]): Reply {
   const run = state.runs.get(given.run);
   if (run === undefined) return refuse('RUN_NOT_FOUND', `run ${given.run} does not exist`);
   const problem = answerProblem(given);

@@ -4,8 +4,9 @@
  */
 import { IMAGES_PER_RUN_MAX, type ImagePin } from '../../../records/image-pin.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
-import type { Command, ModuleSpec } from '../spec/types.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
+import type { ModuleSpec } from '../spec/types.ts';
 import { editRun } from '../state/mutate.ts';
 import {
   isRunFinal,
@@ -69,14 +70,14 @@ export function newPin({ name, arch, id }: ImagePin, users: Iterable<number> = [
 }
 
 /** Pins the names that the run has not pinned yet. Applying the command again changes nothing. */
-export function pin(state: CellState, command: Extract<Command, { type: 'pin' }>): Applied {
+export function pin(state: CellState, command: CommandOf<'pin'>): Applied {
   const run = state.runs.get(command.run);
   if (run === undefined || isRunFinal(run.phase)) return { reply: ok, events: [] };
   for (const image of command.images) {
     const isSound = [image.name, image.arch, image.id].every((text) => text.isWellFormed());
     if (!isSound || image.id === '' || pinOf(run, image) !== undefined) continue;
     if (run.images.length >= IMAGES_PER_RUN_MAX)
-      return { reply: refuse('LIMIT_EXCEEDED', 'the run has too many images'), events: [] };
+      return rejected('LIMIT_EXCEEDED', 'the run has too many images');
     editRun(state, run).images = [...run.images, newPin(image)];
   }
   return { reply: ok, events: [] };

@@ -9,9 +9,10 @@ import { runOfEntry, type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
-import type { CellEvent, Command, Reply } from '../spec/types.ts';
+import type { CellEvent, Reply } from '../spec/types.ts';
 import { mergeAuditLog, readAuditEntries } from '../state/audit.ts';
 import { advanceEvents, eventPosition } from '../state/lineage.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
@@ -57,7 +58,7 @@ import { fateOf } from './fate.ts';
 import { settleRequests } from '../rules/requests/duplicates.ts';
 import { deriveFacts, earlierInLog } from './released/facts.ts';
 
-type ImportCommand = Extract<Command, { type: 'adopt' }>;
+type ImportCommand = CommandOf<'adopt'>;
 
 /**
  * A run cannot continue from packed values. If it has finished here, the reply names it, and the

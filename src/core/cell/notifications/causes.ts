@@ -3,9 +3,9 @@ import type { EventName, Occurrence } from '../../../records/automation/notifica
 import { tables } from '../../../records/tables.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { ok, type Applied } from '../spec/reply.ts';
-import type { Command } from '../spec/types.ts';
 import { moduleName } from '../state/accessors.ts';
 import { titleInLog } from '../state/item-names.ts';
 import { isRunFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
@@ -53,7 +53,7 @@ export function notifyRunEnded(state: CellState, run: RunRecord): void {
  */
 export function notifyUnstarted(
   state: CellState,
-  { name: trigger, row: triggerId, kind, occasion: id }: Extract<Command, { type: 'fire' }>,
+  { name: trigger, row: triggerId, kind, occasion: id }: CommandOf<'fire'>,
   subject: Subject,
   reason: string,
 ): void {
@@ -164,7 +164,7 @@ export function notifyReplaced(state: CellState, run: RunRecord, waiting: Module
 }
 
 /** Applies the command `alert`. Applying it again has no effect. */
-export function alert(state: CellState, command: Extract<Command, { type: 'alert' }>): Applied {
+export function alert(state: CellState, command: CommandOf<'alert'>): Applied {
   const { event, occasion, module, node, reason } = command;
   const run = state.runs.get(command.run);
   const occurrence = describe(event, state.now, { module, node, reason }, run);

@@ -12,8 +12,8 @@ import {
 import { tables } from '../../../records/tables.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { ok, type Applied } from '../spec/reply.ts';
-import type { Command } from '../spec/types.ts';
 import { clip } from '../state/mutate.ts';
 import type { CellState } from '../state/state.ts';
 import type { ValueOf } from '../tables/values.ts';
@@ -69,10 +69,7 @@ function drop(state: CellState, key: string): void {
 }
 
 /** Applies the command `notified`. A notification that is no longer owed is ignored. */
-export function notified(
-  state: CellState,
-  { key, result, error }: Extract<Command, { type: 'notified' }>,
-): Applied {
+export function notified(state: CellState, { key, result, error }: CommandOf<'notified'>): Applied {
   const owed = read(state, 'outbox', key);
   if (owed === undefined) return { reply: ok, events: [] };
   if (result !== 'retrying') erase(state, 'outbox', key);

@@ -4,8 +4,9 @@
  */
 import { jsonProblem } from '../../lib/json-text.ts';
 import { forgetDerived, replaceOutcome } from '../rules/foreign-results.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
-import type { Command, Json, PackRef } from '../spec/types.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
+import type { Json, PackRef } from '../spec/types.ts';
 import { findRun, specOf } from '../state/accessors.ts';
 import { withoutTail, type Printed } from '../state/execution-log.ts';
 import { setExecutions } from '../state/mutate.ts';
@@ -31,13 +32,12 @@ export function hasPackableValues(module: ModuleRecord): boolean {
   return outcome !== null && outcome.valuesCut !== true && specOf(module).wait === undefined;
 }
 
-export function pack(state: CellState, command: Extract<Command, { type: 'pack' }>): Applied {
+export function pack(state: CellState, command: CommandOf<'pack'>): Applied {
   const { kind, cid, size } = command;
   const run = state.runs.get(command.run);
-  if (run === undefined)
-    return { reply: refuse('RUN_NOT_FOUND', `run ${command.run} does not exist`), events: [] };
+  if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${command.run} does not exist`);
   if (kind === 'values' && areValuesInUse(state, run))
-    return { reply: refuse('RUN_LIVE', `the values of run ${run.shortId} are in use`), events: [] };
+    return rejected('RUN_LIVE', `the values of run ${run.shortId} are in use`);
   const keys = new Set(command.keys);
   const refOf: RefOf = (entry) => {
     const key = entryKey(entry);
@@ -66,15 +66,12 @@ function packLogs(state: CellState, module: ModuleRecord, refOf: RefOf): void {
   if (module.executions.length > 0) setExecutions(state, module, module.executions.map(packed));
 }
 
-export function unpack(
-  state: CellState,
-  { run, cid, content }: Extract<Command, { type: 'unpack' }>,
-): Applied {
+export function unpack(state: CellState, { run, cid, content }: CommandOf<'unpack'>): Applied {
   const entries = parsePack(content);
   const isIntact = ([key, entry]: [string, Json]): boolean =>
     jsonProblem(entry) === undefined && entryKey(entry) === key;
   if (entries === undefined || ![...entries].every(isIntact))
-    return { reply: refuse('BLOB_INVALID', `${cid} is not a pack of results`), events: [] };
+    return rejected('BLOB_INVALID', `${cid} is not a pack of results`);
   const packs = new Map([[cid, entries]]);
   for (const module of state.finished.get(run)?.modules ?? []) {
     if (module.outcome?.packedValues?.cid !== cid) continue;
@@ -85,10 +82,7 @@ export function unpack(
 }
 
 /** The references stay, because a node with a copy may return. */
-export function packLost(
-  state: CellState,
-  { run, cid }: Extract<Command, { type: 'packLost' }>,
-): Applied {
+export function packLost(state: CellState, { run, cid }: CommandOf<'packLost'>): Applied {
   for (const module of state.runs.get(run)?.modules ?? [])
     if (module.outcome?.packedValues?.cid === cid) forgetResult(state, module);
   return { reply: ok, events: [] };

@@ -1,17 +1,18 @@
 /** Reassembles a command whose output values are too large for one log entry. */
+import type { CommandOf } from '../spec/commands.ts';
 import { refuse, type Applied } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
 import { addPart, lastPartOf } from '../state/requests.ts';
 import type { CellState } from '../state/state.ts';
 
-type Part = Extract<Command, { type: 'commandPart' }>;
-type Divisible = Extract<Command, { type: 'results' | 'unpack' }>;
+type Part = CommandOf<'commandPart'>;
+type Divisible = CommandOf<'results' | 'unpack'>;
 
 export function isDivisible(command: Command): command is Divisible {
   return command.type === 'results' || command.type === 'unpack';
 }
 
-function asSubmitPart({ key, ...part }: Part): Extract<Command, { type: 'submitPart' }> {
+function asSubmitPart({ key, ...part }: Part): CommandOf<'submitPart'> {
   return { ...part, type: 'submitPart', requestKey: `command/${key}` };
 }
 

@@ -1,7 +1,7 @@
 /** Records changes in the audit log, for the command `audit` and for new runs. */
 import type { Change } from '../../../records/access.ts';
 import { supports } from '../spec/level.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { addAuditEntry, isValidChange } from '../state/audit.ts';
 import type { CellState } from '../state/state.ts';
 
@@ -11,7 +11,7 @@ import type { CellState } from '../state/state.ts';
  */
 export function audit(state: CellState, changes: readonly Change[]): Applied {
   if (!supports(state.level, 'access') || !changes.every((change) => isValidChange(change)))
-    return { reply: refuse('REQUEST_INVALID', 'the audit entries are not valid'), events: [] };
+    return rejected('REQUEST_INVALID', 'the audit entries are not valid');
   for (const change of changes) addAuditEntry(state.audit, { ...change, at: state.now });
   state.sharedRevision = state.appliedIndex;
   return { reply: ok, events: [] };

@@ -4,12 +4,13 @@
  * share of the run's parallelism, since copying needs none of them.
  */
 import type { Fence } from '../../lib/ids.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { totalMilliCpu } from '../spec/matching.ts';
 import { freeClaim } from '../state/mutate.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { CellState, SessionRecord } from '../state/state.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
+import type { CellEvent } from '../spec/types.ts';
 
 /**
  * Returns the claims among `fences` that may release their resources while their files are copied.
@@ -39,13 +40,10 @@ export function freeable(
 
 export function awaitCopies(
   state: CellState,
-  { session: id, fences }: Extract<Command, { type: 'committing' }>,
+  { session: id, fences }: CommandOf<'committing'>,
 ): Applied {
   if (fences.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} claims in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} claims in one entry`);
   const session = state.sessions.get(id);
   if (session === undefined) return { reply: ok, events: [] };
   const events = freeable(state, session, fences).map((fence): CellEvent => {

@@ -5,6 +5,7 @@
  */
 import { mutant } from '../../lib/mutants.ts';
 import { EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { findRun, liveFences, specOf } from '../state/accessors.ts';
 import { encodeFilesRef, isSound, decodeFilesRef } from '../spec/files.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -18,7 +19,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import type { Command, FilesRef } from '../spec/types.ts';
+import type { FilesRef } from '../spec/types.ts';
 import { hasValues, producersOf } from '../state/foreach.ts';
 
 /**
@@ -27,7 +28,7 @@ import { hasValues, producersOf } from '../state/foreach.ts';
  */
 export function checkpoint(
   state: CellState,
-  { claim, inputsHash, files }: Extract<Command, { type: 'checkpoint' }>,
+  { claim, inputsHash, files }: CommandOf<'checkpoint'>,
 ): Applied {
   const module = moduleAt(state, claim.run, claim.module);
   const known = module !== undefined && liveFences(module).includes(claim.fence);

@@ -5,6 +5,7 @@
 import { unreachable } from '../../lib/assert.ts';
 import { CLAIMS_PER_BATCH_MAX, type Fence, type LogIndex } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { admissionProblem } from '../state/admission.ts';
 import { declineClaim, failAttempt, loseClaim, requeueClaim } from './attempts.ts';
@@ -17,12 +18,12 @@ import { nodeProblem } from '../state/node-capacity.ts';
 import { ownFailure } from './outcome.ts';
 import { keepsTimes, readyAt } from '../state/history/execution-history.ts';
 import { isExclusive } from '../spec/policy.ts';
-import { refuse, type Applied } from '../spec/reply.ts';
+import { type Applied, rejected } from '../spec/reply.ts';
 import { byPosition } from './cache.ts';
 import { tryReuse } from './reuse.ts';
 import { endingIsOver } from '../state/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, Command, ModuleSpec, ReleaseReason } from '../spec/types.ts';
+import type { CellEvent, ModuleSpec, ReleaseReason } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { workerIdOf } from '../../lib/worker-ids.ts';
 import { workerTail } from '../state/execution-log.ts';
@@ -62,13 +63,10 @@ const releaseNotes: Readonly<Record<ReleaseReason, string>> = {
 export function claimBatch(
   state: CellState,
   index: LogIndex,
-  { claims, lookups }: Extract<Command, { type: 'claimBatch' }>,
+  { claims, lookups }: CommandOf<'claimBatch'>,
 ): Applied {
   if (claims.length > CLAIMS_PER_BATCH_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${CLAIMS_PER_BATCH_MAX} claims in one batch`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${CLAIMS_PER_BATCH_MAX} claims in one batch`);
   const events: CellEvent[] = [];
   const fences: Fence[] = [];
   const found = byPosition(lookups);
@@ -116,13 +114,10 @@ export function grant(
   events.push(moduleEvent(state, module));
 }
 
-export function release(state: CellState, command: Extract<Command, { type: 'release' }>): Applied {
+export function release(state: CellState, command: CommandOf<'release'>): Applied {
   const { claims, reason } = command;
   if (claims.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} claims in one release`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} claims in one release`);
   const events: CellEvent[] = [];
   for (const claim of claims) {
     const { run, module, fence } = claim;

@@ -3,23 +3,21 @@
  * them itself, because the expression library changes between versions and string comparison
  * depends on the node's Unicode tables. All members therefore take the result from the log.
  */
+import type { CommandOf } from '../spec/commands.ts';
 import { begin, dropKeptEvent, endModule, maybeEndRun, releaseBehind } from './finish.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { FOREACH_ITEMS_MAX, ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK } from '../spec/limits.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';
 import { ownFailure } from './outcome.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
-import type { CellEvent, Command, Decision } from '../spec/types.ts';
+import type { CellEvent, Decision } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { awaitsCondition } from '../state/waves.ts';
 
-export function decide(state: CellState, { items }: Extract<Command, { type: 'decide' }>): Applied {
+export function decide(state: CellState, { items }: CommandOf<'decide'>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} conditions in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} conditions in one entry`);
   const events: CellEvent[] = [];
   for (const item of items) {
     const module = moduleAt(state, item.run, item.module);

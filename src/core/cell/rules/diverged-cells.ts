@@ -5,12 +5,19 @@
  * the diverged cell can no longer grant claims.
  */
 import type { CellId, NodeId } from '../../lib/ids.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
 import type { DivergedCell } from '../state/lineage-state.ts';
 import { clip } from '../state/mutate.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, refuse, type Applied, rejected } from '../spec/reply.ts';
 import type { CellState } from '../state/state.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
+import type { CellEvent } from '../spec/types.ts';
+
+export const divergedCellRules = {
+  rival: endDivergedCell,
+  vouch: confirmNodeOff,
+  insist: recoverRuns,
+};
 
 /** Returns the nodes that could still lead a diverged cell. */
 export function absentNodes({ lineage }: CellState): NodeId[] {
@@ -76,13 +83,10 @@ export function nodeJoined(state: CellState, node: NodeId): CellEvent[] {
 /**
  * Records a confirmation that a node is off (manual fencing), so that modules stop waiting for it.
  */
-export function confirmNodeOff(
-  state: CellState,
-  command: Extract<Command, { type: 'vouch' }>,
-): Applied {
+function confirmNodeOff(state: CellState, command: CommandOf<'vouch'>): Applied {
   const { node, by } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
-    return { reply: refuse('NODE_NOT_FOUND', 'the node id is not valid'), events: [] };
+    return rejected('NODE_NOT_FOUND', 'the node id is not valid');
   const events: CellEvent[] = [];
   for (const rival of state.lineage.divergedCells.values()) {
     if (!rival.absent.includes(node)) continue;
@@ -105,16 +109,13 @@ export function confirmNodeOff(
  * Resumes the runs that were left to diverged cells, after an operator has declared those cells
  * permanently lost.
  */
-export function recoverRuns(state: CellState): Applied {
+function recoverRuns(state: CellState): Applied {
   const yielding = [...state.lineage.divergedCells.values()].filter(({ yields }) => yields);
   if (yielding.length === 0)
-    return {
-      reply: refuse(
-        'REQUEST_INVALID',
-        'no runs are waiting for lost nodes, so there is nothing to recover',
-      ),
-      events: [],
-    };
+    return rejected(
+      'REQUEST_INVALID',
+      'no runs are waiting for lost nodes, so there is nothing to recover',
+    );
   state.lineage.generation += 1;
   return {
     reply: ok,
@@ -131,18 +132,12 @@ export function recoverRuns(state: CellState): Applied {
  * means that its executions have ended too. Before the leader proposes `gone`, it waits for the
  * longest time that an execution can outlive its lease.
  */
-export function endDivergedCell(
-  state: CellState,
-  { cell, to }: Extract<Command, { type: 'rival' }>,
-): Applied {
+function endDivergedCell(state: CellState, { cell, to }: CommandOf<'rival'>): Applied {
   const rival = state.lineage.divergedCells.get(cell);
   if (rival === undefined) return { reply: ok, events: [] };
   if (to === 'over') return { reply: ok, events: setDivergedCell(state, { ...rival, over: true }) };
   if (!isSilent(rival))
-    return {
-      reply: refuse('REQUEST_INVALID', 'the diverged cell still has nodes that could lead it'),
-      events: [],
-    };
+    return rejected('REQUEST_INVALID', 'the diverged cell still has nodes that could lead it');
   state.lineage.divergedCells.delete(cell);
   return { reply: ok, events: [changed(state)] };
 }

@@ -13,7 +13,7 @@ import { fenceAt } from '../state/lineage.ts';
 import { dropClaim, keepEarlier, moveClaim, setHedge } from '../state/mutate.ts';
 import { nodeProblem } from '../state/node-capacity.ts';
 import { modulePolicy } from '../spec/policy.ts';
-import { refuse, type Applied } from '../spec/reply.ts';
+import { type Applied, rejected } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -56,10 +56,7 @@ export function hedgeBatch(
   claims: readonly ClaimItem[],
 ): Applied {
   if (claims.length > CLAIMS_PER_BATCH_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${CLAIMS_PER_BATCH_MAX} claims in one batch`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${CLAIMS_PER_BATCH_MAX} claims in one batch`);
   const events: CellEvent[] = [];
   const fences = claims.map((item, position): Fence => {
     const module = moduleAt(state, item.run, item.module);

@@ -1,21 +1,16 @@
 /** The `holders` command, which records the nodes that gained or lost a copy of a module's files. */
+import type { CommandOf } from '../spec/commands.ts';
 import { maybeEndRun } from './finish.ts';
 import { HOLDERS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
-import type { CellEvent, Command, HolderItem } from '../spec/types.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
+import type { CellEvent, HolderItem } from '../spec/types.ts';
 import { keepHolders } from '../state/copies.ts';
 import { editRun } from '../state/mutate.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
 
-export function holders(
-  state: CellState,
-  { items }: Extract<Command, { type: 'holders' }>,
-): Applied {
+export function holders(state: CellState, { items }: CommandOf<'holders'>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} holders in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} holders in one entry`);
   const events: CellEvent[] = [];
   for (const item of items) {
     const module = moduleAt(state, item.run, item.module);

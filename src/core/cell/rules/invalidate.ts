@@ -5,6 +5,7 @@
  * the rebuilt outputs differ. The run fails instead if the module is effectful, or if one of its
  * dependencies has failed since.
  */
+import type { CommandOf } from '../spec/commands.ts';
 import { logOf, storedLength } from '../state/execution-log.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { moduleName, openNeeds, specOf } from '../state/accessors.ts';
@@ -16,7 +17,7 @@ import { valuesBytes } from './summary.ts';
 import { expansionOf, producersOf } from '../state/foreach.ts';
 import { GENERATIONS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { editModule, editRun, keepExecution, keepPast, setPhase } from '../state/mutate.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import {
   isFinal,
   moduleAt,
@@ -24,20 +25,14 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
+import type { CellEvent } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { reopenWave, restPhase } from '../state/waves.ts';
 import { approvalsBehind, isBypassed } from '../waits/ask-again.ts';
 
-export function invalidate(
-  state: CellState,
-  { items }: Extract<Command, { type: 'invalidate' }>,
-): Applied {
+export function invalidate(state: CellState, { items }: CommandOf<'invalidate'>): Applied {
   if (items.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} modules in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} modules in one entry`);
   const events: CellEvent[] = [];
   for (const { run, module, generation } of items) {
     const record = moduleAt(state, run, module);

@@ -6,38 +6,34 @@
 import { PAUSE_KEY, tables } from '../../../records/tables.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { clip, editRun } from '../state/mutate.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
 import { pauseOf, put, putRow, remove, writeOf } from './table-rows.ts';
 import { createRow, deleteRows, emptyTable } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
-import type { CellEvent, Command } from '../spec/types.ts';
+import type { CellEvent } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
 import { factsChanged, factValue, pauseOfRun } from '../state/requests/facts.ts';
 import { lastTurn, sortGroup } from '../state/groups.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
 
+export const pauseRules = { runPause, queuePause, nodeDrain };
+
 /** Pauses or resumes a run. If the run is paused several times, the first reason is kept. */
-export function runPause(
-  state: CellState,
-  command: Extract<Command, { type: 'runPause' }>,
-): Applied {
+export function runPause(state: CellState, command: CommandOf<'runPause'>): Applied {
   const { run: number, on, reason } = command;
   const run = state.runs.get(number);
-  if (run === undefined)
-    return { reply: refuse('RUN_NOT_FOUND', `run ${number} does not exist`), events: [] };
+  if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
   if (isRunFinal(run.phase))
-    return {
-      reply: refuse(
-        'RUN_FINAL',
-        `run ${run.shortId} has already ${run.phase === 'cancelled' ? 'been cancelled' : run.phase}`,
-      ),
-      events: [],
-    };
+    return rejected(
+      'RUN_FINAL',
+      `run ${run.shortId} has already ${run.phase === 'cancelled' ? 'been cancelled' : run.phase}`,
+    );
   if (!on && run.paused === null) return { reply: ok, events: [] };
   if (supports(state.level, 'mergeFacts'))
     return { reply: ok, events: pauseRequest(state, run, command) };
@@ -61,7 +57,7 @@ export function runPause(
 function pauseRequest(
   state: CellState,
   run: RunRecord,
-  command: Extract<Command, { type: 'runPause' }>,
+  command: CommandOf<'runPause'>,
 ): CellEvent[] {
   const { requestKey: key } = run;
   const { reason, at } = run.paused ?? newPause(state, command.reason);
@@ -98,10 +94,7 @@ export function setPaused(state: CellState, run: RunRecord, pause: Pause | null)
   return [{ type: 'runPaused', run: run.number, runId: run.runId, on, at: state.now }];
 }
 
-export function queuePause(
-  state: CellState,
-  command: Extract<Command, { type: 'queuePause' }>,
-): Applied {
+export function queuePause(state: CellState, command: CommandOf<'queuePause'>): Applied {
   const { on, reason } = command;
   if (supports(state.level, 'tables')) {
     const row = { table: 'pauses', key: PAUSE_KEY, row: '', write: writeOf(state, command) };
@@ -121,26 +114,20 @@ function pauseValue(reason: string): string {
 }
 
 /** Drains or undrains a node. The node does not need to have a session. */
-export function nodeDrain(
-  state: CellState,
-  command: Extract<Command, { type: 'nodeDrain' }>,
-): Applied {
+function nodeDrain(state: CellState, command: CommandOf<'nodeDrain'>): Applied {
   const { node, on } = command;
   if (node === '' || node.length > NAME_LENGTH_MAX || !node.isWellFormed())
-    return { reply: refuse('NODE_NOT_FOUND', 'the node id is not valid'), events: [] };
+    return rejected('NODE_NOT_FOUND', 'the node id is not valid');
   if (supports(state.level, 'tables')) {
     const row = { table: 'drains', key: node, row: '', write: writeOf(state, command) };
     return on ? put(state, { ...row, value: encodeValue('drains', {}) }) : remove(state, row);
   }
   if (state.drained.has(node) === on) return { reply: ok, events: [] };
   if (on && state.drained.size >= DRAINED_NODES_MAX)
-    return {
-      reply: refuse(
-        'LIMIT_EXCEEDED',
-        `at most ${DRAINED_NODES_MAX} nodes can be drained at a time`,
-      ),
-      events: [],
-    };
+    return rejected(
+      'LIMIT_EXCEEDED',
+      `at most ${DRAINED_NODES_MAX} nodes can be drained at a time`,
+    );
   if (on) state.drained.add(node);
   else state.drained.delete(node);
   lowerAllMemory(state);

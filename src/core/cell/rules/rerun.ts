@@ -2,6 +2,7 @@
  * Reruns a finished run as a new run with the same spec, optionally reusing the results of
  * succeeded modules.
  */
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { storedLength } from '../state/execution-log.ts';
 import { assert } from '../../lib/assert.ts';
@@ -27,7 +28,7 @@ import {
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
-import type { Command, ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
+import type { ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { withGuardedEffects } from './rerun/effects.ts';
@@ -35,7 +36,7 @@ import { withRepeats } from './rerun/repeats.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
 
-type Rerun = Extract<Command, { type: 'rerun' }>;
+type Rerun = CommandOf<'rerun'>;
 
 /** Considering one module's result for reuse costs this many `Slice` steps. */
 const MODULE_STEPS = 20;

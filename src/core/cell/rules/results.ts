@@ -26,7 +26,7 @@ import { learnDuration } from '../state/history/duration-history.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { clip, dropClaim, editModule, keepPast, setOutcome } from '../state/mutate.ts';
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
-import { refuse, type Applied } from '../spec/reply.ts';
+import { type Applied, rejected } from '../spec/reply.ts';
 import { isNeverRetried } from './retry.ts';
 import { takeForImages } from './reuse.ts';
 import { keepStoppedValues } from './stopped-values.ts';
@@ -39,9 +39,9 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../state/state.ts';
-import type { CellEvent, Command, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
+import type { CellEvent, Outcome, ResultItem, ResultVerdict } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
-import type { Lookup } from '../spec/commands.ts';
+import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { bypassesCache } from '../cache/bypass.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
 import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
@@ -49,13 +49,10 @@ import { NUMBER_TYPES_TOOL } from '../spec/builtin-tools.ts';
 /** A result with the leader's lookup for it, if it has one. */
 type KeyedResult = ResultItem & { readonly lookup?: Lookup };
 
-export function results(state: CellState, command: Extract<Command, { type: 'results' }>): Applied {
+export function results(state: CellState, command: CommandOf<'results'>): Applied {
   const { items, jitter } = command;
   if (items.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} results in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} results in one entry`);
   const events: CellEvent[] = [];
   const verdicts: ResultVerdict[] = [];
   const lookups = byPosition(command.lookups);

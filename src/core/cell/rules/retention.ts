@@ -9,7 +9,7 @@ import {
   FINISHED_RUNS_MAX,
 } from '../spec/limits.ts';
 import { producedBlobRefs } from '../state/blob-refs.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { forgetOrigin, originsOf } from '../state/lineage.ts';
 import { dropSource } from '../state/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
@@ -66,16 +66,12 @@ export function retire(state: CellState, numbers: readonly RunNumber[], events: 
 /** Removes one finished run at a user's request. */
 export function removeRun(state: CellState, number: RunNumber): Applied {
   const run = state.runs.get(number);
-  if (run === undefined)
-    return { reply: refuse('RUN_NOT_FOUND', `run ${number} does not exist`), events: [] };
+  if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
   if (!isRunFinal(run.phase))
-    return {
-      reply: refuse(
-        'RUN_LIVE',
-        `run ${run.shortId} has not finished yet; only finished runs can be removed`,
-      ),
-      events: [],
-    };
+    return rejected(
+      'RUN_LIVE',
+      `run ${run.shortId} has not finished yet; only finished runs can be removed`,
+    );
   return { reply: ok, events: [forgetRun(state, run, true)] };
 }
 

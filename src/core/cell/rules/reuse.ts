@@ -13,13 +13,13 @@ import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { editModule, editRun, setOutcome } from '../state/mutate.ts';
 import { keptOutcome, ownFailure, type KeptOutcome } from './outcome.ts';
 import { earlierResult, isResumed, type EarlierResult } from './resume.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, Command, Json } from '../spec/types.ts';
+import type { CellEvent, Json } from '../spec/types.ts';
 import { getsTypes } from '../spec/python/number-types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { queuedBehind } from '../state/trigger-runs.ts';
-import type { Lookup } from '../spec/commands.ts';
+import type { Lookup, CommandOf } from '../spec/commands.ts';
 import { hasNoteCode, NOTE_CODES, type Note } from '../state/note-codes.ts';
 
 /**
@@ -235,15 +235,9 @@ function hasInteger(value: Json): boolean {
     : Number.isInteger(value);
 }
 
-export function reuse(
-  state: CellState,
-  { claims, lookups }: Extract<Command, { type: 'reuse' }>,
-): Applied {
+export function reuse(state: CellState, { claims, lookups }: CommandOf<'reuse'>): Applied {
   if (claims.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} results in one entry`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} results in one entry`);
   const events: CellEvent[] = [];
   const found = byPosition(lookups);
   for (const [at, item] of claims.entries()) {

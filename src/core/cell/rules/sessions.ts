@@ -5,6 +5,7 @@
 import { nodeCapabilities } from '../../../records/capabilities.ts';
 import { assert } from '../../lib/assert.ts';
 import { sessionOfEntry, type LogIndex, type NodeId } from '../../lib/ids.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { loseClaim, requeueClaim, undoLoss } from './attempts.ts';
 import { mayTake } from './carried-claims.ts';
 import { moduleEvent } from './finish.ts';
@@ -21,15 +22,15 @@ import { recordArrival, recordDeparture } from './joined-nodes.ts';
 import { undrainDeparted } from './pause.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
 import { fitOf } from '../spec/record-check.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { nodeJoined } from './diverged-cells.ts';
 import { endingsAreOver, moveEnding } from '../state/permits.ts';
 import { isFinal, moduleAt, type CellState, type SessionRecord } from '../state/state.ts';
-import type { CellEvent, Command, RunningClaim } from '../spec/types.ts';
+import type { CellEvent, RunningClaim } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 
-type SessionOpen = Extract<Command, { type: 'sessionOpen' }>;
-type SessionExpire = Extract<Command, { type: 'sessionExpire' }>;
+type SessionOpen = CommandOf<'sessionOpen'>;
+type SessionExpire = CommandOf<'sessionExpire'>;
 
 function textFits(text: string, max: number): boolean {
   return text.length <= max && text.isWellFormed();
@@ -48,27 +49,18 @@ export function sessionOpen(state: CellState, index: LogIndex, command: SessionO
     textFits(member, ENV_VALUE_LENGTH_MAX) &&
     node !== '';
   if (!texts || !capabilitiesFit(capabilities))
-    return {
-      reply: refuse(
-        'REQUEST_INVALID',
-        'cannot open the session: the node has a name or capability that exceeds its limit',
-      ),
-      events: [],
-    };
+    return rejected(
+      'REQUEST_INVALID',
+      'cannot open the session: the node has a name or capability that exceeds its limit',
+    );
   if (running.length > ITEMS_PER_ENTRY_MAX)
-    return {
-      reply: refuse(
-        'LIMIT_EXCEEDED',
-        `a session can list at most ${ITEMS_PER_ENTRY_MAX} running claims`,
-      ),
-      events: [],
-    };
+    return rejected(
+      'LIMIT_EXCEEDED',
+      `a session can list at most ${ITEMS_PER_ENTRY_MAX} running claims`,
+    );
   const before = state.sessions.get(state.sessionOfNode.get(node) ?? 0);
   if (before === undefined && state.sessions.size >= SESSIONS_MAX)
-    return {
-      reply: refuse('LIMIT_EXCEEDED', `the cluster has reached its limit of ${SESSIONS_MAX} nodes`),
-      events: [],
-    };
+    return rejected('LIMIT_EXCEEDED', `the cluster has reached its limit of ${SESSIONS_MAX} nodes`);
   const events: CellEvent[] = [];
   const session: SessionRecord = {
     id: sessionOfEntry(index),
@@ -215,8 +207,7 @@ function closeSession(
 
 export function sessionExpire(state: CellState, { session: id, reason }: SessionExpire): Applied {
   const session = state.sessions.get(id);
-  if (session === undefined)
-    return { reply: refuse('REQUEST_INVALID', `session ${id} is not open`), events: [] };
+  if (session === undefined) return rejected('REQUEST_INVALID', `session ${id} is not open`);
   const events: CellEvent[] = [];
   closeSession(state, session, reason, reason === 'left' ? 'returned' : 'lost', events);
   recordDeparture(state, session, reason === 'left');

@@ -7,6 +7,7 @@ import { assert } from '../../lib/assert.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { audit } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
@@ -27,7 +28,7 @@ import { prepareRerun } from './rerun.ts';
 import { newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices, type SpecProblem } from '../spec/run-spec.ts';
 import { isFinal, timeAfter, type CellState, type RunRecord } from '../state/state.ts';
-import type { CellEvent, Command, Reply, RunSpec } from '../spec/types.ts';
+import type { CellEvent, Reply, RunSpec } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
 import { isApproval, openWaitsOf } from '../waits/status.ts';
 import { notifyReplaced } from '../notifications/causes.ts';
@@ -44,9 +45,9 @@ import { isHeldByRestore } from '../state/trigger-runs.ts';
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
 
-type Submit = Extract<Command, { type: 'submit' }>;
-type SubmitPart = Extract<Command, { type: 'submitPart' }>;
-type Rerun = Extract<Command, { type: 'rerun' }>;
+type Submit = CommandOf<'submit'>;
+type SubmitPart = CommandOf<'submitPart'>;
+type Rerun = CommandOf<'rerun'>;
 
 function refused(reply: Reply): Applied {
   return { reply, events: [] };

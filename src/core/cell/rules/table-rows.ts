@@ -11,19 +11,22 @@ import type { NodeId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { forgetRemovedReceivers } from '../notifications/outbox.ts';
 import { resealRow } from '../secrets/reseal.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { NAME_LENGTH_MAX } from '../spec/limits.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
+import { ok, refuse, type Applied, rejected } from '../spec/reply.ts';
 import type { CellState, Pause } from '../state/state.ts';
-import type { CellEvent, Command, Reply } from '../spec/types.ts';
+import type { CellEvent, Reply } from '../spec/types.ts';
 import { mergeTable } from '../tables/merge.ts';
 import type { Tables } from '../tables/snapshot.ts';
 import { createRow, deleteRows, editRow, isEmpty, newRow, type Table } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
 
-type Put = Omit<Extract<Command, { type: 'put' }>, 'type' | 'now'>;
-type Delete = Omit<Extract<Command, { type: 'delete' }>, 'type' | 'now'>;
+export const rowRules = { put, delete: remove };
+
+type Put = Omit<CommandOf<'put'>, 'type' | 'now'>;
+type Delete = Omit<CommandOf<'delete'>, 'type' | 'now'>;
 
 export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
@@ -79,7 +82,7 @@ export function remove(state: CellState, { table: name, key, row }: Delete): App
   if (!isWritable(name) || !supports(state.level, 'tables')) return unknownTable(name);
   if (name === 'nodes' && state.sessionOfNode.has(key as NodeId)) {
     const message = `${state.nodeNames.get(key as NodeId) ?? key} is online, or was a few seconds ago`;
-    return { reply: refuse('NODE_ONLINE', message), events: [] };
+    return rejected('NODE_ONLINE', message);
   }
   const table = state.tables[name];
   if (!table.rows.has(key)) return { reply: ok, events: [] };
@@ -176,5 +179,5 @@ function unknownTable(name: string): Applied {
 }
 
 function invalid(message: string): Applied {
-  return { reply: refuse('REQUEST_INVALID', message), events: [] };
+  return rejected('REQUEST_INVALID', message);
 }

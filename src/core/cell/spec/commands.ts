@@ -1,7 +1,7 @@
 /**
- * The commands that log entries carry. Each is declared once, and both its type and its encoding
- * (`protocol/command-codec.ts`) are derived from the declaration. `now` is the wall-clock time of
- * the proposing leader, in ms.
+ * The commands that log entries carry. Each is one row of `commands`, from which its type, its
+ * encoding (`protocol/command-codec.ts`) and its request are derived. `now` is the wall-clock time
+ * of the proposing leader, in ms.
  *
  * Commands and their fields are encoded by position. Add a new command at the end, and a new field
  * at the end of its command, as `added(…)`. Propose either only when the cell's level allows it.
@@ -26,18 +26,19 @@ import {
   number,
   struct,
   text,
-  union,
   values,
   whole,
   type CustomCodecShape,
   type Infer,
+  type Fields,
+  type UnionShape,
+  type Variant,
 } from '../../../records/shape.ts';
 import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId, Cid } from '../../lib/ids.ts';
 import {
   AUDIT_BATCH_MAX,
   ITEMS_PER_ENTRY_MAX,
   MODULES_PER_RUN_MAX,
-  NAME_LENGTH_MAX,
   ROW_VALUE_LENGTH_MAX,
 } from './limits.ts';
 import type { FilesRef, Outcome, RunSpec } from './run-types.ts';
@@ -45,14 +46,17 @@ import { answerFields } from '../../../records/automation/wait.ts';
 
 /** The maximum length of a user-supplied reason in a command. The state stores a shorter prefix. */
 const REASON_LENGTH_MAX = 4096;
+/** The maximum length of a name when it is decoded. The reducer enforces a lower limit. */
+const WIRE_NAME_LENGTH_MAX = 256;
 
 const count = whole(0, Number.MAX_SAFE_INTEGER);
 const time = number(-Infinity, Infinity);
-const name = text(NAME_LENGTH_MAX);
+const now = time;
+const name = text(WIRE_NAME_LENGTH_MAX);
 const reason = text(REASON_LENGTH_MAX);
-const node = text<NodeId>(NAME_LENGTH_MAX);
-const cell = text<CellId>(NAME_LENGTH_MAX);
-const cid = text<Cid>(NAME_LENGTH_MAX);
+const node = text<NodeId>(WIRE_NAME_LENGTH_MAX);
+const cell = text<CellId>(WIRE_NAME_LENGTH_MAX);
+const cid = text<Cid>(WIRE_NAME_LENGTH_MAX);
 const run = whole<RunNumber>(0, Number.MAX_SAFE_INTEGER);
 const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 /** Identifies a write, so that a resent copy is applied only once (`writes.ts`). */
@@ -189,19 +193,51 @@ export interface CommandParts {
   readonly spec: CustomCodecShape<RunSpec>;
 }
 
-export type Command = Infer<ReturnType<typeof commandShape>>;
+export interface CommandRow {
+  /** The level that introduced the command. */
+  readonly since: number;
+  /** What the reducer does with the command while the cell merges into another one. */
+  readonly whenMoving: 'apply' | 'refuse';
+  /** What it does once the cell has closed. `refuseRow` refuses if the cell has tables. */
+  readonly whenClosed: 'apply' | 'refuse' | 'refuseRow';
+  readonly fields: Fields | ((parts: CommandParts) => Fields);
+  /** Lets any node request the command from the leader (`protocol/client-request.ts`). */
+  readonly request?: {
+    /** Identifies the request on the wire. A new request takes the next free number. */
+    readonly position: number;
+    /** @default the name of the command */
+    readonly name?: string;
+    /** @default the fields of the command, except `now`, `wall` and `legacyKeys` */
+    readonly fields?: Fields;
+    /** Set if nodes send the request on their own behalf, and never for a client. */
+    readonly isInternal?: true;
+  };
+}
 
-export function commandShape(parts: CommandParts) {
-  const { bytes, capabilities, claim, claims, files, lost, results, running, spec } = parts;
-  return union({
-    /** Creates the cell. It is the first entry of every log. */
-    genesis: struct({ cellId: cell, clusterName: name, createdAt: time, founder: node }),
-    /** Registers a node as a worker, and closes its previous session. */
-    sessionOpen: struct({
-      now: time,
+// A merging cell must not start new work. A closed cell is about to be wiped, so it must accept
+// neither new work nor writes to replicated tables.
+const anyTime = { whenMoving: 'apply', whenClosed: 'apply' } as const;
+const unlessMoving = { whenMoving: 'refuse', whenClosed: 'apply' } as const;
+const unlessClosed = { whenMoving: 'apply', whenClosed: 'refuse' } as const;
+const newWork = { whenMoving: 'refuse', whenClosed: 'refuse' } as const;
+const rowWrite = { whenMoving: 'apply', whenClosed: 'refuseRow' } as const;
+
+export const commands = {
+  /** Creates the cell. It is the first entry of every log. */
+  genesis: {
+    since: 0,
+    ...anyTime,
+    fields: { cellId: cell, clusterName: name, createdAt: time, founder: node },
+  },
+  /** Registers a node as a worker, and closes its previous session. */
+  sessionOpen: {
+    since: 0,
+    ...unlessClosed,
+    fields: ({ capabilities, running }: CommandParts) => ({
+      now,
       node,
       /** The id of the disk that holds the node's log, or '' for a node that never votes. */
-      member: text<MemberId | ''>(NAME_LENGTH_MAX),
+      member: text<MemberId | ''>(WIRE_NAME_LENGTH_MAX),
       bootId: name,
       name,
       capabilities,
@@ -211,20 +247,30 @@ export function commandShape(parts: CommandParts) {
       running,
       write,
     }),
-    /** Closes a node's session, so that its modules can be assigned to other nodes. */
-    sessionExpire: struct({
-      now: time,
-      session,
-      reason: choice('silent', 'socket', 'left', 'superseded'),
-    }),
-    /** Creates a run, unless one with this request key exists. */
-    submit: struct({ now: time, requestKey: name, spec, legacyKeys, by }),
-    /**
-     * Carries one part of an encoded `submit` command that is too large for one log entry. The last
-     * part creates the run.
-     */
-    submitPart: struct({
-      now: time,
+  },
+  /** Closes a node's session, so that its modules can be assigned to other nodes. */
+  sessionExpire: {
+    since: 0,
+    ...anyTime,
+    fields: { now, session, reason: choice('silent', 'socket', 'left', 'superseded') },
+  },
+  /** Creates a run, unless one with this request key exists. */
+  submit: {
+    since: 0,
+    ...newWork,
+    fields: ({ spec }: CommandParts) => ({ now, requestKey: name, spec, legacyKeys, by }),
+    // The specification is in the `bytes` of the enclosing message.
+    request: { position: 0, fields: { requestKey: name, by } },
+  },
+  /**
+   * Carries one part of an encoded `submit` command that is too large for one log entry. The last
+   * part creates the run.
+   */
+  submitPart: {
+    since: 0,
+    ...newWork,
+    fields: ({ bytes }: CommandParts) => ({
+      now,
       requestKey: name,
       part: count,
       parts: count,
@@ -232,26 +278,47 @@ export function commandShape(parts: CommandParts) {
       legacyKeys,
       by,
     }),
-    /** Cancels a run and stops its executions. */
-    cancel: struct({ now: time, run, reason, write }),
-    /** Assigns modules to sessions. Each claim gets a fence, or 0 if it is refused. */
-    claimBatch: struct({ now: time, claims, lookups }),
-    /** Ends claims without a result. */
-    release: struct({ now: time, reason: releaseReason, claims: running }),
-    /**
-     * Records the results of executions. `jitter`, in [0, 1), randomises the delays before retries.
-     */
-    results: struct({ now: time, jitter: time, items: results, lookups }),
-    /** Drains a node (`on`), so that it gets no new work, or undrains it. */
-    nodeDrain: struct({ now: time, node, on: flag, write }),
-    /** Removes finished runs that exceed the retention limits. */
-    retire: struct({ now: time, runs: values(run, ITEMS_PER_ENTRY_MAX) }),
-    /**
-     * Closes this cell, whose nodes then join the merge target `senior`. It is refused while the
-     * target lacks any of this cell's runs.
-     */
-    close: struct({
-      now: time,
+  },
+  /** Cancels a run and stops its executions. */
+  cancel: { since: 0, ...anyTime, fields: { now, run, reason, write }, request: { position: 1 } },
+  /** Assigns modules to sessions. Each claim gets a fence, or 0 if it is refused. */
+  claimBatch: {
+    since: 0,
+    ...newWork,
+    fields: ({ claims }: CommandParts) => ({ now, claims, lookups }),
+  },
+  /** Ends claims without a result. */
+  release: {
+    since: 0,
+    ...anyTime,
+    fields: ({ running }: CommandParts) => ({ now, reason: releaseReason, claims: running }),
+  },
+  /**
+   * Records the results of executions. `jitter`, in [0, 1), randomises the delays before retries.
+   */
+  results: {
+    since: 0,
+    ...anyTime,
+    fields: ({ results }: CommandParts) => ({ now, jitter: time, items: results, lookups }),
+  },
+  /** Drains a node (`on`), so that it gets no new work, or undrains it. */
+  nodeDrain: {
+    since: 0,
+    ...rowWrite,
+    fields: { now, node, on: flag, write },
+    request: { position: 2, name: 'drain' },
+  },
+  /** Removes finished runs that exceed the retention limits. */
+  retire: { since: 0, ...anyTime, fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) } },
+  /**
+   * Closes this cell, whose nodes then join the merge target `senior`. It is refused while the
+   * target lacks any of this cell's runs.
+   */
+  close: {
+    since: 0,
+    ...unlessClosed,
+    fields: {
+      now,
       senior: cell,
       /**
        * The merge target has imported all runs as of this log index.
@@ -263,25 +330,39 @@ export function commandShape(parts: CommandParts) {
        * waits for these nodes.
        */
       seniorNodes: added(5, values(node, ITEMS_PER_ENTRY_MAX)),
-    }),
-    /** Pauses a run (`on`), so that no more of its modules are claimed, or resumes it. */
-    runPause: struct({ now: time, run, on: flag, reason, write }),
-    /** Pauses the queue (`on`), so that no module of any run is claimed, or resumes it. */
-    queuePause: struct({ now: time, on: flag, reason, write }),
-    /**
-     * Starts a second execution of each claimed module on another node (`hedges.ts`). The reply has
-     * one fence per claim, or 0 for a refused claim.
-     */
-    hedgeBatch: struct({ now: time, claims }),
-    /** Completes ready modules from the result cache, using the platform of the given session. */
-    reuse: struct({ now: time, claims, lookups }),
-    /**
-     * Reruns a finished run as a new run. If `failedOnly` is set or `modules` is not empty, the
-     * results of succeeded modules are reused. The modules at the positions in `modules` run again
-     * regardless, as do their dependants. The reply is the same as for `submit`.
-     */
-    rerun: struct({
-      now: time,
+    },
+  },
+  /** Pauses a run (`on`), so that no more of its modules are claimed, or resumes it. */
+  runPause: {
+    since: 0,
+    ...anyTime,
+    fields: { now, run, on: flag, reason, write },
+    request: { position: 3, name: 'pauseRun' },
+  },
+  /** Pauses the queue (`on`), so that no module of any run is claimed, or resumes it. */
+  queuePause: {
+    since: 0,
+    ...rowWrite,
+    fields: { now, on: flag, reason, write },
+    request: { position: 4, name: 'pauseQueue' },
+  },
+  /**
+   * Starts a second execution of each claimed module on another node (`hedges.ts`). The reply has
+   * one fence per claim, or 0 for a refused claim.
+   */
+  hedgeBatch: { since: 0, ...newWork, fields: ({ claims }: CommandParts) => ({ now, claims }) },
+  /** Completes ready modules from the result cache, using the platform of the given session. */
+  reuse: { since: 0, ...newWork, fields: ({ claims }: CommandParts) => ({ now, claims, lookups }) },
+  /**
+   * Reruns a finished run as a new run. If `failedOnly` is set or `modules` is not empty, the
+   * results of succeeded modules are reused. The modules at the positions in `modules` run again
+   * regardless, as do their dependants. The reply is the same as for `submit`.
+   */
+  rerun: {
+    since: 0,
+    ...newWork,
+    fields: {
+      now,
       requestKey: name,
       run,
       failedOnly: flag,
@@ -292,66 +373,123 @@ export function commandShape(parts: CommandParts) {
       keepFailed: added(5, flag),
       /** Sets `noCache` in the spec of the new run. */
       noCache: added(6, flag),
-    }),
-    /** Records copies of files that were created or lost after their result was recorded. */
-    holders: struct({ now: time, items: list(holderItem, ITEMS_PER_ENTRY_MAX) }),
-    /** Runs modules again, in a new generation, because their files are lost and still needed. */
-    invalidate: struct({ now: time, items: lost }),
-    /**
-     * Records the contents of an execution's checkpoint directory. Only a module's latest
-     * checkpoint is kept.
-     */
-    checkpoint: struct({ now: time, claim, inputsHash: name, files }),
-    /**
-     * Marks claims whose execution has finished and whose results are waiting for their files to be
-     * replicated (`awaitingCopies` in the state). Despite its name, this command is unrelated to
-     * Raft commits.
-     */
-    committing: struct({
-      now: time,
+    },
+    request: { position: 5 },
+  },
+  /** Records copies of files that were created or lost after their result was recorded. */
+  holders: { since: 0, ...anyTime, fields: { now, items: list(holderItem, ITEMS_PER_ENTRY_MAX) } },
+  /** Runs modules again, in a new generation, because their files are lost and still needed. */
+  invalidate: {
+    since: 0,
+    ...unlessMoving,
+    fields: ({ lost }: CommandParts) => ({ now, items: lost }),
+  },
+  /**
+   * Records the contents of an execution's checkpoint directory. Only a module's latest
+   * checkpoint is kept.
+   */
+  checkpoint: {
+    since: 0,
+    ...anyTime,
+    fields: ({ claim, files }: CommandParts) => ({ now, claim, inputsHash: name, files }),
+  },
+  /**
+   * Marks claims whose execution has finished and whose results are waiting for their files to be
+   * replicated (`awaitingCopies` in the state). Despite its name, this command is unrelated to
+   * Raft commits.
+   */
+  committing: {
+    since: 0,
+    ...anyTime,
+    fields: {
+      now,
       session,
       fences: values(whole<Fence>(0, Number.MAX_SAFE_INTEGER), ITEMS_PER_ENTRY_MAX),
+    },
+  },
+  /**
+   * Raises the cell's level once every member supports it. The log may then use the features of
+   * that `LEVEL`.
+   */
+  level: { since: 1, ...anyTime, fields: { now, level: count } },
+  /** Removes a finished run early, at a user's request. */
+  remove: {
+    since: 1,
+    ...anyTime,
+    fields: { now, run, write },
+    request: { position: 6, name: 'removeRun' },
+  },
+  /** Records the results of `if` conditions that read the results or outputs of dependencies. */
+  decide: {
+    since: 2,
+    ...anyTime,
+    fields: ({ bytes }: CommandParts) => ({
+      now,
+      items: list(decision(bytes), ITEMS_PER_ENTRY_MAX),
     }),
-    /**
-     * Raises the cell's level once every member supports it. The log may then use the features of
-     * that `LEVEL`.
-     */
-    level: struct({ now: time, level: count }),
-    /** Removes a finished run early, at a user's request. */
-    remove: struct({ now: time, run, write }),
-    /** Records the results of `if` conditions that read the results or outputs of dependencies. */
-    decide: struct({ now: time, items: list(decision(bytes), ITEMS_PER_ENTRY_MAX) }),
-    /**
-     * Records that a diverged cell has closed (`over`), or that its executions have ended too
-     * (`gone`).
-     */
-    rival: struct({ now: time, cell, to: choice('over', 'gone'), write }),
-    /**
-     * Confirms that a node is off (manual fencing), so it cannot be leading a diverged cell. `by`
-     * names the user or command that confirmed it.
-     */
-    vouch: struct({ now: time, node, by: reason, write }),
-    /**
-     * Resumes the runs that were left to a diverged cell, after an operator has declared that cell
-     * permanently lost.
-     */
-    insist: struct({ now: time, write }),
-    /**
-     * Starts a merge into the cell `senior`; no new work starts until this cell closes. An empty
-     * `senior` aborts the merge.
-     */
-    move: struct({ now: time, senior: text<CellId | ''>(NAME_LENGTH_MAX), write }),
-    /**
-     * Carries one part of a merge chunk from another cell (`import.ts`). The last part imports the
-     * chunk.
-     */
-    adopt: struct({ now: time, cell, key: name, part: count, parts: count, bytes }),
-    /**
-     * Writes a row of a replicated table. `row` is usually ''. If a merge has left several rows
-     * under the key, `row` selects one by id.
-     */
-    put: struct({
-      now: time,
+  },
+  /**
+   * Records that a diverged cell has closed (`over`), or that its executions have ended too
+   * (`gone`).
+   */
+  rival: {
+    since: 3,
+    ...anyTime,
+    fields: { now, cell, to: choice('over', 'gone'), write },
+    // Reports that `cell` has closed, and that the recipient's cell has imported all of its state.
+    request: { position: 8, name: 'closed', fields: { cell, write }, isInternal: true },
+  },
+  /**
+   * Confirms that a node is off (manual fencing), so it cannot be leading a diverged cell. `by`
+   * names the user or command that confirmed it.
+   */
+  vouch: {
+    since: 3,
+    ...anyTime,
+    fields: { now, node, by: reason, write },
+    request: { position: 9 },
+  },
+  /**
+   * Resumes the runs that were left to a diverged cell, after an operator has declared that cell
+   * permanently lost.
+   */
+  insist: { since: 3, ...anyTime, fields: { now, write }, request: { position: 10 } },
+  /**
+   * Starts a merge into the cell `senior`; no new work starts until this cell closes. An empty
+   * `senior` aborts the merge.
+   */
+  move: {
+    since: 3,
+    ...anyTime,
+    fields: { now, senior: text<CellId | ''>(WIRE_NAME_LENGTH_MAX), write },
+  },
+  /**
+   * Carries one part of a merge chunk from another cell (`import.ts`). The last part imports the
+   * chunk.
+   */
+  adopt: {
+    since: 3,
+    ...unlessMoving,
+    fields: ({ bytes }: CommandParts) => ({
+      now,
+      cell,
+      key: name,
+      part: count,
+      parts: count,
+      bytes,
+    }),
+    // The chunk is in the `bytes` of the enclosing message.
+    request: { position: 7, fields: { cell, key: name }, isInternal: true },
+  },
+  /**
+   * Writes a row of a replicated table. `row` is usually ''. If a merge has left several rows
+   * under the key, `row` selects one by id.
+   */
+  put: {
+    since: 5,
+    ...rowWrite,
+    fields: {
+      now,
       table: name,
       key: name,
       row: name,
@@ -359,36 +497,59 @@ export function commandShape(parts: CommandParts) {
       write,
       /** If set, `value` only reseals the value with this digest (`secrets/reseal.ts`). */
       reseals: added(5, name),
-    }),
-    /** Deletes the rows of a key in a replicated table, or only `row` if that is not ''. */
-    delete: struct({ now: time, table: name, key: name, row: name, write }),
-    /** Adds entries to the audit log. */
-    audit: struct({ now: time, changes: list(change, AUDIT_BATCH_MAX) }),
-    /** Records the result of an attempt to deliver the notification with this key in `outbox`. */
-    notified: struct({
-      now: time,
-      key: name,
-      result: choice('delivered', 'retrying', 'failed'),
-      error: reason,
-    }),
-    /**
-     * Adds notifications for something that only the leader observes. `run` applies to
-     * `unplaceable`, and `occasion` distinguishes the other events.
-     */
-    alert: struct({
-      now: time,
+    },
+    request: { position: 11 },
+  },
+  /** Deletes the rows of a key in a replicated table, or only `row` if that is not ''. */
+  delete: {
+    since: 5,
+    ...anyTime,
+    fields: { now, table: name, key: name, row: name, write },
+    request: { position: 12 },
+  },
+  /** Adds entries to the audit log. */
+  audit: {
+    since: 5,
+    ...unlessClosed,
+    fields: { now, changes: list(change, AUDIT_BATCH_MAX) },
+    request: { position: 13, isInternal: true },
+  },
+  /** Records the result of an attempt to deliver the notification with this key in `outbox`. */
+  notified: {
+    since: 5,
+    ...anyTime,
+    fields: { now, key: name, result: choice('delivered', 'retrying', 'failed'), error: reason },
+  },
+  /**
+   * Adds notifications for something that only the leader observes. `run` applies to
+   * `unplaceable`, and `occasion` distinguishes the other events.
+   */
+  alert: {
+    since: 5,
+    ...anyTime,
+    fields: {
+      now,
       event: choice('offline', 'disk-full', 'unplaceable'),
       occasion: reason,
       run,
       module: reason,
       node: name,
       reason,
-    }),
-    /** Adds, edits, pauses, resumes or removes a trigger. */
-    trigger: struct({ now: time, wall, ...triggerWriteFields, write, expectedVersion }),
-    /** Starts the run for one occasion of a trigger, or records why there is none. */
-    fire: struct({
-      now: time,
+    },
+  },
+  /** Adds, edits, pauses, resumes or removes a trigger. */
+  trigger: {
+    since: 5,
+    ...unlessClosed,
+    fields: { now, wall, ...triggerWriteFields, write, expectedVersion },
+    request: { position: 14 },
+  },
+  /** Starts the run for one occasion of a trigger, or records why there is none. */
+  fire: {
+    since: 5,
+    ...newWork,
+    fields: {
+      now,
       wall,
       ...fireFields,
       missed: added(5, missedTimes),
@@ -397,26 +558,54 @@ export function commandShape(parts: CommandParts) {
       /** Withdraws the scheduled time instead, because this version's schedule lacks it. */
       withdraws: added(6, flag),
       fileTimes: added(6, fileTimes),
-    }),
-    /** Makes a trigger forget files that a node has found to be deleted. */
-    forgetFiles: struct({ now: time, ...forgetFilesFields, write }),
-    /** Records why a node cannot watch the directory of a trigger. */
-    watcher: struct({ now: time, ...watcherFields, write }),
-    /** Opens the waits of these runs that are due, and ends those whose time has come. */
-    waits: struct({ now: time, runs: values(run, ITEMS_PER_ENTRY_MAX) }),
-    /** Approves or rejects a module, or sends an event to a run. */
-    answer: struct({ now: time, run, ...answerFields, write }),
-    /** Binds image names to images for the rest of a run. The first pin of a name wins. */
-    pin: struct({ now: time, run, images: imagePins }),
-    /** Assigns a module to an HTTP worker, for its poll with this key. */
-    workerClaim: struct({ now: time, run, module: count, worker: name, key: name, lookups }),
-    /** Gives an HTTP worker back a claim that it is still running. */
-    workerReturn: struct({ now: time, claim }),
-    /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */
-    workerLog: struct({ now: time, claim, report: name, bytes: count, tail: reason }),
-    /** Replaces the values or short logs of these modules with references to a replicated pack. */
-    pack: struct({
-      now: time,
+    },
+    request: { position: 15, fields: { ...fireFields, by, fileTimes: added(6, fileTimes) } },
+  },
+  /** Makes a trigger forget files that a node has found to be deleted. */
+  forgetFiles: {
+    since: 5,
+    ...anyTime,
+    fields: { now, ...forgetFilesFields, write },
+    request: { position: 16, isInternal: true },
+  },
+  /** Records why a node cannot watch the directory of a trigger. */
+  watcher: {
+    since: 5,
+    ...anyTime,
+    fields: { now, ...watcherFields, write },
+    request: { position: 17, isInternal: true },
+  },
+  /** Opens the waits of these runs that are due, and ends those whose time has come. */
+  waits: { since: 5, ...unlessMoving, fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) } },
+  /** Approves or rejects a module, or sends an event to a run. */
+  answer: {
+    since: 5,
+    ...unlessMoving,
+    fields: { now, run, ...answerFields, write },
+    request: { position: 18 },
+  },
+  /** Binds image names to images for the rest of a run. The first pin of a name wins. */
+  pin: { since: 5, ...anyTime, fields: { now, run, images: imagePins } },
+  /** Assigns a module to an HTTP worker, for its poll with this key. */
+  workerClaim: {
+    since: 5,
+    ...newWork,
+    fields: { now, run, module: count, worker: name, key: name, lookups },
+  },
+  /** Gives an HTTP worker back a claim that it is still running. */
+  workerReturn: { since: 5, ...anyTime, fields: ({ claim }: CommandParts) => ({ now, claim }) },
+  /** Appends `bytes` bytes, which end with `tail`, to the log of an HTTP worker's execution. */
+  workerLog: {
+    since: 5,
+    ...unlessMoving,
+    fields: ({ claim }: CommandParts) => ({ now, claim, report: name, bytes: count, tail: reason }),
+  },
+  /** Replaces the values or short logs of these modules with references to a replicated pack. */
+  pack: {
+    since: 6,
+    ...anyTime,
+    fields: {
+      now,
       run,
       kind: choice('values', 'logs'),
       cid,
@@ -424,12 +613,37 @@ export function commandShape(parts: CommandParts) {
       modules: values(count, ITEMS_PER_ENTRY_MAX),
       /** The keys of the pack's entries. */
       keys: values(name, ITEMS_PER_ENTRY_MAX),
-    }),
-    /** Puts the values in a pack back into a finished run, so that another run can reuse them. */
-    unpack: struct({ now: time, run, cid, content: parts.packText }),
-    /** Removes the results whose values are in an unreadable pack from the result cache. */
-    packLost: struct({ now: time, run, cid }),
-    /** Carries one part of a large `results` or `unpack`. The last part applies the command. */
-    commandPart: struct({ now: time, key: name, part: count, parts: count, bytes }),
-  });
+    },
+  },
+  /** Puts the values in a pack back into a finished run, so that another run can reuse them. */
+  unpack: {
+    since: 6,
+    ...anyTime,
+    fields: ({ packText }: CommandParts) => ({ now, run, cid, content: packText }),
+  },
+  /** Removes the results whose values are in an unreadable pack from the result cache. */
+  packLost: { since: 6, ...anyTime, fields: { now, run, cid } },
+  /** Carries one part of a large `results` or `unpack`. The last part applies the command. */
+  commandPart: {
+    since: 6,
+    ...anyTime,
+    fields: ({ bytes }: CommandParts) => ({ now, key: name, part: count, parts: count, bytes }),
+  },
+} as const satisfies Record<string, CommandRow>;
+
+type Rows = typeof commands;
+type Resolved<F> = Extract<F extends (parts: CommandParts) => infer Built ? Built : F, Fields>;
+
+export type Command = {
+  [Type in keyof Rows]: Variant<Type, Resolved<Rows[Type]['fields']>>;
+}[keyof Rows];
+
+export type CommandOf<Type extends keyof Rows> = Extract<Command, { type: Type }>;
+
+export function commandShape(parts: CommandParts): UnionShape<Command> {
+  const variants = Object.entries<CommandRow>(commands).map(
+    ([type, { fields }]) =>
+      [type, struct(typeof fields === 'function' ? fields(parts) : fields)] as const,
+  );
+  return { kind: 'union', variants: Object.fromEntries(variants) };
 }

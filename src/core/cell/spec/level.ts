@@ -79,8 +79,6 @@ export const featureLevels = {
 
   /** The state keeps the times of each execution. */
   executionTimes: 2,
-  /** The log may contain `decide`. */
-  conditions: 2,
   /** A finished run keeps the names of its items. */
   keptItemNames: 2,
 
@@ -118,8 +116,6 @@ export const featureLevels = {
   secrets: 5,
   notifications: 5,
   triggers: 5,
-  /** Modules can wait for a time, an approval or an event. */
-  approvals: 5,
   httpWorkers: 5,
   /** Nodes sleep and wake. */
   elastic: 5,

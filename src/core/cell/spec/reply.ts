@@ -64,3 +64,8 @@ export const ok: Reply = { type: 'ok' };
 export function refuse(code: ErrorCode, message: string): Reply {
   return { type: 'error', code, message };
 }
+
+/** Returns the result of a command that is refused and changes nothing. */
+export function rejected(code: ErrorCode, message: string): Applied {
+  return { reply: refuse(code, message), events: [] };
+}

@@ -10,6 +10,7 @@
 import { uuidV7Time } from '../../lib/uuid-v7.ts';
 import type { RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import {
   MERGE_CHUNK_BYTES_MAX,
@@ -28,7 +29,7 @@ import type { Origin } from './lineage-state.ts';
 import { refuse } from '../spec/reply.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import { isRunFinal, type CellState, type RequestEntry, type RunRecord } from './state.ts';
-import type { Command, Reply } from '../spec/types.ts';
+import type { Reply } from '../spec/types.ts';
 
 /**
  * Returns the stored reply for a known key, an error for an invalid or expired key, or undefined
@@ -184,7 +185,7 @@ export function timeOfKey(key: string, acceptedAt: number): number {
   return uuidV7Time(key) ?? acceptedAt;
 }
 
-type SubmitPart = Extract<Command, { type: 'submitPart' }>;
+type SubmitPart = CommandOf<'submitPart'>;
 
 /**
  * Returns all parts of a submit if this part completes it, and otherwise undefined. It does not

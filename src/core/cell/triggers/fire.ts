@@ -18,12 +18,12 @@ import { notifyUnstarted } from '../notifications/causes.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { runPause } from '../rules/pause.ts';
 import { submit } from '../rules/submit.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { supports } from '../spec/level.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
 import { sentence } from '../spec/sentences.ts';
-import type { Command } from '../spec/types.ts';
 import { cancelledFor } from '../state/accessors.ts';
 import type { Origin } from '../state/lineage-state.ts';
 import { isInTransit, numberOf, setOrigins, TRIGGER_ORIGIN_MIN } from '../state/lineage.ts';
@@ -47,7 +47,7 @@ const isSeenFile = fitOf(seenFile);
 
 const USES_TRIGGER = /SKEIN_TRIGGER|SKEIN_SCHEDULED_TIME|\$\{\{[^}]{0,200}\btrigger\./;
 
-export type Fire = Extract<Command, { type: 'fire' }>;
+export type Fire = CommandOf<'fire'>;
 
 export function fire(state: CellState, command: Fire): Applied {
   const { name, row: id, file } = command;

@@ -4,7 +4,8 @@
  */
 import type { TriggerHold } from '../../../records/automation/trigger.ts';
 import { mutant } from '../../lib/mutants.ts';
-import type { Command, RunSpec } from '../spec/types.ts';
+import type { CommandOf } from '../spec/commands.ts';
+import type { RunSpec } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
 
@@ -19,7 +20,7 @@ const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   recovery: 'recovered from a damaged log: its trigger may have run it before the recovery',
 };
 
-type Fire = Extract<Command, { type: 'fire' }>;
+type Fire = CommandOf<'fire'>;
 
 function holdOf({ tables }: CellState, id: string): TriggerHold | undefined {
   const version = tables.triggerHolds.rows.get(id)?.[0]?.versions[0];

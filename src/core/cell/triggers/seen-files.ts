@@ -5,8 +5,8 @@
  */
 import type { SeenFile } from '../../../records/automation/files.ts';
 import { mutant } from '../../lib/mutants.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { ok, type Applied } from '../spec/reply.ts';
-import type { Command } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { copiesAt, storeCombined } from '../tables/combined.ts';
 
@@ -64,7 +64,7 @@ export function rememberFile(state: CellState, trigger: string, { digest, place 
 /** Applies the log command `forgetFiles`. Files that were seen in another place stay. */
 export function forgetFiles(
   state: CellState,
-  { row, place, digests }: Extract<Command, { type: 'forgetFiles' }>,
+  { row, place, digests }: CommandOf<'forgetFiles'>,
 ): Applied {
   for (const [key, gone] of Map.groupBy(digests, (digest) => keyOf(row, digest))) {
     const forgotten = new Set(gone.map((digest) => `${digest}:${place}`));

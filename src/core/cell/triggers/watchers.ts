@@ -1,9 +1,10 @@
 /** Decides which nodes watch the directory of a file trigger, and keeps the problems they report. */
 import type { FilesTrigger } from '../../../records/automation/files.ts';
 import { tables } from '../../../records/tables.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { hasLabel } from '../spec/matching.ts';
-import { ok, refuse, type Applied } from '../spec/reply.ts';
-import type { Capabilities, Command } from '../spec/types.ts';
+import { ok, type Applied, rejected } from '../spec/reply.ts';
+import type { Capabilities } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { newRow, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
@@ -42,17 +43,17 @@ export function watcherProblemOf(state: CellState, trigger: string, node: string
  */
 export function reportWatcher(
   state: CellState,
-  { name, row: id, node, problem }: Extract<Command, { type: 'watcher' }>,
+  { name, row: id, node, problem }: CommandOf<'watcher'>,
 ): Applied {
   const key = `${id}/${node}`;
   const value = encodeValue('triggerWatchers', { problem });
   if (!key.isWellFormed() || decodeValue('triggerWatchers', value) === undefined)
-    return { reply: refuse('REQUEST_INVALID', 'the report is not valid'), events: [] };
+    return rejected('REQUEST_INVALID', 'the report is not valid');
   const { rows } = state.tables.triggerWatchers;
   rows.delete(key);
   if (problem !== '' && triggerRow(state, name, id) !== undefined) {
     if (rows.size >= tables.triggerWatchers.keysMax)
-      return { reply: refuse('LIMIT_EXCEEDED', 'too many nodes report problems'), events: [] };
+      return rejected('LIMIT_EXCEEDED', 'too many nodes report problems');
     rows.set(key, [newRow(value, value, 0)]);
   }
   state.sharedRevision = state.appliedIndex;

@@ -6,10 +6,10 @@ import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { putRow, writeOf } from '../rules/table-rows.ts';
 import { specSecretsProblem } from '../secrets/lookup.ts';
+import type { CommandOf } from '../spec/commands.ts';
 import { featureLevels, supports } from '../spec/level.ts';
 import { ok, refuse, type Applied, type Reply } from '../spec/reply.ts';
 import { specProblem } from '../spec/run-spec.ts';
-import type { Command } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
 import { deleteRows, type Row } from '../tables/table.ts';
 import { decodeValue, encodeValue } from '../tables/values.ts';
@@ -19,7 +19,7 @@ import { decodeStoredRun } from './stored-run.ts';
 import { fileTriggers } from './watchers.ts';
 import { endPauses, withdrawFrom } from './withdrawals.ts';
 
-type Write = Extract<Command, { type: 'trigger' }>;
+type Write = CommandOf<'trigger'>;
 
 export function writeTrigger(state: CellState, command: Write): Applied {
   const reply = perform(state, command);

@@ -1,0 +1,37 @@
+/** The commands that cancel or remove a run. */
+import type { CommandOf } from '../../spec/commands.ts';
+import { ITEMS_PER_ENTRY_MAX } from '../../spec/limits.ts';
+import { type Applied, ok, rejected } from '../../spec/reply.ts';
+import type { CellEvent } from '../../spec/types.ts';
+import { recordCancel } from '../../state/requests/facts.ts';
+import { type CellState, isRunFinal } from '../../state/state.ts';
+import { cancelRun } from '../finish.ts';
+import { removeRun, retire } from '../retention.ts';
+
+export const runRules = { cancel, remove, retire: retireRuns };
+
+function cancel(state: CellState, { run: number, reason }: CommandOf<'cancel'>): Applied {
+  const run = state.runs.get(number);
+  if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
+  if (isRunFinal(run.phase))
+    return rejected(
+      'RUN_FINAL',
+      `run ${run.shortId} has already ${run.phase === 'cancelled' ? 'been cancelled' : run.phase}`,
+    );
+  const events: CellEvent[] = [];
+  cancelRun(state, run, reason, events, true, 'user');
+  recordCancel(state, run);
+  return { reply: ok, events };
+}
+
+function remove(state: CellState, { run }: CommandOf<'remove'>): Applied {
+  return removeRun(state, run);
+}
+
+function retireRuns(state: CellState, command: CommandOf<'retire'>): Applied {
+  if (command.runs.length > ITEMS_PER_ENTRY_MAX)
+    return rejected('LIMIT_EXCEEDED', `more than ${ITEMS_PER_ENTRY_MAX} runs in one entry`);
+  const events: CellEvent[] = [];
+  retire(state, command.runs, events);
+  return { reply: ok, events };
+}
