@@ -196,10 +196,12 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/records': [],
   'src/terminal': [],
   'src/proxy': [],
+  'src/process': [],
   'src/core': ['src/records', 'src/errors.ts'],
   'src/ports': ['src/core'],
   'src/protocol': ['src/records', 'src/core', 'src/errors.ts'],
   'src/pipeline': [
+    'src/process',
     'src/proxy',
     'src/terminal',
     'src/records',
@@ -213,6 +215,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/options.ts': ['src/options', 'src/runtime', 'src/pipeline', 'src/errors.ts'],
   'src/import': ['src/pipeline', 'src/core', 'src/records', 'src/terminal', 'src/errors.ts'],
   'src/executor': [
+    'src/process',
     'src/io',
     'src/pipeline',
     'src/protocol',
@@ -239,6 +242,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/error-hints.ts',
   ],
   'src/io': [
+    'src/process',
     'src/api',
     'src/executor',
     'src/http',
@@ -258,6 +262,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/version.ts',
   ],
   'src/cli': [
+    'src/process',
     'src/api',
     'src/http',
     'src/import',

@@ -3,12 +3,12 @@
  * `/dev/stderr` can be opened (the sockets that Node.js creates for `'pipe'` cannot be). Without
  * mkfifo it falls back to two sockets.
  */
-import { spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, constants, openSync, readSync, rmSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { runProgramSync } from '../../process/run-program.ts';
 import type { SecretMask } from '../shared/secret-mask.ts';
 
 const MADE_AT_ONCE = 32;
@@ -52,10 +52,10 @@ export class PipePool {
     const paths = Array.from({ length: MADE_AT_ONCE }, () =>
       join(this.#folder, `pipe${this.#made++}`),
     );
-    const { status, error } = spawnSync('mkfifo', ['-m', '600', ...paths], { stdio: 'ignore' });
+    const result = runProgramSync('mkfifo', '-m', '600', ...paths);
     // A temporary lack of resources must not disable named pipes for all later executions.
-    if (error !== undefined && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    this.#usable = status === 0;
+    if (result.end === 'unstarted') throw result.error;
+    this.#usable = result.ok;
     if (this.#usable) this.#free = paths;
   }
 }

@@ -2,9 +2,9 @@
  * Lists the system's processes, and finds a module's processes by group, session, ancestry or mark.
  * A mark is the value of the SKEIN_EXECUTION environment variable.
  */
-import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import { runProgramSync } from '../../process/run-program.ts';
 import { MARKER_VARIABLE } from '../shared/messages.ts';
 import { isOutOfDescriptors, withSpareDescriptors } from './spare-descriptors.ts';
 
@@ -180,13 +180,10 @@ function readStat(pid: string): string {
 
 /** Returns the lines that `ps` prints. Throws if it fails, because they may be incomplete. */
 function runPs(...args: string[]): string[] {
-  const { error, status, stdout, stderr } = spawnSync('ps', args, {
-    encoding: 'latin1',
-    maxBuffer: Infinity,
-  });
-  if (error !== undefined) throw error;
-  if (status !== 0) throw new Error(`ps ${args.join(' ')} failed: ${stderr.trim()}`);
-  return stdout.split('\n');
+  const result = runProgramSync('ps', ...args);
+  if ('error' in result) throw result.error;
+  if (!result.ok) throw new Error(`ps ${args.join(' ')} failed: ${result.stderr.trim()}`);
+  return result.stdout.split('\n');
 }
 
 function readPs(): ProcessRow[] {

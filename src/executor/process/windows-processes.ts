@@ -1,9 +1,8 @@
 /** Lists the processes of Windows, and those of the MSYS2 runtime on which bash runs there. */
-import { execFile } from 'node:child_process';
+import { runProgram } from '../../process/run-program.ts';
 import { systemProgram } from '../shared/search-path.ts';
 
 const LIST_MS_MAX = 15_000;
-const LIST_BYTES_MAX = 16 * 1024 * 1024;
 /** Prints the table that `wmic` would, which recent versions of Windows no longer include. */
 const POWERSHELL_LIST = [
   "'ProcessId ParentProcessId CreationDate'",
@@ -85,22 +84,11 @@ export function parseMsysProcesses(text: string): MsysProcess[] {
 }
 
 /** Runs a program and returns its output as ASCII, even if it fails or writes UTF-16. */
-export function outputOf(file: string, args: readonly string[]): Promise<string> {
-  const options = {
+export async function outputOf(file: string, args: readonly string[]): Promise<string> {
+  const { stdout, stderr } = await runProgram({
+    argv: [file, ...args],
     encoding: 'latin1',
-    timeout: LIST_MS_MAX,
-    maxBuffer: LIST_BYTES_MAX,
-    windowsHide: true,
-  } as const;
-  return new Promise((resolve) => {
-    try {
-      const child = execFile(file, args, options, (_error, stdout, stderr) =>
-        resolve(`${stdout}\n${stderr}`.replaceAll(/[^\n -~]/g, '')),
-      );
-      // `wmic` waits for the end of its input.
-      child.stdin?.on('error', () => {}).end();
-    } catch {
-      resolve('');
-    }
+    timeoutMs: LIST_MS_MAX,
   });
+  return `${stdout}\n${stderr}`.replaceAll(/[^\n -~]/g, '');
 }

@@ -4,8 +4,6 @@
  * npm package, and preserves things that outputs cannot contain, such as symlinks that point
  * outside the working directory.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { lstat, open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -13,6 +11,7 @@ import { Transform, Writable, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { globOf, GlobSearch } from '../../pipeline/files/glob.ts';
+import { failureText, runProgram, type Program } from '../../process/run-program.ts';
 import { appendOrigin, contentLengthOf, type OriginFile } from './cache-origin.ts';
 import { namedPath } from './find-outputs.ts';
 import { TarNames } from './tar-names.ts';
@@ -53,9 +52,10 @@ export async function packCache(
     const name = path.basename(directory);
     const pack = async (...options: readonly string[]): Promise<boolean> => {
       const search = new Search((bytes) => bytes.includes(name));
-      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, (_input, output) =>
-        pipeline([output, search, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
-      );
+      await tar(['-c', ...options, '-f', '-', '-C', work, ...names], over, {
+        output: (output) =>
+          pipeline([output, search, ...compressing(), createWriteStream(archive, { mode: 0o600 })]),
+      });
       return search.isFound;
     };
     // Only the pax format keeps fractions of seconds, which make compares. BusyBox cannot write it.
@@ -73,13 +73,14 @@ export async function unpackCache(work: string, archive: string, over: AbortSign
   const undoing = await decompressing(archive);
   const content = readContent(archive);
   // Do not restore owners (-o), because the archive may come from another node.
-  await tar(['-x', '-o', '-f', '-', '-C', work], over, (input) =>
-    pipeline([content, ...undoing, input]).catch((error: NodeJS.ErrnoException) => {
-      // tar may close its input as soon as it has read the end marker. Its exit code shows
-      // whether it succeeded.
-      if (!HUNG_UP.has(error.code ?? '')) throw error;
-    }),
-  );
+  await tar(['-x', '-o', '-f', '-', '-C', work], over, {
+    input: (input) =>
+      pipeline([content, ...undoing, input]).catch((error: NodeJS.ErrnoException) => {
+        // tar may close its input as soon as it has read the end marker. Its exit code shows
+        // whether it succeeded.
+        if (!HUNG_UP.has(error.code ?? '')) throw error;
+      }),
+  }).finally(() => content.destroy());
 }
 
 /** Returns the paths in an archive. Throws if it is damaged. */
@@ -127,23 +128,18 @@ class Search extends Transform {
 async function tar(
   args: readonly string[],
   over: AbortSignal,
-  flow: (input: Writable, output: Readable) => Promise<void>,
+  streams: Pick<Program, 'input' | 'output'>,
 ): Promise<void> {
-  const child = spawn('tar', args, {
-    stdio: ['pipe', 'pipe', 'pipe'],
+  const result = await runProgram({
+    ...streams,
+    argv: ['tar', ...args],
+    // tar stays in the supervisor's process group, so that it is killed with the supervisor.
+    mode: 'foreground',
+    timeoutMs: Infinity,
     signal: over,
-    windowsHide: true,
   });
-  let said = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said = (said + text).slice(0, MESSAGE_LENGTH_MAX);
-  });
-  const ended = once(child, 'close') as Promise<[number | null]>;
-  const [moved, end] = await Promise.allSettled([flow(child.stdin, child.stdout), ended]);
-  if (end.status === 'rejected') throw end.reason;
-  const [code] = end.value;
-  if (code !== 0) throw new Error(`tar: ${said.trim() || `exit code ${code}`}`);
-  if (moved.status === 'rejected') throw moved.reason;
+  if ('error' in result) throw result.error;
+  if (!result.ok) throw new Error(`tar: ${failureText(result).slice(0, MESSAGE_LENGTH_MAX)}`);
 }
 
 /**

@@ -2,8 +2,8 @@
  * Syncs a whole file system by running `sync -f`, because Node.js has no syncfs(2). This flushes
  * thousands of new files in the time of a few individual syncs.
  */
-import { execFile } from 'node:child_process';
 import { release } from 'node:os';
+import { runProgram } from '../../process/run-program.ts';
 
 /**
  * The timeout for `sync -f`. If modules have written a lot of other data, it is faster to give up
@@ -19,13 +19,10 @@ let isAble =
   (major > TELLS_FROM[0] || (major === TELLS_FROM[0] && minor >= TELLS_FROM[1]));
 
 /** @returns Whether the file system is known to have been synced. */
-export function syncFileSystem(folder: string): Promise<boolean> {
-  if (!isAble) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    execFile('sync', ['-f', folder], { timeout: SYNC_MS_MAX }, (error) => {
-      // `sync` is missing or does not support `-f`.
-      if (error !== null && error.killed !== true) isAble = false;
-      resolve(error === null);
-    });
-  });
+export async function syncFileSystem(folder: string): Promise<boolean> {
+  if (!isAble) return false;
+  const { ok, end } = await runProgram({ argv: ['sync', '-f', folder], timeoutMs: SYNC_MS_MAX });
+  // `sync` is missing or does not support `-f`.
+  if (!ok && end !== 'timeout') isAble = false;
+  return ok;
 }

@@ -1,5 +1,4 @@
 /** Detects installed tools and their versions by running them, in parallel and once per process. */
-import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
@@ -9,6 +8,7 @@ import {
   programFileNames,
   searchDirectories,
 } from '../../executor/shared/search-path.ts';
+import { failureText, runProgram } from '../../process/run-program.ts';
 import { probeError, type OnProbeError } from './probe-error.ts';
 
 /**
@@ -33,8 +33,6 @@ export const standardTools = [
 export const TOOLS_MAX = 256;
 /** A tool that does not respond within this time counts as unavailable. */
 const PROBE_MS = 5_000;
-/** How long the output of a tool is still read after its timeout or its failure. */
-const READ_GRACE_MS = 100;
 const ANSWER_BYTES_MAX = 64 * 1024;
 const VERSION_LENGTH_MAX = 64;
 
@@ -168,57 +166,26 @@ export function findTool(name: string, path: string): string | undefined {
 }
 
 /** Runs a program and returns its stdout and stderr, or undefined if it fails or times out. */
-export function runProbe(
+export async function runProbe(
   file: string,
   args: readonly string[],
   timeoutMs = PROBE_MS,
   onError?: OnProbeError,
 ): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const start = invocationOf(file, args);
-    const options = {
-      windowsVerbatimArguments: start.windowsVerbatimArguments,
-      cwd: tmpdir(),
-      env: { ...baseEnvironment(process.env), LC_ALL: 'C' },
-      killSignal: 'SIGKILL',
-      maxBuffer: ANSWER_BYTES_MAX,
-      windowsHide: true,
-    } as const;
-    const fail = (reason: string): void => {
-      onError?.(probeError(file, reason));
-      resolve(undefined);
-    };
-    try {
-      const child = execFile(start.file, start.args, options, (error, stdout, stderr) => {
-        if (error === null) return resolve(`${stdout}\n${stderr}`.trim());
-        const { code, signal, killed } = error;
-        if (code === 'ENOENT')
-          return isAbsolute(file)
-            ? fail('its interpreter or loader does not exist (ENOENT)')
-            : resolve(undefined);
-        if (killed === true) return fail(`no answer within ${timeoutMs / 1000} s`);
-        const end = typeof code === 'number' ? `exit code ${code}` : String(signal ?? code);
-        fail(stderr.trim() || stdout.trim() || end);
-      });
-      // Start-up may block the event loop past the timeout, so first read what has arrived by then.
-      const endSoon = (): void => {
-        clearTimeout(timer);
-        timer = setTimeout(() => {
-          child.stdout?.destroy();
-          child.stderr?.destroy();
-          child.kill('SIGKILL');
-        }, READ_GRACE_MS);
-      };
-      let timer = setTimeout(endSoon, timeoutMs);
-      child.once('close', () => clearTimeout(timer));
-      child.stdin?.end();
-      // A child process of a failed tool could keep the output pipes open.
-      child.once('exit', (code) => {
-        if (code !== 0) endSoon();
-      });
-      child.stdin?.on('error', () => {});
-    } catch (error) {
-      fail((error as Error).message);
-    }
+  const start = invocationOf(file, args);
+  const result = await runProgram({
+    argv: [start.file, ...start.args],
+    windowsVerbatimArguments: start.windowsVerbatimArguments,
+    cwd: tmpdir(),
+    env: { ...baseEnvironment(process.env), LC_ALL: 'C' },
+    stdoutLengthMax: ANSWER_BYTES_MAX,
+    timeoutMs,
   });
+  const { ok, end, stdout, stderr } = result;
+  if (ok) return `${stdout}\n${stderr}`.trim();
+  const report = (reason: string): void => onError?.(probeError(file, reason));
+  if (end === 'timeout') report(`no answer within ${timeoutMs / 1000} s`);
+  else if (end !== 'missing') report(stderr.trim() || stdout.trim() || failureText(result));
+  else if (isAbsolute(file)) report('its interpreter or loader does not exist (ENOENT)');
+  return undefined;
 }

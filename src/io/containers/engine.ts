@@ -1,8 +1,8 @@
 /** Finds this node's container engine, Docker or podman, and calls its command-line client. */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
+import { runProgram, type Program, type ProgramResult } from '../../process/run-program.ts';
 import { findTool } from '../capabilities/tools.ts';
 import { baseEnvironment } from '../../executor/shared/environment.ts';
 import { probeError, type OnProbeError } from '../capabilities/probe-error.ts';
@@ -20,16 +20,8 @@ export interface Engine {
   readonly needsNvidiaRuntime?: boolean;
 }
 
-export interface EngineReply {
-  /** Whether the client exited with code 0 in time. */
-  readonly ok: boolean;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 /** An engine that does not answer within this time counts as down. */
 const ANSWER_MS = 20_000;
-const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 /** The times for which a search that found an engine, or none, is reused. */
 const FOUND_MS = 60_000;
 const NOT_FOUND_MS = 4_000;
@@ -149,27 +141,20 @@ export function engineEnvironment(): Record<string, string> {
   return baseEnvironment(process.env);
 }
 
-/** Runs the client to its end. Never rejects. */
+/** Runs the client to its end. It keeps the terminal, because it may use ssh or sudo. */
 export function callEngine(
   { path }: Pick<Engine, 'path'>,
   args: readonly string[],
   timeoutMs = ANSWER_MS,
-): Promise<EngineReply> {
-  const options = {
+  streams: Pick<Program, 'input' | 'output' | 'signal'> = {},
+): Promise<ProgramResult> {
+  return runProgram({
+    ...streams,
+    argv: [path, ...args],
     cwd: '/',
     env: engineEnvironment(),
-    timeout: timeoutMs,
-    killSignal: 'SIGKILL',
-    maxBuffer: ANSWER_BYTES_MAX,
-  } as const;
-  return new Promise((resolve) => {
-    try {
-      execFile(path, args, options, (error, stdout, stderr) =>
-        resolve({ ok: error === null, stdout, stderr }),
-      ).stdin?.end();
-    } catch (error) {
-      resolve({ ok: false, stdout: '', stderr: String(error) });
-    }
+    mode: 'foreground',
+    timeoutMs,
   });
 }
 

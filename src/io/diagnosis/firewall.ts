@@ -1,7 +1,7 @@
 /** Checks whether the host's firewall (ufw, firewalld or nftables) admits a port. It changes nothing. */
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { shellQuote } from '../../core/text/shell-quote.ts';
+import { runProgram } from '../../process/run-program.ts';
 import { blockingChains, type Port } from './nftables.ts';
 
 export interface FirewallVerdict {
@@ -37,14 +37,12 @@ export const openCommands = {
 export function firewallHost(path: string): FirewallHost {
   // These programs are in directories that the PATH of an ordinary user may lack.
   const env = { PATH: `${path}:/usr/sbin:/sbin`, LC_ALL: 'C' };
-  const options = { env, timeout: COMMAND_MS_MAX, maxBuffer: OUTPUT_BYTES_MAX };
+  const options = { env, timeoutMs: COMMAND_MS_MAX, stdoutLengthMax: OUTPUT_BYTES_MAX };
   return {
-    run: (program, args) =>
-      new Promise((resolve) => {
-        execFile(program, args, options, (error, stdout) =>
-          resolve(error?.code === 'ENOENT' ? undefined : { ok: error === null, stdout }),
-        );
-      }),
+    run: async (program, args) => {
+      const { ok, end, stdout } = await runProgram({ ...options, argv: [program, ...args] });
+      return end === 'missing' ? undefined : { ok, stdout };
+    },
     read: (file) => readFile(file, 'utf8').catch(() => ''),
   };
 }

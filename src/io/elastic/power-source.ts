@@ -1,9 +1,8 @@
 /** Finds out whether the host runs on battery. */
-import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { PowerSource } from '../../ports/elastic.ts';
+import { failureText, runProgram } from '../../process/run-program.ts';
 
 const TIMEOUT_MS = 20_000;
 const SUPPLIES = '/sys/class/power_supply';
@@ -41,8 +40,9 @@ export function pmsetHasBattery(text: string): boolean {
 }
 
 async function output(file: string, ...args: string[]): Promise<string> {
-  const options = { timeout: TIMEOUT_MS, windowsHide: true };
-  return (await promisify(execFile)(file, args, options)).stdout;
+  const result = await runProgram({ argv: [file, ...args], timeoutMs: TIMEOUT_MS });
+  if (!result.ok) throw new Error(`${file} failed: ${failureText(result)}`);
+  return result.stdout;
 }
 
 /** Reads the power supplies in sysfs, except those of devices such as a wireless mouse. */

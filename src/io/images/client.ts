@@ -1,13 +1,12 @@
 /** Runs the container engine's client for the commands that concern images. */
-import { spawn } from 'node:child_process';
 import type { FileHandle } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { ImageError } from '../../ports/image-engine.ts';
-import { callEngine, engineEnvironment, type Engine } from '../containers/engine.ts';
+import { failureText, lastLine } from '../../process/run-program.ts';
+import { callEngine, type Engine } from '../containers/engine.ts';
 
 /** The time allowed for pulling, saving or loading one container image. @limit files */
 const IMAGE_COMMAND_MS = 3_600_000;
-const ERROR_LENGTH_MAX = 4096;
 
 /** The engines have no exit code for an unknown image, so their messages must be recognized. */
 const UNKNOWN_IMAGE = /no such image|image not known|failed to find image|invalid reference/i;
@@ -40,28 +39,6 @@ export async function transfer(
   args: readonly string[],
   { input, output, signal }: TransferOptions,
 ): Promise<void> {
-  const isPiped = typeof output === 'function';
-  const client = spawn(engine.path, args, {
-    cwd: '/',
-    env: engineEnvironment(),
-    stdio: [
-      input === undefined ? 'ignore' : 'pipe',
-      isPiped ? 'pipe' : (output?.fd ?? 'ignore'),
-      'pipe',
-    ],
-    timeout: IMAGE_COMMAND_MS,
-    signal,
-  });
-  let stderr = '';
-  client.stderr!.setEncoding('utf8').on('data', (text: string) => {
-    stderr = (stderr + text).slice(-ERROR_LENGTH_MAX);
-  });
-  const ended = new Promise<string>((resolve) => {
-    client.on('error', ({ message }) => resolve(message));
-    client.on('close', (code, killedBy) =>
-      resolve(code === 0 ? '' : lastLine(stderr) || `it ended with ${killedBy ?? `code ${code}`}`),
-    );
-  });
   let unread: Error | undefined;
   async function* untilError(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     try {
@@ -70,15 +47,12 @@ export async function transfer(
       unread = error as Error;
     }
   }
-  // A client that fails closes its input, and its own message is more useful than EPIPE.
-  if (input !== undefined) await pipeline(untilError(input), client.stdin!).catch(() => undefined);
-  const unusable = isPiped && (await output(client.stdout!).catch((error: Error) => error));
-  const failure = await ended;
+  const result = await callEngine(engine, args, IMAGE_COMMAND_MS, {
+    // A client that fails closes its input, and its own message is more useful than EPIPE.
+    input: input && ((stdin) => pipeline(untilError(input), stdin).catch(() => undefined)),
+    output: typeof output === 'function' ? output : output?.fd,
+    signal,
+  });
   if (unread !== undefined) throw unread;
-  if (failure !== '') throw new Error(`${engine.name} ${args[0]}: ${failure}`);
-  if (unusable instanceof Error) throw unusable;
-}
-
-function lastLine(text: string): string {
-  return text.trim().split('\n').at(-1)!;
+  if (!result.ok) throw new Error(`${engine.name} ${args[0]}: ${lastLine(failureText(result))}`);
 }

@@ -1,9 +1,9 @@
 /** The interface of a service manager, and a way to run its control program. */
-import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SkeinError } from '../../errors.ts';
+import { failureText, runProgram } from '../../process/run-program.ts';
 import type { ServiceDefinition } from './definition.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -45,20 +45,17 @@ export interface ServiceManager {
  * Runs a program and returns its standard output.
  * @throws SkeinError SERVICE_FAILED
  */
-export function control(
-  [program, ...args]: readonly [string, ...string[]],
+export async function control(
+  argv: readonly [string, ...string[]],
   env: Environment,
   hint?: string,
 ): Promise<string> {
-  return new Promise((resolve, reject) => {
-    execFile(program, args, { env }, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout);
-      const reason =
-        error.code === 'ENOENT' ? `${program} is not installed` : stderr.trim() || error.message;
-      const message = `\`${[program, ...args].join(' ')}\` failed: ${reason}`;
-      reject(new SkeinError('SERVICE_FAILED', message, hint === undefined ? {} : { hint }));
-    });
-  });
+  // The service manager may prompt for a password, and has its own timeouts.
+  const result = await runProgram({ argv, env, mode: 'foreground', timeoutMs: Infinity });
+  if (result.ok) return result.stdout;
+  const reason = result.end === 'missing' ? `${argv[0]} is not installed` : failureText(result);
+  const message = `\`${argv.join(' ')}\` failed: ${reason}`;
+  throw new SkeinError('SERVICE_FAILED', message, hint === undefined ? {} : { hint });
 }
 
 /** @throws SkeinError SERVICE_FAILED */

@@ -3,10 +3,10 @@
  * has none of the user's remotes, credentials, hooks, stashes or other branches. The same checkout
  * gives the same bytes, so an unchanged repository is not uploaded again.
  */
-import { lstatSync, mkdirSync, writeFileSync } from 'node:fs';
+import { closeSync, lstatSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { historyOf, subdirectoryAsRoot, type Git, type History } from './history.ts';
-import { GitFailure, recordsOf, runGit, runGitToFile } from './run-git.ts';
+import { GitFailure, recordsOf, runGit } from './run-git.ts';
 import { SUBMODULE_MODE } from './visible-files.ts';
 
 /** The settings that decide whether a file counts as modified. No others are copied. */
@@ -115,7 +115,8 @@ async function writePacks(
     // checkout is read-only or on another file system.
     const file = path.join(folder, `pack-${name}.pack`);
     const args = ['--no-replace-objects', 'pack-objects', '--stdout', ...options, ...more];
-    await runGitToFile(root, args, linesOf(lines), file);
+    const output = openSync(file, 'w');
+    await runGit(root, args, { input: linesOf(lines), output }).finally(() => closeSync(output));
     await git(['index-pack', file]);
   };
   const revisions = [...shallow.map((commit) => `--shallow ${commit}`), head, ...tags.values()];

@@ -1,8 +1,8 @@
 /** Finds git checkouts and runs the user's git in them, without changing them. */
-import { execFile, spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
+import { failureText, runProgram } from '../../process/run-program.ts';
 
 /** git is stopped if it prints more than this, or runs for longer. */
 const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
@@ -22,6 +22,8 @@ export class GitFailure extends Error {
 
 export interface GitOptions {
   readonly input?: string;
+  /** A file descriptor that receives the output, which may then have any size. */
+  readonly output?: number;
   /** Changes to the environment. Undefined removes a variable. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly signal?: AbortSignal | undefined;
@@ -36,59 +38,24 @@ export interface GitOptions {
  * Runs git in a directory and returns its output.
  * @throws GitFailure
  */
-export function runGit(
+export async function runGit(
   directory: string,
   args: readonly string[],
-  { input = '', env = {}, encoding = 'utf8', signal }: GitOptions = {},
+  options: GitOptions = {},
 ): Promise<string> {
-  const options = {
-    env: { ...gitEnvironment(), ...env },
-    encoding,
-    signal,
-    maxBuffer: OUTPUT_BYTES_MAX,
-    timeout: GIT_MS_MAX,
-    windowsHide: true,
-  };
-  return new Promise((resolve, reject) => {
-    const child = execFile('git', ['-C', directory, ...args], options, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout);
-      if (error.code === 'ENOENT') return reject(new GitFailure('git is not installed', true));
-      reject(failureIn(directory, stderr.trim() || error.message));
-    });
-    // git may exit without reading its input. The exit code reports any failure.
-    child.stdin?.on('error', () => undefined).end(input, encoding);
+  const result = await runProgram({
+    ...options,
+    argv: ['git', '-C', directory, ...args],
+    env: { ...gitEnvironment(), ...options.env },
+    // ssh may prompt for a passphrase, and Ctrl-C must end a long fetch.
+    mode: 'foreground',
+    stdoutLengthMax: OUTPUT_BYTES_MAX,
+    timeoutMs: GIT_MS_MAX,
   });
-}
-
-/**
- * Runs git in a directory and writes its output, which may have any size, to a file.
- * @throws GitFailure
- */
-export function runGitToFile(
-  directory: string,
-  args: readonly string[],
-  input: string,
-  file: string,
-): Promise<void> {
-  const output = openSync(file, 'w');
-  return new Promise<void>((resolve, reject) => {
-    const child = spawn('git', ['-C', directory, ...args], {
-      env: gitEnvironment(),
-      stdio: ['pipe', output, 'pipe'],
-      timeout: GIT_MS_MAX,
-      windowsHide: true,
-    });
-    let stderr = '';
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      if (stderr.length < MESSAGE_LENGTH_MAX) stderr += text;
-    });
-    child.on('error', (error) => reject(failureIn(directory, error.message)));
-    child.on('close', (code, signal) => {
-      if (code === 0) resolve();
-      else reject(failureIn(directory, stderr.trim() || `it ended with ${signal ?? code}`));
-    });
-    child.stdin?.on('error', () => undefined).end(input);
-  }).finally(() => closeSync(output));
+  if (result.ok) return result.stdout;
+  if (result.end === 'missing') throw new GitFailure('git is not installed', true);
+  const reason = failureText(result).replaceAll(/\s+/g, ' ').slice(0, MESSAGE_LENGTH_MAX);
+  throw new GitFailure(`git failed in ${directory}: ${reason}`);
 }
 
 function gitEnvironment(): NodeJS.ProcessEnv {
@@ -96,11 +63,6 @@ function gitEnvironment(): NodeJS.ProcessEnv {
     ([name]) => !repositoryVariables.has(name) && !/^GIT_\w+_PATHSPECS$/.test(name),
   );
   return { ...Object.fromEntries(inherited), GIT_OPTIONAL_LOCKS: '0' };
-}
-
-function failureIn(directory: string, message: string): GitFailure {
-  const said = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_LENGTH_MAX);
-  return new GitFailure(`git failed in ${directory}: ${said}`);
 }
 
 /** Splits git's output into its records, each of which ends with `end`. */

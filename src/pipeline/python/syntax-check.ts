@@ -1,6 +1,6 @@
 /** Has the local Python, if there is one, look for syntax errors. It runs none of the user's code. */
-import { execFile } from 'node:child_process';
 import { versionFits } from '../../core/lib/version-range.ts';
+import { runProgram } from '../../process/run-program.ts';
 import type { PythonBundle } from './bundle.ts';
 
 export interface SyntaxProblem {
@@ -55,17 +55,13 @@ export async function syntaxProblems(
   });
 }
 
-function check(bundle: string): Promise<Checked | undefined> {
-  return new Promise((resolve) => {
-    // `-I` and `-S` keep the current directory and installed packages from running any code.
-    const options = { timeout: CHECK_MS, windowsHide: true };
-    const { stdin } = execFile('python3', ['-I', '-S', '-c', CHECKER], options, (error, out) => {
-      try {
-        resolve(error === null ? (JSON.parse(out) as Checked) : undefined);
-      } catch {
-        resolve(undefined);
-      }
-    });
-    stdin?.on('error', () => undefined).end(bundle);
-  });
+async function check(bundle: string): Promise<Checked | undefined> {
+  // `-I` and `-S` keep the current directory and installed packages from running any code.
+  const argv = ['python3', '-I', '-S', '-c', CHECKER] as const;
+  const { ok, stdout } = await runProgram({ argv, input: bundle, timeoutMs: CHECK_MS });
+  try {
+    return ok ? (JSON.parse(stdout) as Checked) : undefined;
+  } catch {
+    return undefined;
+  }
 }

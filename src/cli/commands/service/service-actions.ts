@@ -1,6 +1,4 @@
 /** The implementation of `skein service install|status|logs|uninstall`. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { SkeinError } from '../../../errors.ts';
@@ -8,6 +6,7 @@ import { GENERATED_MARK } from '../../../io/service/definition.ts';
 import { launchd } from '../../../io/service/launchd.ts';
 import type { ServiceManager, ServiceState } from '../../../io/service/manager.ts';
 import { systemd } from '../../../io/service/systemd.ts';
+import { runProgram } from '../../../process/run-program.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { printOne, type Format } from '../../output/output.ts';
@@ -112,25 +111,28 @@ export async function status(io: CliIo, flags: StatusFlags): Promise<ExitCode> {
 export async function logs(io: CliIo, flags: LogsFlags): Promise<ExitCode> {
   const manager = installed(io, flags)?.manager;
   if (manager === undefined) throw new SkeinError('SERVICE_FAILED', NOT_INSTALLED);
-  const [program, ...args] = manager.logCommand(flags.lines, flags.follow === true);
-  const child = spawn(program, args, { env: io.env, stdio: ['ignore', 'pipe', 'pipe'] });
-  child.stdout.setEncoding('utf8').on('data', (text: string) => io.stdout.writeData(text));
-  child.stderr.setEncoding('utf8').on('data', (text: string) => io.stderr.write(text));
+  const argv = manager.logCommand(flags.lines, flags.follow === true);
+  const stop = new AbortController();
   const offs = (['SIGINT', 'SIGTERM'] as const).map((name) =>
-    io.onSignal(name, () => child.kill()),
+    io.onSignal(name, () => stop.abort()),
   );
-  try {
-    const [code] = (await once(child, 'close')) as [number | null];
-    if (code === null || child.killed) return exitCodes.interrupted;
-    if (code === 0) return exitCodes.ok;
-    if (program === 'journalctl')
-      line(io.stderr, 'If you may not read the journal, run: sudo journalctl --identifier=skein');
-    return exitCodes.runFailed;
-  } catch (error) {
-    throw new SkeinError('SERVICE_FAILED', `Cannot run ${program}: ${(error as Error).message}`);
-  } finally {
-    for (const off of offs) off();
-  }
+  const result = await runProgram({
+    argv,
+    env: io.env,
+    mode: 'foreground',
+    timeoutMs: Infinity,
+    signal: stop.signal,
+    onText: (text, stream) =>
+      stream === 'stdout' ? io.stdout.writeData(text) : io.stderr.write(text),
+  });
+  for (const off of offs) off();
+  if (result.ok) return exitCodes.ok;
+  if ('error' in result)
+    throw new SkeinError('SERVICE_FAILED', `Cannot run ${argv[0]}: ${result.error.message}`);
+  if (result.end !== 'exited') return exitCodes.interrupted;
+  if (argv[0] === 'journalctl')
+    line(io.stderr, 'If you may not read the journal, run: sudo journalctl --identifier=skein');
+  return exitCodes.runFailed;
 }
 
 export async function uninstall(io: CliIo, flags: ScopeFlags): Promise<ExitCode> {

@@ -3,11 +3,11 @@
  * namespace, so they are found and killed like any command, and a step can signal the background
  * processes of an earlier one.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findTool } from '../../../io/capabilities/tools.ts';
 import { SkeinError } from '../../../errors.ts';
+import { runProgramSync } from '../../../process/run-program.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 import { withTemporaryHome } from './temporary-home.ts';
 
@@ -55,7 +55,7 @@ export function sandboxArguments(
     ['--chdir', work],
   ].flat();
   // bubblewrap reports the shell's exit, so it must outlive the SIGTERM that their group receives.
-  envSetsSignals ??= spawnSync(ENV, ['--default-signal=TERM', 'true']).status === 0;
+  envSetsSignals ??= runProgramSync(ENV, '--default-signal=TERM', 'true').ok;
   return envSetsSignals
     ? [ENV, '--ignore-signal=TERM', bwrap, ...options, ENV, '--default-signal=TERM', ...argv]
     : [bwrap, ...options, ...argv];

@@ -3,9 +3,9 @@
  * pipefail` and without the user's startup files, so the first failing command, even in a pipe,
  * ends the module. Without bash it is `sh -e`, with pipefail if that `sh` has it.
  */
-import { spawnSync } from 'node:child_process';
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { delimiter, isAbsolute, join, posix, win32 } from 'node:path';
+import { runProgramSync } from '../../../process/run-program.ts';
 import { searchDirectories } from '../../shared/search-path.ts';
 
 export interface Shell {
@@ -83,7 +83,7 @@ export function findShell(
 }
 
 function acceptsPipefail(shell: string): boolean {
-  return spawnSync(shell, ['-c', 'set -o pipefail'], { stdio: 'ignore' }).status === 0;
+  return runProgramSync(shell, '-c', 'set -o pipefail').ok;
 }
 
 /**
