@@ -127,7 +127,7 @@ export class Inbox {
         parts.elastic.receive(message);
         return;
       case 'pinReply':
-        parts.pins.receive(message);
+        parts.pins.receive(from, message);
         return;
       case 'sessionReply':
       case 'keepaliveReply':

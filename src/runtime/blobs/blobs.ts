@@ -551,11 +551,11 @@ export class Blobs implements LocalBlobs {
       case 'keep':
         return this.#keeper.receive(from, message);
       case 'kept':
-        return this.requests.kept(from, message);
+        return this.requests.receive(from, message);
       case 'inventory':
         return this.#inventory.receive(from, message);
       case 'inventoryReply':
-        return this.inventories.answered(from, message);
+        return this.inventories.receive(from, message);
     }
   }
 

@@ -6,7 +6,7 @@ import type { BlobRef } from '../../core/cell/spec/files.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
-import type { Routine } from '../routine.ts';
+import { PendingRequests } from '../rpc/pending-requests.ts';
 import { COPY_RESPONSE_MS, COPY_RESEND_MS, COPY_STALL_MS } from './limits.ts';
 
 /**
@@ -27,30 +27,17 @@ export interface CopyRequest {
   readonly done: (end: CopyOutcome) => void;
 }
 
-interface Open {
-  readonly request: CopyRequest;
-  /**
-   * Blobs that the node has not confirmed yet. The value is true for a file list, whose files must
-   * be copied too.
-   */
-  readonly waiting: Map<Cid, boolean>;
-  readonly bytes: Map<Cid, number>;
-  askedAt: number;
-  heardAt: number;
-  movedAt: number;
-}
+const POLICY = {
+  resendMs: COPY_RESEND_MS,
+  silenceMs: COPY_RESPONSE_MS,
+  stallMs: COPY_STALL_MS,
+  sweepMs: COPY_RESEND_MS / 4,
+};
 
-export class CopyRequests {
-  readonly #context: NodeContext;
-  readonly #open = new Set<Open>();
-  readonly #repeats: Routine;
-
+export class CopyRequests extends PendingRequests<Extract<BlobMessage, { type: 'kept' }>> {
   constructor(context: NodeContext) {
-    this.#context = context;
-    this.#repeats = context.routine(
-      () => COPY_RESEND_MS / 4,
-      () => this.#repeat(),
-    );
+    // These messages carry no request ID, so the first one need not be random.
+    super(context, POLICY, 0);
   }
 
   /**
@@ -58,78 +45,35 @@ export class CopyRequests {
    * @returns A function that cancels the request. Data already copied stays on the node.
    */
   ask(request: CopyRequest): () => void {
-    const now = this.#context.now();
-    const open: Open = {
-      request,
-      waiting: new Map(request.refs.map(({ cid, tree }) => [cid, tree])),
-      bytes: new Map(),
-      askedAt: now,
-      heardAt: now,
-      movedAt: now,
-    };
-    this.#open.add(open);
-    this.#repeats.wake();
-    if (!this.#send(open)) this.#context.defer(() => this.#end(open, 'silent'));
-    else if (open.waiting.size === 0) this.#context.defer(() => this.#end(open, 'whole'));
-    return () => void this.#open.delete(open);
-  }
-
-  kept(
-    from: NodeId,
-    { cid, tree, check, state, bytesHere }: Extract<BlobMessage, { type: 'kept' }>,
-  ): void {
-    for (const open of this.#open) {
-      // A response applies only to a request with the same `check` and `tree` flags.
-      if (
-        open.request.node !== from ||
-        open.request.check !== check ||
-        open.waiting.get(cid) !== tree
-      )
-        continue;
-      open.heardAt = this.#context.now();
-      if (state === 'coming') {
-        if (bytesHere <= (open.bytes.get(cid) ?? 0)) continue;
-        open.bytes.set(cid, bytesHere);
-        open.movedAt = open.heardAt;
-      } else if (state === 'whole') {
-        open.movedAt = open.heardAt;
-        open.waiting.delete(cid);
-        if (open.waiting.size === 0) this.#end(open, 'whole');
-      } else this.#end(open, state);
-    }
-  }
-
-  peerDown(peer: NodeId): void {
-    for (const open of this.#open) if (open.request.node === peer) this.#end(open, 'silent');
-  }
-
-  #send({ request, waiting }: Open): boolean {
-    const { node, check, urgent } = request;
+    const { node, refs, check, urgent } = request;
+    // These blobs are not confirmed yet. The value is true for a file list, whose files must be
+    // copied too.
+    const waiting = new Map(refs.map(({ cid, tree }) => [cid, tree]));
+    const bytes = new Map<Cid, number>();
     const holders = request.holders.filter((holder) => holder !== node);
-    for (const [cid, tree] of waiting)
-      if (!this.#context.sendBlob(node, { type: 'keep', cid, tree, check, urgent, holders }))
-        return false;
-    return true;
-  }
-
-  #end(open: Open, end: CopyOutcome): void {
-    if (this.#open.delete(open)) open.request.done(end);
-  }
-
-  /**
-   * Resends each unfinished request, or fails it if it has timed out.
-   * @returns Whether any request is still unfinished.
-   */
-  #repeat(): boolean {
-    const now = this.#context.now();
-    for (const open of this.#open) {
-      if (now - open.movedAt >= COPY_STALL_MS || now - open.heardAt >= COPY_RESPONSE_MS)
-        this.#end(open, 'silent');
-      else if (now - open.askedAt >= COPY_RESEND_MS) {
-        open.askedAt = now;
-        if (!this.#send(open)) this.#end(open, 'silent');
-      }
-    }
-    return this.#open.size > 0;
+    let failure: CopyOutcome = 'silent';
+    return this.start({
+      to: waiting.size === 0 ? [] : [node],
+      send: () =>
+        [...waiting].every(([cid, tree]) =>
+          this.context.sendBlob(node, { type: 'keep', cid, tree, check, urgent, holders }),
+        ),
+      onReply: ({ cid, tree, check: wasChecked, state, bytesHere }) => {
+        // A response applies only to a request with the same `check` and `tree` flags.
+        if (wasChecked !== check || waiting.get(cid) !== tree) return 'unrelated';
+        if (state === 'coming') {
+          if (bytesHere <= (bytes.get(cid) ?? 0)) return 'alive';
+          bytes.set(cid, bytesHere);
+          return 'progress';
+        }
+        if (state === 'whole') {
+          waiting.delete(cid);
+          return waiting.size === 0 ? 'final' : 'progress';
+        }
+        failure = state;
+        return 'final';
+      },
+      done: () => request.done(waiting.size === 0 ? 'whole' : failure),
+    });
   }
 }

@@ -9,7 +9,7 @@ import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import { INVENTORY_BLOBS_MAX } from '../../protocol/limits.ts';
 import type { NodeContext } from '../context.ts';
 import { run, wait, type Flow } from '../flow.ts';
-import type { Routine } from '../routine.ts';
+import { PendingRequests } from '../rpc/pending-requests.ts';
 import { COPY_RESPONSE_MS, COPY_RESEND_MS, INVENTORY_STALL_MS } from './limits.ts';
 
 export type InventoryRequest = Extract<BlobMessage, { type: 'inventory' }>;
@@ -31,33 +31,19 @@ export function keyOf({ cid, tree }: BlobRef): string {
   return tree ? `${cid}/` : cid;
 }
 
-interface Pending {
-  readonly node: NodeId;
-  readonly request: InventoryRequest;
-  readonly done: (reply: InventoryReply | undefined) => void;
-  progress: number;
-  sentAt: number;
-  heardAt: number;
-  movedAt: number;
-}
-
-export class InventoryRequests {
-  readonly #context: NodeContext;
-  readonly #pending = new Map<number, Pending>();
-  readonly #repeats: Routine;
-  #lastId: number | undefined;
-
+export class InventoryRequests extends PendingRequests<InventoryReply> {
   constructor(context: NodeContext) {
-    this.#context = context;
-    this.#repeats = context.routine(
-      () => COPY_RESEND_MS / 2,
-      () => this.#repeat(),
-    );
+    super(context, {
+      resendMs: COPY_RESEND_MS,
+      silenceMs: COPY_RESPONSE_MS,
+      stallMs: INVENTORY_STALL_MS,
+      sweepMs: COPY_RESEND_MS / 2,
+    });
   }
 
   /** Whether the node is connected and runs a version that understands these requests. */
   canAsk(node: NodeId): boolean {
-    const { self, level, ports } = this.#context;
+    const { self, level, ports } = this.context;
     const theirs = node === self ? level : ports.transport.levelOf(node);
     return supports(Math.min(level, theirs), 'inventory');
   }
@@ -89,7 +75,7 @@ export class InventoryRequests {
   *unseen(cids: readonly Cid[]): Flow<readonly Cid[]> {
     const unseen = new Set(cids);
     const blobs = cids.map((cid) => ({ cid, tree: false, size: 0, ageMs: 0 }));
-    const peers = cids.length === 0 ? [] : this.#context.ports.transport.peers();
+    const peers = cids.length === 0 ? [] : this.context.ports.transport.peers();
     let left = peers.length;
     // Stop waiting for slow nodes as soon as every blob has been found.
     if (left > 0)
@@ -106,63 +92,24 @@ export class InventoryRequests {
     return [...unseen];
   }
 
-  answered(from: NodeId, reply: InventoryReply): void {
-    const pending = this.#pending.get(reply.id);
-    if (pending?.node !== from) return;
-    if (reply.done) return this.#end(pending, reply);
-    pending.heardAt = this.#context.now();
-    if (reply.progress !== pending.progress) pending.movedAt = pending.heardAt;
-    pending.progress = reply.progress;
-  }
-
-  peerDown(peer: NodeId): void {
-    for (const pending of this.#pending.values()) if (pending.node === peer) this.#end(pending);
-  }
-
   #begin(
     node: NodeId,
     blobs: readonly InventoryBlob[],
     source: NodeId | '',
-    done: Pending['done'],
+    done: (reply: InventoryReply | undefined) => void,
   ): void {
-    const now = this.#context.now();
-    const id = (this.#lastId = (this.#lastId ?? this.#context.firstId()) + 1);
-    const pending: Pending = {
-      node,
-      request: { type: 'inventory', id, blobs, source },
+    let progress = 0;
+    this.start({
+      to: [node],
+      send: (id) =>
+        this.canAsk(node) && this.context.sendBlob(node, { type: 'inventory', id, blobs, source }),
+      onReply: (reply) => {
+        if (reply.done) return 'final';
+        if (reply.progress === progress) return 'alive';
+        progress = reply.progress;
+        return 'progress';
+      },
       done,
-      progress: 0,
-      sentAt: now,
-      heardAt: now,
-      movedAt: now,
-    };
-    this.#pending.set(id, pending);
-    this.#repeats.wake();
-    if (!this.#send(pending)) this.#context.defer(() => this.#end(pending));
-  }
-
-  #send({ node, request }: Pending): boolean {
-    return this.canAsk(node) && this.#context.sendBlob(node, request);
-  }
-
-  #end({ request, done }: Pending, reply?: InventoryReply): void {
-    if (this.#pending.delete(request.id)) done(reply);
-  }
-
-  /**
-   * Resends or times out pending requests.
-   * @returns Whether any request is still pending.
-   */
-  #repeat(): boolean {
-    const now = this.#context.now();
-    for (const pending of this.#pending.values()) {
-      if (now - pending.heardAt >= COPY_RESPONSE_MS || now - pending.movedAt >= INVENTORY_STALL_MS)
-        this.#end(pending);
-      else if (now - pending.sentAt >= COPY_RESEND_MS) {
-        pending.sentAt = now;
-        if (!this.#send(pending)) this.#end(pending);
-      }
-    }
-    return this.#pending.size > 0;
+    });
   }
 }

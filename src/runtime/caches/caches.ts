@@ -6,31 +6,22 @@
 import { supports } from '../../core/cell/spec/level.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import { sizeText } from '../../core/text/size.ts';
-import type { Timer } from '../../ports/clock.ts';
 import type { CacheMessage } from '../../protocol/blob-codec.ts';
 import type { Blobs } from '../blobs/blobs.ts';
 import type { NodeContext } from '../context.ts';
+import { PendingRequests } from '../rpc/pending-requests.ts';
 import { chooseCache, withoutDeleted, type ChosenCache, type SeenCache } from './choose.ts';
 import { CACHE_QUERY_TIMEOUT_MS } from './limits.ts';
 import { CacheTable, type CacheEntry, type RemovedKey } from './table.ts';
 
 type Message<T extends CacheMessage['type']> = Extract<CacheMessage, { readonly type: T }>;
 
-interface Asked {
-  readonly waiting: Set<NodeId>;
-  readonly seen: SeenCache[];
-  readonly removed: RemovedKey[];
-  readonly done: () => void;
-  timer: Timer | undefined;
-}
-
 export class Caches {
   readonly #context: NodeContext;
   readonly #blobs: Blobs;
   readonly #quotaBytes: number;
   readonly #table: CacheTable;
-  readonly #asked = new Map<number, Asked>();
-  #id: number;
+  readonly #requests: PendingRequests<Message<'caches'>>;
 
   /** @param quotaBytes The maximum total size of the caches on this node. */
   constructor(context: NodeContext, blobs: Blobs, quotaBytes: number) {
@@ -38,7 +29,8 @@ export class Caches {
     this.#blobs = blobs;
     this.#quotaBytes = quotaBytes;
     this.#table = new CacheTable(context);
-    this.#id = context.firstId();
+    const policy = { timeoutMs: CACHE_QUERY_TIMEOUT_MS };
+    this.#requests = new PendingRequests(context, policy, context.firstId() + 1);
   }
 
   start(): void {
@@ -131,12 +123,12 @@ export class Caches {
       case 'dropCaches':
         return this.#answer(from, message.id, this.#removeHere(message.keys));
       case 'caches':
-        return this.#answered(from, message);
+        return this.#requests.receive(from, message);
     }
   }
 
   peerDown(peer: NodeId): void {
-    for (const [id, asked] of this.#asked) if (asked.waiting.delete(peer)) this.#endOf(id, asked);
+    this.#requests.peerDown(peer);
   }
 
   #ask(
@@ -144,41 +136,21 @@ export class Caches {
     done: (seen: readonly SeenCache[]) => void,
   ): void {
     const { transport } = this.#context.ports;
-    const id = ++this.#id;
     const peers = transport
       .peers()
       .filter((peer) => supports(transport.levelOf(peer), 'dependencyCaches'));
-    const asked: Asked = {
-      waiting: new Set([this.#context.self, ...peers]),
-      seen: [],
-      removed: [],
-      done: () =>
-        done(
-          question.type === 'dropCaches' ? asked.seen : withoutDeleted(asked.seen, asked.removed),
-        ),
-      timer: undefined,
-    };
-    this.#asked.set(id, asked);
-    asked.timer = this.#context.after(CACHE_QUERY_TIMEOUT_MS, () => {
-      asked.waiting.clear();
-      this.#endOf(id, asked);
+    const seen: SeenCache[] = [];
+    const removed: RemovedKey[] = [];
+    this.#requests.start({
+      to: [this.#context.self, ...peers],
+      send: (id, node) => this.#context.sendBlob(node, { ...question, id }),
+      onReply: (reply, node) => {
+        seen.push(...reply.entries.map((entry) => ({ ...entry, node, name: reply.name })));
+        removed.push(...reply.removed);
+        return 'final';
+      },
+      done: () => done(question.type === 'dropCaches' ? seen : withoutDeleted(seen, removed)),
     });
-    for (const peer of asked.waiting)
-      if (!this.#context.sendBlob(peer, { ...question, id })) asked.waiting.delete(peer);
-  }
-
-  #endOf(id: number, asked: Asked): void {
-    if (asked.waiting.size > 0 || !this.#asked.delete(id)) return;
-    asked.timer?.cancel();
-    asked.done();
-  }
-
-  #answered(from: NodeId, { id, name, entries, removed }: Message<'caches'>): void {
-    const asked = this.#asked.get(id);
-    if (asked === undefined || !asked.waiting.delete(from)) return;
-    asked.seen.push(...entries.map((entry) => ({ ...entry, node: from, name })));
-    asked.removed.push(...removed);
-    this.#endOf(id, asked);
   }
 
   #answer(to: NodeId, id: number, entries: readonly CacheEntry[]): void {

@@ -6,62 +6,28 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { ImageReply, ImageRequest } from '../../protocol/blob-codec.ts';
 import type { NodeContext } from '../context.ts';
 import { wait, type Flow } from '../flow.ts';
+import { PendingRequests } from '../rpc/pending-requests.ts';
 import { IMAGE_PEER_SILENCE_MS, IMAGE_REQUEST_REPEAT_MS } from './limits.ts';
 
 type Answer = Exclude<ImageReply, { readonly type: 'imagePending' }>;
 type WithoutId<T> = T extends unknown ? Omit<T, 'id'> : never;
 
-interface Open {
-  readonly node: NodeId;
-  readonly end: (answer?: Answer) => void;
-  confirmedAt: number;
-}
-
-export class ImageRequests {
-  readonly #context: NodeContext;
-  readonly #open = new Map<number, Open>();
-  #id: number | undefined;
-
+export class ImageRequests extends PendingRequests<ImageReply> {
   constructor(context: NodeContext) {
-    this.#context = context;
+    // A silence of exactly the limit is still tolerated.
+    super(context, { resendMs: IMAGE_REQUEST_REPEAT_MS, silenceMs: IMAGE_PEER_SILENCE_MS + 1 });
   }
 
   /** Returns undefined if the node disconnects or stays silent. */
   *send(node: NodeId, request: WithoutId<ImageRequest>): Flow<Answer | undefined> {
-    const context = this.#context;
-    this.#id = (this.#id ?? context.firstId()) + 1;
-    const id = this.#id;
-    if (!context.isThere(node)) return undefined;
-    return yield* wait<Answer | undefined>((done) => {
-      const timer = context.every(
-        () => IMAGE_REQUEST_REPEAT_MS,
-        () => {
-          if (context.now() - open.confirmedAt > IMAGE_PEER_SILENCE_MS) open.end();
-          else context.sendBlob(node, { ...request, id });
-        },
-      );
-      const open: Open = {
-        node,
-        confirmedAt: context.now(),
-        end: (answer) => {
-          this.#open.delete(id);
-          timer.cancel();
-          done(answer);
-        },
-      };
-      this.#open.set(id, open);
-      context.sendBlob(node, { ...request, id });
-    });
-  }
-
-  receive(from: NodeId, reply: ImageReply): void {
-    const open = this.#open.get(reply.id);
-    if (open?.node !== from) return;
-    if (reply.type === 'imagePending') open.confirmedAt = this.#context.now();
-    else open.end(reply);
-  }
-
-  peerDown(peer: NodeId): void {
-    for (const open of this.#open.values()) if (open.node === peer) open.end();
+    if (!this.context.isThere(node)) return undefined;
+    return yield* wait<Answer | undefined>((done) =>
+      this.start({
+        to: [node],
+        send: (id) => void this.context.sendBlob(node, { ...request, id }),
+        onReply: ({ type }) => (type === 'imagePending' ? 'alive' : 'final'),
+        done: (reply) => done(reply as Answer | undefined),
+      }),
+    );
   }
 }

@@ -47,7 +47,7 @@ export class Logs {
 
   receive(from: NodeId, message: Extract<BlobMessage, { type: 'readLog' | 'logPiece' }>): void {
     if (message.type === 'readLog') this.#server.asked(from, message);
-    else this.#asks.answered(from, message);
+    else this.#asks.receive(from, message);
   }
 
   peerDown(peer: NodeId): void {

@@ -1,9 +1,9 @@
 /** Sends a worker's `pin` requests to the leader, and repeats each until it is answered. */
 import type { CellId, Fence, NodeId, SessionId } from '../../core/lib/ids.ts';
-import type { Timer } from '../../ports/clock.ts';
 import type { WorkMessage } from '../../protocol/messages.ts';
 import type { ImagePin } from '../../records/image-pin.ts';
 import type { NodeContext } from '../context.ts';
+import { ANY_NODE, PendingRequests } from '../rpc/pending-requests.ts';
 
 export type PinReply = Extract<WorkMessage, { type: 'pinReply' }>;
 
@@ -16,15 +16,11 @@ export interface SessionTarget {
 
 const RESEND_MS = 500;
 
-export class PinClient {
-  readonly #context: NodeContext;
+export class PinClient extends PendingRequests<PinReply> {
   readonly #leader: () => SessionTarget;
-  readonly #waiting = new Map<number, (reply: PinReply) => void>();
-  /** The ID of the last request. It is drawn on first use. */
-  #id: number | undefined;
 
   constructor(context: NodeContext, leader: () => SessionTarget) {
-    this.#context = context;
+    super(context, { resendMs: RESEND_MS });
     this.#leader = leader;
   }
 
@@ -33,27 +29,11 @@ export class PinClient {
    * @returns A function that withdraws the request.
    */
   ask(fence: Fence, images: readonly ImagePin[], done: (reply: PinReply) => void): () => void {
-    const id = (this.#id = (this.#id ?? this.#context.firstId()) + 1);
-    let timer: Timer;
-    const send = (): void => {
+    const send = (id: number): void => {
       const { cell, node, session } = this.#leader();
       if (cell !== '' && node !== '' && session !== 0)
-        this.#context.sendWork(node, { type: 'pin', id, cell, session, fence, images });
-      timer = this.#context.after(RESEND_MS, send);
+        this.context.sendWork(node, { type: 'pin', id, cell, session, fence, images });
     };
-    const withdraw = (): void => {
-      timer.cancel();
-      this.#waiting.delete(id);
-    };
-    this.#waiting.set(id, (reply) => {
-      withdraw();
-      done(reply);
-    });
-    send();
-    return withdraw;
-  }
-
-  receive(reply: PinReply): void {
-    this.#waiting.get(reply.id)?.(reply);
+    return this.start({ to: [ANY_NODE], send, done: (reply) => done(reply!) });
   }
 }
