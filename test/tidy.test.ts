@@ -186,6 +186,23 @@ test('only src/terminal writes to the standard streams', () => {
   assert.deepEqual(linesWith(files, /stdout(?:, |\.write\()JSON\.stringify/), [], 'use printData');
 });
 
+test('exponential delays are computed by backoffMs', () => {
+  const program = sources.filter(({ file }) => file.startsWith('src/'));
+  const growing =
+    /Math\.min\(.*(?:\b2 \* [\w.#]*(?:Ms|wait|delay)\b|(?:Ms|_MS\w*) \* (?:2\b|\w+ \*\*))/;
+  assert.deepEqual(linesWith(program, growing), [], 'use src/core/lib/backoff.ts');
+});
+
+test('requests between nodes get their IDs from PendingRequests', () => {
+  // These have their own rules for following the leader, ordering or flow control.
+  const exempt =
+    /\/(?:pending-requests|chunk-requests|gateway|watch|leaver|result-outbox|worker)\.ts$/;
+  const runtime = sources.filter(
+    ({ file }) => file.startsWith('src/runtime/') && !exempt.test(file),
+  );
+  assert.deepEqual(linesWith(runtime, /(?<!(?:super|new PendingRequests)\(.*)\.firstId\(/), []);
+});
+
 /** What each room may import besides itself. `node.ts` and `index.ts` are doors: they may import anything below them. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/errors.ts': [],
@@ -323,6 +340,7 @@ const exceptions = new Set([
   'src/web/overview/attention.tsx → src/core/lib/node-condition.ts',
   'src/web/overview/examples.ts → src/pipeline/templates.ts',
   'src/web/nodes/node-status.ts → src/core/lib/node-condition.ts',
+  'src/web/api/event-stream.ts → src/core/lib/backoff.ts',
   'src/web/api/submit.ts → src/core/lib/uuid-v7.ts',
   // Types only.
   'src/web/schedules/history.ts → src/records/automation/trigger.ts',

@@ -4,6 +4,7 @@
  * queue therefore never overflows. Keepalives and results bypass the pacing, and wait behind at
  * most one window of data. See docs/internals/raft.md.
  */
+import { backoffMs } from '../core/lib/backoff.ts';
 import type { NodeId } from '../core/lib/ids.ts';
 import { mutant } from '../core/lib/mutants.ts';
 import type { Timer } from '../ports/clock.ts';
@@ -82,7 +83,8 @@ interface Link {
   readonly waiting: Set<Outgoing>;
   interleaved: number;
   progressAt: number;
-  pollMs: number;
+  /** The number of polls since a part was last sent. */
+  polls: number;
   windowBytes: number;
   timer: Timer | undefined;
   isPumping: boolean;
@@ -190,7 +192,7 @@ export class PacedSender {
       waiting: new Set(),
       interleaved: 0,
       progressAt: 0,
-      pollMs: POLL_MS_MIN,
+      polls: 0,
       windowBytes: WINDOW_BYTES,
       timer: undefined,
       isPumping: false,
@@ -211,12 +213,11 @@ export class PacedSender {
       link.windowBytes = WINDOW_BYTES;
       return;
     }
-    link.timer = this.#context.after(link.pollMs, () => {
+    link.timer = this.#context.after(backoffMs(POLL_MS_MIN, POLL_MS_MAX, link.polls), () => {
       link.timer = undefined;
-      const isFast =
-        link.pollMs === POLL_MS_MIN && this.#context.ports.transport.queued(to, 'work') === 0;
+      const isFast = link.polls === 0 && this.#context.ports.transport.queued(to, 'work') === 0;
       link.windowBytes = isFast ? Math.min(WINDOW_BYTES_MAX, 2 * link.windowBytes) : WINDOW_BYTES;
-      link.pollMs = Math.min(POLL_MS_MAX, 2 * link.pollMs);
+      link.polls += 1;
       this.#pump(to, link);
     });
   }
@@ -233,7 +234,7 @@ export class PacedSender {
     const message = transfer.payload!.message(transfer.partsSent);
     if (message !== undefined && !this.#context.sendWork(to, message)) return transfer.end(false);
     link.progressAt = this.#context.now();
-    link.pollMs = POLL_MS_MIN;
+    link.polls = 0;
     transfer.partsSent += 1;
     if (transfer.partsSent === transfer.parts) return transfer.end(true);
     link.active.delete(transfer);

@@ -2,6 +2,7 @@
  * Prints module output: unchanged for a single module, or line by line with a name prefix for
  * several.
  */
+import { backoffMs } from '../../core/lib/backoff.ts';
 import { wholeDuration } from '../../core/text/duration.ts';
 import { LineStamper } from '../../http/streams/line-stamper.ts';
 import type { LogEventJson } from '../../http/views/events.ts';
@@ -125,7 +126,7 @@ export class LogLines {
    */
   #showUnended(): void {
     this.#unended = undefined;
-    this.#unendedMs = Math.min(2 * this.#unendedMs, UNENDED_MS_MAX);
+    this.#unendedMs = backoffMs(this.#unendedMs, UNENDED_MS_MAX, 1);
     if (this.#openBytes === 0) return;
     this.#line(Buffer.concat([...this.#takeOpen(), Buffer.of(NEWLINE)]));
     this.#begun = true;

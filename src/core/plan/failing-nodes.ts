@@ -16,6 +16,7 @@ import { usesImages } from '../cell/images/pins.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent } from '../cell/spec/types.ts';
+import { backoffMs } from '../lib/backoff.ts';
 import type { NodeId } from '../lib/ids.ts';
 import {
   AVOIDED_MS_MAX,
@@ -338,5 +339,5 @@ export class FailingNodes {
 }
 
 function avoidedMs({ times }: Streak): number {
-  return Math.min(AVOIDED_MS_MAX, AVOIDED_MS_MIN * 2 ** (times - 1));
+  return backoffMs(AVOIDED_MS_MIN, AVOIDED_MS_MAX, times - 1);
 }

@@ -1,3 +1,4 @@
+import { backoffMs as exponentialMs } from '../../core/lib/backoff.ts';
 import { REDIAL_BACKOFF_MS, REDIAL_BACKOFF_MS_MAX } from './limits.ts';
 
 /**
@@ -13,6 +14,6 @@ const GROWTH = 1.25;
  * After a two-second outage, the connection must be restored before that deadline.
  */
 export function backoffMs(failures: number, random: number): number {
-  const full = Math.min(REDIAL_BACKOFF_MS * GROWTH ** failures, REDIAL_BACKOFF_MS_MAX);
+  const full = exponentialMs(REDIAL_BACKOFF_MS, REDIAL_BACKOFF_MS_MAX, failures, GROWTH);
   return full * (0.5 + random / 2);
 }

@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CellState } from '../../core/cell/state/state.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { TraceBacklog, type Role } from './backlog.ts';
 import { Collector, type SendFailure } from './collector.ts';
@@ -110,7 +111,7 @@ export class Tracer {
   #onFailure({ reason, isFinal }: SendFailure): void {
     this.#failures++;
     this.#retryAt =
-      performance.now() + Math.min(TRACE_RETRY_MS_MAX, TRACE_POLL_MS * 2 ** this.#failures);
+      performance.now() + backoffMs(TRACE_POLL_MS, TRACE_RETRY_MS_MAX, this.#failures);
     if (this.#failures > 1) return;
     this.#observer.notify({
       level: 'warn',

@@ -6,6 +6,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import { commaList } from '../../core/text/list.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
@@ -60,7 +61,7 @@ const outages = ['NO_LEADER', 'NO_QUORUM', 'CELL_CLOSED', 'NODE_STOPPING'];
 interface Failure {
   readonly file: WaitingFile;
   readonly problem: string;
-  readonly delayMs: number;
+  readonly failures: number;
   /** Infinity while the file is waiting again. */
   retryAt: number;
 }
@@ -245,9 +246,9 @@ export class DirectoryWatch {
       if (isOutage(error) || this.#directory?.isOpen !== true) throw error;
       const problem = `cannot start a run for ${join(this.#settings.path, file.path)}: ${textOf(error)}`;
       this.#waiting.delete(file.path);
-      const lastMs = this.#failed.get(file.path)?.delayMs ?? RETRY_FILE_MS / 2;
-      const delayMs = Math.min(2 * lastMs, RETRY_FILE_MS_MAX);
-      this.#failed.set(file.path, { file, problem, delayMs, retryAt: this.#ports.now() + delayMs });
+      const failures = (this.#failed.get(file.path)?.failures ?? 0) + 1;
+      const retryAt = this.#ports.now() + backoffMs(RETRY_FILE_MS, RETRY_FILE_MS_MAX, failures - 1);
+      this.#failed.set(file.path, { file, problem, failures, retryAt });
       return 'failed';
     }
   }

@@ -3,6 +3,7 @@
  * when the next is due.
  */
 import type { Reply } from '../../core/cell/spec/types.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import type { CellId } from '../../core/lib/ids.ts';
 import type { CellSighting } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
@@ -134,7 +135,7 @@ export class MergeAttempts {
     if (isPassing && bytes < LARGE_TRANSFER_BYTES) return this.pause();
     const pauseMsMax = obstacle === 'upgrade-needed' ? UPGRADE_AGAIN_MS_MAX : AGAIN_MS_MAX;
     this.#notBefore = now + this.#pauseMs;
-    this.#pauseMs = Math.min(pauseMsMax, 2 * this.#pauseMs);
+    this.#pauseMs = backoffMs(this.#pauseMs, pauseMsMax, 1);
   }
 
   /** Delays the next attempt by at least the shortest pause. */

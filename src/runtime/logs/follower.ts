@@ -9,6 +9,7 @@
  *                     → none: end the stream, or wait and query again
  */
 import { LOG_INDEX_BYTES_MAX } from '../../core/cell/spec/limits.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
@@ -68,7 +69,7 @@ export class LogFollower {
   /** Whether the start position is known. With `tail`, it must be searched for first. */
   #isPlaced: boolean;
   #next: Next | undefined;
-  #againMs = LOG_RETRY_MS;
+  #retries = 0;
   #idleTold = false;
   /**
    * When the execution being read was first found to have stopped without a record in the cell's
@@ -325,9 +326,9 @@ export class LogFollower {
   }
 
   #later(): void {
-    const timer = this.#init.context.after(this.#againMs, () => this.#step());
+    const delayMs = backoffMs(LOG_RETRY_MS, LOG_RETRY_MAX_MS, this.#retries++);
+    const timer = this.#init.context.after(delayMs, () => this.#step());
     this.#cancel = () => timer.cancel();
-    this.#againMs = Math.min(LOG_RETRY_MAX_MS, 2 * this.#againMs);
   }
 
   // ── Finished executions ──
@@ -400,7 +401,7 @@ export class LogFollower {
     const { before } = this.#init;
     const end = before?.fence === fence ? Math.min(next, before.offset) : next;
     this.#offset = end;
-    this.#againMs = LOG_RETRY_MS;
+    this.#retries = 0;
     // Cut the bytes at `before`, unless they are a truncation marker. A marker's length differs
     // from the range of offsets it stands for, so it is kept whole.
     const part = next - offset === bytes.byteLength ? bytes.subarray(0, end - offset) : bytes;

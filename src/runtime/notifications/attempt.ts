@@ -2,6 +2,7 @@
 import { sealedSecret } from '../../core/cell/secrets/lookup.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { ValueOf } from '../../core/cell/tables/values.ts';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import { SkeinError } from '../../errors.ts';
 import type { Notification, NotifyTarget, SendResult } from '../../ports/notifier.ts';
 import type { Sealer } from '../../ports/sealer.ts';
@@ -88,6 +89,6 @@ export function attempt(
 
 /** @param failures The number of consecutive failed attempts, at least 1. */
 export function retryDelayMs(failures: number, afterMs = 0): number {
-  const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_FIRST_MS * 2 ** (failures - 1));
-  return afterMs > backoffMs ? Math.min(afterMs, OWED_MS_MAX) : backoffMs;
+  const fullMs = backoffMs(BACKOFF_FIRST_MS, BACKOFF_MS_MAX, failures - 1);
+  return afterMs > fullMs ? Math.min(afterMs, OWED_MS_MAX) : fullMs;
 }

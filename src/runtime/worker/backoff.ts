@@ -3,6 +3,7 @@
  * moment. Otherwise a node on which modules fail instantly would attract the whole cluster's work.
  * If the failure recurs soon, the next back-off is twice as long.
  */
+import { backoffMs } from '../../core/lib/backoff.ts';
 
 /**
  * The initial back-off for each reason: a module ran out of resources, or the supervisor was lost.
@@ -33,10 +34,8 @@ export class Backoff {
       return this.#until - now;
     }
     const again = now - this.#until < this.#lengthMs;
-    this.#lengthMs = Math.min(
-      Math.max(FIRST_MS[reason], again ? 2 * this.#lengthMs : 0),
-      REST_MS_MAX,
-    );
+    const grownMs = again ? backoffMs(this.#lengthMs, REST_MS_MAX, 1) : 0;
+    this.#lengthMs = Math.max(FIRST_MS[reason], grownMs);
     this.#until = now + this.#lengthMs;
     this.#slots = used;
     return this.#lengthMs;

@@ -3,6 +3,7 @@
  * ID and can read error responses. A broken stream resumes after its last event.
  */
 import { effect } from '@preact/signals';
+import { backoffMs } from '../../core/lib/backoff.ts';
 import { apiFetch, ApiError } from './api.ts';
 import { EventParser, type StreamEvent } from './event-parser.ts';
 import { holdStream, type HeldStream } from './held-streams.ts';
@@ -78,7 +79,7 @@ export function followEvents(
     }
   };
   void (async () => {
-    let wait = RETRY_MS;
+    let failures = 0;
     while (!ended.signal.aborted) {
       const began = performance.now();
       const turn = new Turn(place, ended.signal);
@@ -95,9 +96,8 @@ export function followEvents(
         continue;
       }
       if (!ended.signal.aborted) lost?.();
-      if (performance.now() - began > RETRY_MS_MAX) wait = RETRY_MS;
-      await sleep(wait);
-      wait = Math.min(2 * wait, RETRY_MS_MAX);
+      if (performance.now() - began > RETRY_MS_MAX) failures = 0;
+      await sleep(backoffMs(RETRY_MS, RETRY_MS_MAX, failures++));
     }
   })().finally(() => place.end());
   return () => ended.abort();

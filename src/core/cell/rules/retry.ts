@@ -1,3 +1,4 @@
+import { backoffMs } from '../../lib/backoff.ts';
 import { hashToUnit } from '../../lib/hash.ts';
 import { specOf } from '../state/accessors.ts';
 import type { ModuleRecord } from '../state/state.ts';
@@ -5,17 +6,14 @@ import type { Outcome, RetrySpec } from '../spec/types.ts';
 
 /**
  * Returns the delay before the next attempt. The backoff is multiplied by the factor for each
- * further failure, up to the cap. Jitter then scales it by a factor in [0.5, 1.5). Math.pow is
- * avoided, because its last bit may differ between platforms.
+ * further failure, up to the cap. Jitter then scales it by a factor in [0.5, 1.5).
  * @param entryJitter A number in [0, 1) from the log entry. It is mixed with the module's position,
  * so that a batch of failures does not retry at once.
  * @returns Whole milliseconds.
  */
 export function retryWaitMs(module: ModuleRecord, entryJitter: number): number {
   const { retry } = specOf(module);
-  let wait = Math.min(retry.backoffMs, retry.capMs);
-  for (let i = 1; i < module.failures && wait < retry.capMs; i++)
-    wait = Math.min(wait * retry.factor, retry.capMs);
+  let wait = backoffMs(retry.backoffMs, retry.capMs, module.failures - 1, retry.factor);
   if (retry.jitter) {
     const unit =
       hashToUnit(module.run.number, module.index, module.failures) +

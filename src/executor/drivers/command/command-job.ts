@@ -13,6 +13,7 @@
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assert, unreachable } from '../../../core/lib/assert.ts';
+import { backoffMs } from '../../../core/lib/backoff.ts';
 import { isSkeinError, type ErrorCode, type SkeinError } from '../../../errors.ts';
 import { FAILURE_CAUSE } from '../../../records/actions.ts';
 import type { ServiceSpec } from '../../../records/stored-services.ts';
@@ -304,21 +305,21 @@ export class CommandJob implements Job {
     const state = this.#state;
     if (state.name === 'running') this.#linger(state.process, '');
     else if (state.name === 'killed') this.#linger(state.process, state.code);
-    else if (state.name === 'stopping') this.#awaitGroup(state.process, state.code, GROUP_POLL_MS);
+    else if (state.name === 'stopping') this.#awaitGroup(state.process, state.code);
   }
 
   /**
    * Waits for the process group to empty. The shell dies of SIGTERM at once, but its children get
    * the rest of the grace period.
    */
-  #awaitGroup(process: CommandProcess, code: ErrorCode, pollMs: number): void {
+  #awaitGroup(process: CommandProcess, code: ErrorCode, polls = 0): void {
     if (!process.groupLives) {
       // Any other code may come from a wrapper whose child the signal has killed.
       this.#isOrderly = process.exit.code === 0;
       return void this.#kill(process, code);
     }
-    const nextMs = Math.min(2 * pollMs, GROUP_POLL_MAX_MS);
-    this.#after(pollMs, () => this.#awaitGroup(process, code, nextMs));
+    const pollMs = backoffMs(GROUP_POLL_MS, GROUP_POLL_MAX_MS, polls);
+    this.#after(pollMs, () => this.#awaitGroup(process, code, polls + 1));
   }
 
   /** Enters the `lingering` state, in which the job reads the output that is still in the pipe. */

@@ -4,6 +4,7 @@
  * `exec` stays open while background processes can still write to its output.
  */
 import { randomUUID } from 'node:crypto';
+import { backoffMs } from '../../../core/lib/backoff.ts';
 import type { Progress } from '../../../ports/executor.ts';
 import type { MaskedStream } from '../../shared/secret-mask.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
@@ -141,7 +142,7 @@ export class ContainerShell implements CommandProcess {
   #lookLater(): void {
     if (this.#outputEnded) return;
     const maxMs = this.#signal === undefined ? LOOK_MAX_MS : LOOK_STOPPING_MAX_MS;
-    this.#lookMs = Math.min(2 * this.#lookMs, maxMs);
+    this.#lookMs = backoffMs(this.#lookMs, maxMs, 1);
     clearTimeout(this.#lookTimer);
     this.#lookTimer = setTimeout(() => this.#client.write(LOOK_AGAIN), this.#lookMs);
   }

@@ -8,6 +8,7 @@ import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { isRunFinal, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
+import { backoffMs } from '../../../core/lib/backoff.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { Replication } from '../../api.ts';
@@ -63,7 +64,7 @@ export class Repair {
   #restUntil = 0;
   /** Nothing is copied before this time, because a node that was just lost may be restarting. */
   #graceUntil = 0;
-  #retryMs = REPAIR_RETRY_MIN_MS;
+  #failedRounds = 0;
   #isAuditing = false;
   #isCopying = false;
   /**
@@ -269,7 +270,7 @@ export class Repair {
   #upset(): void {
     this.#upsets++;
     this.#auditAt = 0;
-    this.#retryMs = REPAIR_RETRY_MIN_MS;
+    this.#failedRounds = 0;
     this.#lastRound = undefined;
   }
 
@@ -330,8 +331,9 @@ export class Repair {
 
   #scheduleRound(): void {
     const { context, state } = this.#init;
+    const retryMs = backoffMs(REPAIR_RETRY_MIN_MS, REPAIR_RETRY_MAX_MS, this.#failedRounds);
     if (this.#shortfall.single.blobs > 0 && state().sessionOfNode.size > 1)
-      this.#roundAt = Math.min(this.#roundAt, context.now() + this.#retryMs);
+      this.#roundAt = Math.min(this.#roundAt, context.now() + retryMs);
   }
 
   *#copy(): Flow {
@@ -341,8 +343,7 @@ export class Repair {
     const result = yield* new CopyRound(this.#parts).run();
     if (upsets !== this.#upsets) return;
     this.#lastRound = result;
-    this.#retryMs =
-      result.left === 0 ? REPAIR_RETRY_MIN_MS : Math.min(REPAIR_RETRY_MAX_MS, 2 * this.#retryMs);
+    this.#failedRounds = result.left === 0 ? 0 : this.#failedRounds + 1;
   }
 
   /** Marks a blob as repaired, and schedules an audit that records the new holder in the log. */

@@ -5,6 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
+import { backoffMs } from '../../../../core/lib/backoff.ts';
 import { killQuietly } from '../../../process/process-killer.ts';
 import { ProcessTable, type TreeQuery } from '../../../process/process-table.ts';
 import { LINGER_MS } from '../../../shared/limits.ts';
@@ -126,10 +127,10 @@ export class ServiceProcess {
     if (this.#killing === undefined)
       for (const target of [-group, ...daemons.map(({ pid }) => pid)])
         killQuietly(target, 'SIGTERM');
-    for (let pollMs = POLL_MS; ; pollMs = Math.min(2 * pollMs, POLL_MAX_MS)) {
+    for (let polls = 0; ; polls++) {
       const leftMs = deadline - performance.now();
       if (this.#killing !== undefined || leftMs <= 0) break;
-      await pause(Math.min(pollMs, leftMs));
+      await pause(Math.min(backoffMs(POLL_MS, POLL_MAX_MS, polls), leftMs));
       if (this.#living()?.length === 0) break;
     }
     await this.kill();

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs';
 import { join } from 'node:path';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { backoffMs } from '../../../../core/lib/backoff.ts';
 import type { ServiceSpec } from '../../../../records/stored-services.ts';
 import type { OutputLog } from '../../../process/output-log.ts';
 import { Tail } from '../../../shared/tail.ts';
@@ -133,9 +134,9 @@ export class Service {
     const [firstMs, maxMs] = this.#init.enclosure
       ? [ENCLOSED_CHECK_MS, ENCLOSED_CHECK_MAX_MS]
       : [CHECK_MS, CHECK_MAX_MS];
-    for (let waitMs = firstMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxMs)) {
+    for (let checks = 0; !signal.aborted; checks++) {
       if (await this.#isReady()) return 'ready';
-      await pause(waitMs);
+      await pause(backoffMs(firstMs, maxMs, checks));
     }
     return 'stopped';
   }
