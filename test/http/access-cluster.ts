@@ -5,7 +5,7 @@ import type { InjectOptions, LightMyRequestResponse } from 'fastify';
 import type { Cluster } from '../../sim/cluster.ts';
 import { steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
-import type { HttpInit } from '../../src/http/server/server.ts';
+import type { HttpInit } from '../../src/http/server/services.ts';
 import { ClusterAccess } from '../../src/runtime/client/cluster-access.ts';
 import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import { ClusterSecrets } from '../../src/runtime/secrets/cluster-secrets.ts';

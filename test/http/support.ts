@@ -1,5 +1,6 @@
 import type { FastifyInstance, InjectOptions, LightMyRequestResponse } from 'fastify';
-import { buildServer, type HttpInit } from '../../src/http/server/server.ts';
+import { buildServer } from '../../src/http/server/server.ts';
+import type { HttpInit } from '../../src/http/server/services.ts';
 import type { Note } from '../../src/ports/observer.ts';
 import { FakeNode, fakeSpec } from '../support/fake-node.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';

@@ -1,6 +1,6 @@
 /** Requests the cluster key from a node on this host, through its Unix socket. */
 import { isSkeinError } from '../../errors.ts';
-import type { KeyJson } from '../../http/routes/key.ts';
+import type { KeyJson } from '../../http/views/key.ts';
 import type { CliIo } from '../io.ts';
 import { Client } from './client.ts';
 import { findEndpoints, type EndpointFlags } from './endpoints.ts';

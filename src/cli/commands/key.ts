@@ -5,7 +5,7 @@ import { formatCount } from '../../core/text/count.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import { SkeinError } from '../../errors.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
-import type { RotationJson } from '../../http/routes/key.ts';
+import type { RotationJson } from '../../http/views/key.ts';
 import { acceptKey, clearAcceptedKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
 import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';

@@ -36,7 +36,7 @@ function changeOf(request: FastifyRequest, declared: DeclaredOperation, payload:
   const { actor: by } = callerOf(request);
   const action = operation.action ?? actionOf(declared);
   const target = label(targetOf(request, declared, payload));
-  const key = operation.headers?.['Idempotency-Key'] && request.headers['idempotency-key'];
+  const key = operation.isWrite && request.headers['idempotency-key'];
   const isLeftOut = operation.readsBody === true || operation.isBodySecret === true;
   const body = isLeftOut || operation.body === 'bytes' ? null : request.body;
   const identity = [key ?? randomUUID(), by.name, action, target, request.query, body];

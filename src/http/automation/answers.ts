@@ -1,17 +1,17 @@
 /** Routes that approve or reject a module, and that send an event to a run. */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
 } from '../../records/automation/wait-limits.ts';
-import type { NodeApi, WriteOptions } from '../../runtime/api.ts';
+import type { NodeApi } from '../../runtime/api.ts';
 import type { AnswerRequest } from '../../runtime/waits/api.ts';
 import { callerOf } from '../auth/guard.ts';
-import { verbs } from '../server/route.ts';
-import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
+import type { Call } from '../server/route.ts';
 import { warningShape } from '../views/common.ts';
+import { operation } from '../server/operation.ts';
+import type { View } from '../../api/view.ts';
 
 const value = z.string().max(ANSWER_VALUE_LENGTH_MAX);
 const commentBodySchema = z.strictObject({ comment: value.optional() }).optional();
@@ -43,42 +43,45 @@ const common = {
   role: 'runner',
   description:
     'The first answer counts. Repeating it changes nothing, and a different answer gets 409 with the name of whoever was first.',
-  headers: keyHeader,
+  isWrite: true,
   answer: answerSchema,
 } as const;
 
-export function answerRoutes(app: FastifyInstance, api: NodeApi): void {
-  const send = async (
-    request: FastifyRequest,
-    run: string,
-    given: Omit<AnswerRequest, 'by'>,
-    options: WriteOptions,
-  ): Promise<AnswerJson> => {
-    if (api.answer === undefined)
-      throw new SkeinError('REQUEST_INVALID', 'This node does not take answers', { status: 501 });
-    const by = callerOf(request).actor.name;
-    return withWarning(api, await api.answer(run, { ...given, by }, options));
-  };
-  const ofModule = verbs(app, '/api/v1/runs/:run/modules/:module');
-  const summaries = { approve: 'Approve a waiting module', reject: 'Reject a waiting module' };
-  for (const verb of ['approve', 'reject'] as const)
-    ofModule(
-      verb,
-      { ...common, summary: summaries[verb], action: `runs.${verb}`, body: commentBodySchema },
-      ({ params: { run, module }, headers, body, request }) => {
-        const values = { comment: body?.comment ?? '' };
-        return send(request, run, { verb, name: module, values }, writeOf(headers, request));
-      },
-    );
-  verbs(app, '/api/v1/runs/:run/events/:event')(
-    'signal',
-    { ...common, summary: 'Send an event to a run', action: 'runs.signal', body: eventBodySchema },
-    ({ params: { run, event }, headers, body, request }) =>
-      send(
-        request,
-        run,
-        { verb: 'signal', name: event, values: body?.values ?? {} },
-        writeOf(headers, request),
-      ),
-  );
+export const answerOperations = [
+  operation('POST /api/v1/runs/{run}/modules/{module}:approve', {
+    ...common,
+    summary: 'Approve a waiting module',
+    action: 'runs.approve',
+    body: commentBodySchema,
+    handle: ({ api }, call) =>
+      send(api, call, 'approve', call.params.module, { comment: call.body?.comment ?? '' }),
+  }),
+  operation('POST /api/v1/runs/{run}/modules/{module}:reject', {
+    ...common,
+    summary: 'Reject a waiting module',
+    action: 'runs.reject',
+    body: commentBodySchema,
+    handle: ({ api }, call) =>
+      send(api, call, 'reject', call.params.module, { comment: call.body?.comment ?? '' }),
+  }),
+  operation('POST /api/v1/runs/{run}/events/{event}:signal', {
+    ...common,
+    summary: 'Send an event to a run',
+    action: 'runs.signal',
+    body: eventBodySchema,
+    handle: ({ api }, call) =>
+      send(api, call, 'signal', call.params.event, call.body?.values ?? {}),
+  }),
+];
+
+function send(
+  api: NodeApi,
+  { params, request, write }: Call<'{run}'>,
+  verb: AnswerRequest['verb'],
+  name: string,
+  values: Readonly<Record<string, string>>,
+): Promise<View<typeof answerSchema>> {
+  if (api.answer === undefined)
+    throw new SkeinError('REQUEST_INVALID', 'This node does not take answers', { status: 501 });
+  return api.answer(params.run, { verb, name, values, by: callerOf(request).actor.name }, write);
 }

@@ -9,7 +9,8 @@ import { closeServer, newServer, portOf, shownHost } from '../server/listen.ts';
 import { answerProblems, newApp } from '../server/server.ts';
 import type { CertificateFiles } from '../tls/certificate-files.ts';
 import { acceptTls } from '../tls/shared-port.ts';
-import { hookRoutes } from './hooks.ts';
+import { serve } from '../server/route.ts';
+import { deliveryBodies, hookOperations } from './hooks.ts';
 
 export interface HookPortInit {
   readonly receiver: WebhookReceiver;
@@ -31,7 +32,7 @@ export async function listenForHooks(init: HookPortInit): Promise<HookPort> {
   const app = newApp();
   acceptLongBodies(app);
   answerProblems(app, init.observer, [{ method: 'POST', pattern: /^\/hooks\/[^/]+$/ }]);
-  hookRoutes(app, init.receiver);
+  serve(app, hookOperations, { webhooks: init.receiver, deliveries: deliveryBodies() });
   await app.ready();
   const server = newServer(app);
   const connections = new Connections();

@@ -1,5 +1,4 @@
 /** Routes to add, list, test and remove the cluster's receivers of notifications. */
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
 import { ADDRESS_FORMS, parseAddress } from '../../pipeline/text/notify-address.ts';
@@ -11,10 +10,9 @@ import {
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeApi, NotificationsApi, ReceiverView } from '../../runtime/api.ts';
 import { callerOf } from '../auth/guard.ts';
-import { checked } from '../server/problem.ts';
-import { route, verbs } from '../server/route.ts';
-import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
+import { checked, required } from '../server/problem.ts';
 import { count, time, timeText, warningShape } from '../views/common.ts';
+import { operation } from '../server/operation.ts';
 
 const DEFAULT_EVENTS: readonly EventName[] = eventNames.filter((name) => name !== 'success');
 
@@ -81,31 +79,25 @@ const removedSchema = z
   .meta({ id: 'ReceiverRemoved' });
 export type ReceiverRemovedJson = z.infer<typeof removedSchema>;
 
-export function receiverRoutes(app: FastifyInstance, api: NodeApi): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/receivers',
-    { summary: 'List the receivers of notifications', role: 'viewer', answer: listSchema },
-    async (): Promise<ReceiverListJson> => {
+export const receiverOperations = [
+  operation('GET /api/v1/receivers', {
+    summary: 'List the receivers of notifications',
+    role: 'viewer',
+    answer: listSchema,
+    handle: async ({ api }) => {
       const receivers = (await notificationsOf(api).list()).map(presentReceiver);
       return { count: receivers.length, receivers };
     },
-  );
-  route(
-    app,
-    'POST',
-    '/api/v1/receivers',
-    {
-      summary: 'Add a receiver of notifications, or replace the one with this name',
-      role: 'admin',
-      action: 'receivers.add',
-      headers: keyHeader,
-      body: addBodySchema,
-      isBodySecret: true,
-      answer: addedSchema,
-    },
-    async ({ body, headers, request }): Promise<ReceiverAddedJson> => {
+  }),
+  operation('POST /api/v1/receivers', {
+    summary: 'Add a receiver of notifications, or replace the one with this name',
+    role: 'admin',
+    action: 'receivers.add',
+    isWrite: true,
+    body: addBodySchema,
+    isBodySecret: true,
+    answer: addedSchema,
+    handle: async ({ api }, { body, request, write }) => {
       const address = parseAddress(body.url, body.format);
       if ('fault' in address)
         throw new SkeinError(
@@ -114,53 +106,40 @@ export function receiverRoutes(app: FastifyInstance, api: NodeApi): void {
         );
       const on = eventNames.filter((name) => (body.on ?? DEFAULT_EVENTS).includes(name));
       const receiver = { ...body, format: address.format, on, by: callerOf(request).name };
-      const added = await notificationsOf(api).add(receiver, writeOf(headers, request));
-      return withWarning(api, presentReceiver(added));
+      const added = await notificationsOf(api).add(receiver, write);
+      return presentReceiver(added);
     },
-  );
-  testRoute(app, api);
-  route(
-    app,
-    'DELETE',
-    '/api/v1/receivers/:receiver',
-    {
-      summary: 'Remove a receiver and its undelivered notifications',
-      role: 'admin',
-      description:
-        "Given the name of a pipeline, it dismisses the failed deliveries to that pipeline's own receivers.",
-      headers: keyHeader,
-      answer: removedSchema,
-    },
-    async ({ params, headers, request }): Promise<ReceiverRemovedJson> => {
-      const name = checked(pipelineSchema, params.receiver, 'The receiver name');
-      await notificationsOf(api).remove(name, writeOf(headers, request));
-      return withWarning(api, { name });
-    },
-  );
-}
-
-function testRoute(app: FastifyInstance, api: NodeApi): void {
-  verbs(app, '/api/v1/receivers/:receiver')(
-    'test',
-    {
-      summary: 'Send a test notification from this node',
-      role: 'admin',
-      description: 'It makes one attempt. The status is 200 even if `delivered` is false.',
-      answer: testedSchema,
-    },
-    async ({ params }): Promise<ReceiverTestedJson> => {
+  }),
+  operation('POST /api/v1/receivers/{receiver}:test', {
+    summary: 'Send a test notification from this node',
+    role: 'admin',
+    description: 'It makes one attempt. The status is 200 even if `delivered` is false.',
+    answer: testedSchema,
+    handle: async ({ api }, { params }) => {
       const name = checked(nameSchema, params.receiver, 'The receiver name');
       const result = await notificationsOf(api).test(name);
       return result.type === 'delivered'
         ? { name, delivered: true, error: null }
         : { name, delivered: false, error: result.error };
     },
-  );
-}
+  }),
+  operation('DELETE /api/v1/receivers/{receiver}', {
+    summary: 'Remove a receiver and its undelivered notifications',
+    role: 'admin',
+    description:
+      "Given the name of a pipeline, it dismisses the failed deliveries to that pipeline's own receivers.",
+    isWrite: true,
+    answer: removedSchema,
+    handle: async ({ api }, { params, write }) => {
+      const name = checked(pipelineSchema, params.receiver, 'The receiver name');
+      await notificationsOf(api).remove(name, write);
+      return { name };
+    },
+  }),
+];
 
 function notificationsOf({ notifications }: NodeApi): NotificationsApi {
-  if (notifications !== undefined) return notifications;
-  throw new SkeinError('REQUEST_INVALID', 'This server sends no notifications', { status: 404 });
+  return required(notifications, 'This server sends no notifications');
 }
 
 function presentReceiver(view: ReceiverView): ReceiverListJson['receivers'][number] {

@@ -1,8 +1,6 @@
 /** Routes to set, list and remove secrets. No route returns a value. */
 import { randomUUID } from 'node:crypto';
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
-import { SkeinError } from '../../errors.ts';
 import { SECRET_BYTES_MAX } from '../../records/automation/secret.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
@@ -10,10 +8,12 @@ import type { SecretVersion } from '../../runtime/secrets/list-secrets.ts';
 import { triggersBySecret, triggersUsing } from '../../io/automation/secret-users.ts';
 import { checkSecretName, checkSecretValue } from '../../io/key/secret-checks.ts';
 import { callerOf } from '../auth/guard.ts';
-import { route } from '../server/route.ts';
-import { keyHeader, writeOf } from '../server/writes.ts';
 import { count, time, timeText, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
+import { operation } from '../server/operation.ts';
+import { required } from '../server/problem.ts';
+
+const NO_SECRETS = 'This server has no secrets';
 
 const versionShape = { updatedAt: time, updatedBy: z.string() };
 
@@ -67,73 +67,64 @@ const changedSchema = z
   .meta({ id: 'SecretChanged' });
 export type SecretChangedJson = z.infer<typeof changedSchema>;
 
-export function secretRoutes(app: FastifyInstance, api: NodeApi, given?: ClusterSecrets): void {
-  const secrets = (): ClusterSecrets => {
-    if (given !== undefined) return given;
-    throw new SkeinError('REQUEST_INVALID', 'This server has no secrets', { status: 404 });
-  };
-  const changed = (name: string): SecretChangedJson => ({
-    name,
-    ...unreachableWarning(
-      api,
-      (nodes) =>
-        `The change has not reached ${nodes}. An unreachable node may use the previous value until it rejoins the cluster.`,
-    ),
-  });
-  route(
-    app,
-    'GET',
-    '/api/v1/secrets',
-    { summary: 'List the secrets, without their values', role: 'runner', answer: secretListSchema },
-    () => presentSecrets(secrets(), api),
-  );
-  route(
-    app,
-    'PUT',
-    '/api/v1/secrets/:secret',
-    {
-      summary: 'Create a secret or replace its value',
-      role: 'admin',
-      action: 'secrets.set',
-      description: 'Also resolves the conflicts and duplicates that a merge left under the name.',
-      headers: keyHeader,
-      body: setBodySchema,
-      isBodySecret: true,
-      answer: changedSchema,
-    },
-    async ({ params: { secret: name }, body, headers, request }): Promise<SecretChangedJson> => {
+export const secretOperations = [
+  operation('GET /api/v1/secrets', {
+    summary: 'List the secrets, without their values',
+    role: 'runner',
+    answer: secretListSchema,
+    handle: ({ api, secrets }) => presentSecrets(required(secrets, NO_SECRETS), api),
+  }),
+  operation('PUT /api/v1/secrets/{secret}', {
+    summary: 'Create a secret or replace its value',
+    role: 'admin',
+    action: 'secrets.set',
+    description: 'Also resolves the conflicts and duplicates that a merge left under the name.',
+    isWrite: true,
+    body: setBodySchema,
+    isBodySecret: true,
+    answer: changedSchema,
+    handle: async ({ api, secrets }, { params: { secret: name }, body, request, write }) => {
       checkSecretName(name);
       checkSecretValue(body.value);
-      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
-      await secrets().set(name, body.value, callerOf(request).name, requestKey, isAbandoned);
-      return changed(name);
+      const { requestKey = randomUUID(), isAbandoned } = write;
+      await required(secrets, NO_SECRETS).set(
+        name,
+        body.value,
+        callerOf(request).name,
+        requestKey,
+        isAbandoned,
+      );
+      return changed(api, name);
     },
-  );
-  route(
-    app,
-    'DELETE',
-    '/api/v1/secrets/:secret',
-    {
-      summary: 'Remove a secret',
-      role: 'admin',
-      action: 'secrets.remove',
-      description: 'Modules that name the secret and have not started yet will fail.',
-      query: removeQuerySchema,
-      headers: keyHeader,
-      answer: changedSchema,
-    },
-    async ({ params: { secret: name }, query, headers, request }): Promise<SecretChangedJson> => {
+  }),
+  operation('DELETE /api/v1/secrets/{secret}', {
+    summary: 'Remove a secret',
+    role: 'admin',
+    action: 'secrets.remove',
+    description: 'Modules that name the secret and have not started yet will fail.',
+    query: removeQuerySchema,
+    isWrite: true,
+    answer: changedSchema,
+    handle: async ({ api, secrets }, { params: { secret: name }, query, write }) => {
       checkSecretName(name);
       // With an ID, another secret of that name usually remains, and the triggers can then use it.
       const isLast =
         query.id === undefined ||
-        (await secrets().list()).every((one) => one.name !== name || one.id === query.id);
+        (await required(secrets, NO_SECRETS).list()).every(
+          (one) => one.name !== name || one.id === query.id,
+        );
       const usedBy = isLast && api.triggers ? await triggersUsing(api.triggers, name) : [];
-      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
-      await secrets().remove(name, query.id ?? '', requestKey, isAbandoned);
-      return { ...changed(name), ...(usedBy.length > 0 && { usedBy }) };
+      const { requestKey = randomUUID(), isAbandoned } = write;
+      await required(secrets, NO_SECRETS).remove(name, query.id ?? '', requestKey, isAbandoned);
+      return { ...changed(api, name), ...(usedBy.length > 0 && { usedBy }) };
     },
-  );
+  }),
+];
+
+function changed(api: NodeApi, name: string): SecretChangedJson {
+  const describe = (nodes: string): string =>
+    `The change has not reached ${nodes}. An unreachable node may use the previous value until it rejoins the cluster.`;
+  return { name, ...unreachableWarning(api, describe) };
 }
 
 async function presentSecrets(

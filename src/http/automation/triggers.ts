@@ -1,6 +1,5 @@
 /** Routes to register, inspect, pause, start and remove triggers. */
 import { randomUUID } from 'node:crypto';
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { summaryModule } from '../../core/cell/spec/summary-spec.ts';
 import { SkeinError } from '../../errors.ts';
@@ -10,16 +9,13 @@ import { SECRET_NAME, SECRET_NAME_LENGTH_MAX } from '../../records/automation/se
 import { triggerSettings, type TriggerSettings } from '../../records/automation/trigger.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
-import type { NodeApi, TriggerView } from '../../runtime/api.ts';
+import type { NodeApi, ReadOptions } from '../../runtime/api.ts';
 import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
 import type { Changes } from '../../io/automation/recompile.ts';
-import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { callerOf } from '../auth/guard.ts';
 import { textOfRun } from '../routes/run-origin.ts';
 import { accepted } from '../routes/runs.ts';
-import { route, verbs } from '../server/route.ts';
 import { reasonBodySchema, runSpecSchema } from '../server/schemas.ts';
-import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
 import { json, values, warningShape } from '../views/common.ts';
 import { acceptedSchema } from '../views/runs.ts';
 import {
@@ -27,17 +23,9 @@ import {
   presentTriggerSummary,
   triggerListSchema,
   triggerSchema,
-  type TriggerJson,
-  type TriggerListJson,
 } from './trigger-views.ts';
 import { plainParamsOf } from '../server/json-body.ts';
-
-export interface TriggerRoutesInit {
-  readonly api: NodeApi;
-  readonly blobs: NodeBlobs;
-  /** Reads the secret of a webhook, or the one with the credentials of a remote `source`. */
-  readonly secretOf?: (name: string) => Promise<string>;
-}
+import { operation } from '../server/operation.ts';
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
 
@@ -126,159 +114,78 @@ const pipelineSchema = z
   .meta({ id: 'TriggerPipeline' });
 export type TriggerPipelineJson = z.infer<typeof pipelineSchema>;
 
-export function triggerRoutes(app: FastifyInstance, init: TriggerRoutesInit): void {
-  const { api } = init;
-  readRoutes(app, init);
-  triggerVerbs(app, init);
-  route(
-    app,
-    'POST',
-    '/api/v1/triggers',
-    {
-      summary: 'Register a trigger, or update the one with this name',
-      role: 'runner',
-      action: 'triggers.add',
-      description:
-        'The body is what `skein trigger add` or `POST /api/v1/triggers:compile` compiles from a pipeline file. No scheduled time of the past fires. If `expectedVersion` does not match, the response is 409 with the code `TRIGGER_CHANGED`, unless the same definition is already stored.',
-      headers: keyHeader,
-      body: addBodySchema,
-      answer: triggerSchema,
-    },
-    async ({ body, headers, request }) => {
-      const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
-      const { placeholders = [], sourceSecret, given } = body;
-      // The reducer checks the secrets of the modules.
-      for (const secret of [on.webhook?.secret, sourceSecret])
-        if (secret !== undefined) await init.secretOf?.(secret);
-      const definition = {
-        spec,
-        on,
-        placeholders,
-        ...(sourceSecret && { sourceSecret }),
-        ...(given && { given }),
-        by: callerOf(request).name,
-      };
-      const options = {
-        ...writeOf(headers, request),
-        ...(id !== undefined && { id }),
-        ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
-      };
-      return written(api, await triggersOf(api).put(name, definition, options));
-    },
-  );
-  route(
-    app,
-    'DELETE',
-    '/api/v1/triggers/:trigger',
-    {
-      summary: 'Remove a trigger',
-      role: 'runner',
-      action: 'triggers.remove',
-      description: 'Its unfinished runs continue.',
-      headers: keyHeader,
-      answer: removedSchema,
-    },
-    async ({ params: { trigger }, headers, request }): Promise<TriggerRemovedJson> => {
-      await triggersOf(api).remove(trigger, writeOf(headers, request));
-      return withWarning(api, { name: trigger });
-    },
-  );
-}
+const reading = { role: 'viewer', query: readQuerySchema } as const;
+const writing = { role: 'runner', isWrite: true, answer: triggerSchema } as const;
 
-function written(api: NodeApi, trigger: TriggerView): TriggerJson {
-  return withWarning(api, presentTrigger(trigger, Date.now()));
-}
-
-function readRoutes(app: FastifyInstance, { api, blobs }: TriggerRoutesInit): void {
-  const reading = { role: 'viewer', query: readQuerySchema } as const;
-  const options = (query: z.infer<typeof readQuerySchema>): Required<typeof query> => ({
-    consistency: query.consistency ?? (api.status().quorum ? 'strong' : 'local'),
-  });
-  route(
-    app,
-    'GET',
-    '/api/v1/triggers',
-    { ...reading, summary: 'List the triggers, sorted by name', answer: triggerListSchema },
-    async ({ query }): Promise<TriggerListJson> => {
-      const all = await triggersOf(api).list(options(query));
+export const triggerOperations = [
+  operation('GET /api/v1/triggers', {
+    ...reading,
+    summary: 'List the triggers, sorted by name',
+    answer: triggerListSchema,
+    handle: async ({ api }, { query }) => {
+      const all = await triggersOf(api).list(readOptions(api, query));
       const now = Date.now();
       return { count: all.length, triggers: all.map((one) => presentTriggerSummary(one, now)) };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/triggers/:trigger',
-    {
-      ...reading,
-      summary: 'Get a trigger with its next times and its history',
-      description:
-        'A trigger is named by its name or ID. A name that several triggers have is 409.',
-      answer: triggerSchema,
-    },
-    async ({ params, query }) =>
-      presentTrigger(await triggersOf(api).get(params.trigger, options(query)), Date.now()),
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/triggers/:trigger/pipeline',
-    { ...reading, summary: 'Get the pipeline file of a trigger', answer: pipelineSchema },
-    async ({ params, query }): Promise<TriggerPipelineJson> => {
-      const { spec } = await triggersOf(api).get(params.trigger, options(query));
+  }),
+  operation('GET /api/v1/triggers/{trigger}', {
+    ...reading,
+    summary: 'Get a trigger with its next times and its history',
+    description: 'A trigger is named by its name or ID. A name that several triggers have is 409.',
+    answer: triggerSchema,
+    handle: async ({ api }, { params, query }) =>
+      presentTrigger(
+        await triggersOf(api).get(params.trigger, readOptions(api, query)),
+        Date.now(),
+      ),
+  }),
+  operation('GET /api/v1/triggers/{trigger}/pipeline', {
+    ...reading,
+    summary: 'Get the pipeline file of a trigger',
+    answer: pipelineSchema,
+    handle: async ({ api, blobs }, { params, query }) => {
+      const { spec } = await triggersOf(api).get(params.trigger, readOptions(api, query));
       return { text: (await textOfRun(spec, blobs)) ?? null };
     },
-  );
-}
-
-function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRoutesInit): void {
-  const fetch: Changes['fetch'] = async ({ secret }) => ({
-    credentials: secret === undefined ? undefined : await secretOf?.(secret),
-  });
-  const verb = verbs(app, '/api/v1/triggers/:trigger');
-  const writing = { role: 'runner', headers: keyHeader, answer: triggerSchema } as const;
-  verb(
-    'pause',
-    {
-      ...writing,
-      summary: 'Pause a trigger',
-      description: 'Its unfinished runs continue, and `:run` still works.',
-      body: reasonBodySchema,
-    },
-    async ({ params, headers, body, request }) => {
+  }),
+  operation('POST /api/v1/triggers/{trigger}:pause', {
+    ...writing,
+    summary: 'Pause a trigger',
+    description: 'Its unfinished runs continue, and `:run` still works.',
+    body: reasonBodySchema,
+    handle: async ({ api }, { params, body, request, write }) => {
       const pause = {
-        ...writeOf(headers, request),
+        ...write,
         reason: body?.reason ?? '',
         by: callerOf(request).name,
       };
-      return written(api, await triggersOf(api).pause(params.trigger, pause));
+      return presentTrigger(await triggersOf(api).pause(params.trigger, pause), Date.now());
     },
-  );
-  verb(
-    'resume',
-    { ...writing, summary: 'Resume a paused trigger' },
-    async ({ params, headers, request }) =>
-      written(api, await triggersOf(api).resume(params.trigger, writeOf(headers, request))),
-  );
-  verb(
-    'run',
-    {
-      ...writing,
-      summary: 'Start a run of a trigger now',
-      description:
-        'It is 409 if the trigger starts no run, for example because of `overlap: skip`.',
-      // The log command that creates the run also adds its audit entry.
-      isAudited: false,
-      body: runBodySchema,
-      answer: acceptedSchema,
-      status: 202,
-    },
-    async ({ params, headers, body, request }, reply) => {
+  }),
+  operation('POST /api/v1/triggers/{trigger}:resume', {
+    ...writing,
+    summary: 'Resume a paused trigger',
+    handle: async ({ api }, { params, write }) =>
+      presentTrigger(await triggersOf(api).resume(params.trigger, write), Date.now()),
+  }),
+  operation('POST /api/v1/triggers/{trigger}:run', {
+    ...writing,
+    summary: 'Start a run of a trigger now',
+    description: 'It is 409 if the trigger starts no run, for example because of `overlap: skip`.',
+    // The log command that creates the run also adds its audit entry.
+    isAudited: false,
+    body: runBodySchema,
+    answer: acceptedSchema,
+    status: 202,
+    handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {
       const triggers = triggersOf(api);
       const trigger = await triggers.get(params.trigger);
-      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
+      const { requestKey = randomUUID(), isAbandoned } = write;
       const occasion = { kind: 'manual', id: requestKey } as const;
       const by = callerOf(request).actor;
+      const fetch: Changes['fetch'] = async ({ secret }) => ({
+        credentials: secret === undefined ? undefined : await secretOf?.(secret),
+      });
       const answer = await fireTrigger(
         triggers,
         blobs,
@@ -295,5 +202,52 @@ function triggerVerbs(app: FastifyInstance, { api, blobs, secretOf }: TriggerRou
       const duplicate = answer.outcome === 'duplicate';
       return accepted(reply, { runId: answer.runId, duplicate, requestKey });
     },
-  );
+  }),
+  operation('POST /api/v1/triggers', {
+    summary: 'Register a trigger, or update the one with this name',
+    role: 'runner',
+    action: 'triggers.add',
+    description:
+      'The body is what `skein trigger add` or `POST /api/v1/triggers:compile` compiles from a pipeline file. No scheduled time of the past fires. If `expectedVersion` does not match, the response is 409 with the code `TRIGGER_CHANGED`, unless the same definition is already stored.',
+    isWrite: true,
+    body: addBodySchema,
+    answer: triggerSchema,
+    handle: async ({ api, secretOf }, { body, request, write }) => {
+      const { name, id, expectedVersion, spec, on = ONLY_BY_HAND } = body;
+      const { placeholders = [], sourceSecret, given } = body;
+      // The reducer checks the secrets of the modules.
+      for (const secret of [on.webhook?.secret, sourceSecret])
+        if (secret !== undefined) await secretOf?.(secret);
+      const definition = {
+        spec,
+        on,
+        placeholders,
+        ...(sourceSecret && { sourceSecret }),
+        ...(given && { given }),
+        by: callerOf(request).name,
+      };
+      const options = {
+        ...write,
+        ...(id !== undefined && { id }),
+        ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
+      };
+      return presentTrigger(await triggersOf(api).put(name, definition, options), Date.now());
+    },
+  }),
+  operation('DELETE /api/v1/triggers/{trigger}', {
+    summary: 'Remove a trigger',
+    role: 'runner',
+    action: 'triggers.remove',
+    description: 'Its unfinished runs continue.',
+    isWrite: true,
+    answer: removedSchema,
+    handle: async ({ api }, { params: { trigger }, write }) => {
+      await triggersOf(api).remove(trigger, write);
+      return { name: trigger };
+    },
+  }),
+];
+
+function readOptions(api: NodeApi, query: ReadOptions): ReadOptions {
+  return { consistency: query.consistency ?? (api.status().quorum ? 'strong' : 'local') };
 }

@@ -1,13 +1,11 @@
 /** The agents of the job queue API, which calls them nodes. Each is an HTTP worker with one slot. */
 import { randomUUID } from 'node:crypto';
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { CPU_PER_MODULE_MAX, MEMORY_BYTES_MAX, NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { WorkerView } from '../../runtime/http-workers/api.ts';
-import { route } from '../server/route.ts';
 import { count, timeText } from '../views/common.ts';
-import { callWorkers, type CompatInit } from './context.ts';
 import { JOB_TYPE, jobIdOf, objectOf } from './job-views.ts';
+import { operation } from '../server/operation.ts';
 
 const name = z.string().max(NAME_LENGTH_MAX);
 
@@ -39,20 +37,15 @@ const agentSchema = z
   .meta({ id: 'QueueAgent' });
 type AgentJson = z.infer<typeof agentSchema>;
 
-export function agentRoutes(app: FastifyInstance, init: CompatInit): void {
-  route(
-    app,
-    'POST',
-    '/nodes/register',
-    {
-      summary: 'Register an agent under a new ID',
-      role: 'worker',
-      action: 'workers.register',
-      body: registerBodySchema,
-      answer: agentSchema,
-      status: 201,
-    },
-    async ({ body: { labels, ...hardware }, request }) => {
+export const agentOperations = [
+  operation('POST /nodes/register', {
+    summary: 'Register an agent under a new ID',
+    role: 'worker',
+    action: 'workers.register',
+    body: registerBodySchema,
+    answer: agentSchema,
+    status: 201,
+    handle: async ({ workersOf }, { body: { labels, ...hardware }, request }) => {
       const registration = {
         id: randomUUID(),
         types: [JOB_TYPE],
@@ -62,42 +55,31 @@ export function agentRoutes(app: FastifyInstance, init: CompatInit): void {
         sendsNoFence: true,
         metadata: { agent: hardware },
       };
-      return presentAgent(
-        await callWorkers(init, request, (workers, done) => workers.register(registration, done)),
-      );
+      return presentAgent(await workersOf(request).call('register', registration))!;
     },
-  );
-  route(
-    app,
-    'GET',
-    '/nodes',
-    {
-      summary: 'List the agents',
-      role: 'viewer',
-      description: "Skein's own nodes and other HTTP workers are not listed.",
-      answer: z.strictObject({ nodes: z.array(agentSchema), count }),
-    },
-    async ({ request }) => {
-      const all = await callWorkers<readonly WorkerView[]>(init, request, (workers, done) =>
-        workers.list(done),
-      );
+  }),
+  operation('GET /nodes', {
+    summary: 'List the agents',
+    role: 'viewer',
+    description: "Skein's own nodes and other HTTP workers are not listed.",
+    answer: z.strictObject({ nodes: z.array(agentSchema), count }),
+    handle: async ({ workersOf }, { request }) => {
+      const all = await workersOf(request).call('list');
       const nodes = all.flatMap((worker) => presentAgent(worker) ?? []);
       return { nodes, count: nodes.length };
     },
-  );
-  route(
-    app,
-    'POST',
-    '/nodes/:worker/heartbeat',
-    { summary: 'Keep an agent alive', role: 'worker', isAudited: false, answer: 'nothing' },
-    async ({ params, request }, reply) => {
-      await callWorkers<WorkerView>(init, request, (workers, done) =>
-        workers.heartbeat(params.worker, done),
-      );
+  }),
+  operation('POST /nodes/{worker}/heartbeat', {
+    summary: 'Keep an agent alive',
+    role: 'worker',
+    isAudited: false,
+    answer: 'nothing',
+    handle: async ({ workersOf }, { params, request, reply }) => {
+      await workersOf(request).call('heartbeat', params.worker);
       return reply.send();
     },
-  );
-}
+  }),
+];
 
 /** Returns undefined for a worker that did not register as an agent. */
 function presentAgent(worker: WorkerView): AgentJson | undefined {

@@ -1,5 +1,4 @@
 /** The executions of the distributed orchestration API. Each is a run, whose modules are its jobs. */
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -7,13 +6,13 @@ import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import * as limits from '../../records/limits.ts';
 import type { NodeApi, RunSummary, RunTable } from '../../runtime/api.ts';
 import { callerOf } from '../auth/guard.ts';
-import { route } from '../server/route.ts';
-import { keyHeader, writeOf } from '../server/writes.ts';
 import { count, json } from '../views/common.ts';
-import { STRONG, type CompatInit } from './context.ts';
+import { STRONG } from './context.ts';
 import { EXECUTION_JOBS_MAX, EXECUTION_WAIT_MS } from './limits.ts';
 import { literally, mappedTriggers, RunBuilder } from './pipelines.ts';
 import { bytesOf, cpuCores, memoryGB, workerName } from './worker-views.ts';
+import { operation } from '../server/operation.ts';
+import type { Services } from '../server/services.ts';
 
 /** The keys of a job's `config` that control its scheduling. */
 const scheduling = {
@@ -59,66 +58,55 @@ const progressSchema = z.strictObject({
   running: count,
 });
 
-export function executionRoutes(app: FastifyInstance, init: CompatInit): void {
-  const { api } = init;
-  route(
-    app,
-    'POST',
-    '/api/distributed/execute',
-    {
-      summary: 'Start an execution',
-      role: 'runner',
-      // The log command that creates the run also adds its audit entry.
-      isAudited: false,
-      description: `Responds when the execution has ended, or after ${EXECUTION_WAIT_MS / 1000} s with the status \`running\`.`,
-      headers: keyHeader,
-      body: executeBodySchema,
-      answer: z.strictObject({ success, ...stateShape, jobCount: count }),
-    },
-    async ({ body, headers, request }) => {
+export const executionOperations = [
+  operation('POST /api/distributed/execute', {
+    summary: 'Start an execution',
+    role: 'runner',
+    // The log command that creates the run also adds its audit entry.
+    isAudited: false,
+    description: `Responds when the execution has ended, or after ${EXECUTION_WAIT_MS / 1000} s with the status \`running\`.`,
+    isWrite: true,
+    body: executeBodySchema,
+    answer: z.strictObject({ success, ...stateShape, jobCount: count }),
+    handle: async (services, { body, request, write }) => {
       const deadline = AbortSignal.timeout(EXECUTION_WAIT_MS);
-      const options = { ...writeOf(headers, request), by: callerOf(request).actor };
-      const { runId } = await api.submit(await compileExecution(init, body), options);
+      const options = { ...write, by: callerOf(request).actor };
+      const { runId } = await services.api.submit(await compileExecution(services, body), options);
       return {
         success: true,
-        ...(await stateBy(api, runId, deadline)),
+        ...(await stateBy(services.api, runId, deadline)),
         jobCount: body.jobs.length,
       };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/distributed/execute/:run',
-    {
-      summary: 'Get the status of an execution',
-      role: 'viewer',
-      answer: z.strictObject({
-        success,
-        execution: z.strictObject({
-          ...stateShape,
-          workflowId: z.string(),
-          progress: progressSchema,
-        }),
+  }),
+  operation('GET /api/distributed/execute/{run}', {
+    summary: 'Get the status of an execution',
+    role: 'viewer',
+    answer: z.strictObject({
+      success,
+      execution: z.strictObject({
+        ...stateShape,
+        workflowId: z.string(),
+        progress: progressSchema,
       }),
-    },
-    async ({ params }) => {
+    }),
+    handle: async ({ api }, { params }) => {
       const { run, modules } = await api.table(params.run, STRONG);
       const execution = { ...stateOf(run), workflowId: run.name, progress: progressOf(modules) };
       return { success: true, execution };
     },
-  );
-}
+  }),
+];
 
 async function compileExecution(
-  init: CompatInit,
+  services: Services,
   { workflowId, jobs, parallelism }: z.output<typeof executeBodySchema>,
 ): Promise<RunSpec> {
   const mapped = await mappedTriggers(
-    init,
+    services,
     jobs.map(({ type }) => type),
   );
-  const builder = new RunBuilder(init);
+  const builder = new RunBuilder(services);
   try {
     for (const job of jobs) {
       const { id: name, dependsOn, config } = job;

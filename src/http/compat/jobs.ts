@@ -1,6 +1,6 @@
 /** The jobs of the job queue API. Each job is a run, and its ID is the run's ID. */
 import { randomUUID } from 'node:crypto';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { LEGACY_VALUE_BYTES_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
@@ -8,17 +8,12 @@ import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { RunJob } from '../../records/automation/job.ts';
 import type { SubmitOptions } from '../../runtime/api.ts';
-import type { ResultReply } from '../../runtime/http-workers/api.ts';
 import { fireTrigger, triggersOf } from '../../io/automation/fire-trigger.ts';
 import { callerOf } from '../auth/guard.ts';
-import { route } from '../server/route.ts';
-import { keyHeader, writeOf } from '../server/writes.ts';
 import { count } from '../views/common.ts';
-import { callerApi } from '../workers/caller-api.ts';
 import { describeClaim } from '../workers/claim.ts';
 import { storeOutputs } from '../workers/outputs.ts';
-import { OpenPolls } from '../workers/polls.ts';
-import { callWorkers, STRONG, type CompatInit } from './context.ts';
+import { STRONG } from './context.ts';
 import {
   JOB_TYPE,
   jobBodySchema,
@@ -31,6 +26,8 @@ import {
 } from './job-views.ts';
 import { JOBS_LISTED_MAX, SUBMIT_TIME_WAIT_MS } from './limits.ts';
 import { conflict, literally, mappedTriggers, RunBuilder } from './pipelines.ts';
+import { operation } from '../server/operation.ts';
+import type { Services } from '../server/services.ts';
 
 /** The fields of a result that become output values, or artifacts if they are too large. */
 const RESULT_FIELDS = ['metrics', 'analyzer_output'] as const;
@@ -46,26 +43,21 @@ const jobListSchema = z.strictObject({
   truncated: z.literal(true).exactOptional(),
 });
 
-export function jobRoutes(app: FastifyInstance, init: CompatInit): void {
-  route(
-    app,
-    'POST',
-    '/jobs',
-    {
-      summary: 'Create a job',
-      role: 'runner',
-      // The log command that creates the run also adds its audit entry.
-      isAudited: false,
-      headers: keyHeader,
-      body: jobBodySchema,
-      answer: jobSchema,
-      status: 201,
-    },
-    async ({ body, headers, request }): Promise<JobJson> => {
-      const options = { ...writeOf(headers, request), by: callerOf(request).actor };
-      const runId = await submitJob(init, body, options);
+export const jobOperations = [
+  operation('POST /jobs', {
+    summary: 'Create a job',
+    role: 'runner',
+    // The log command that creates the run also adds its audit entry.
+    isAudited: false,
+    isWrite: true,
+    body: jobBodySchema,
+    answer: jobSchema,
+    status: 201,
+    handle: async (services, { body, request, write }) => {
+      const options = { ...write, by: callerOf(request).actor };
+      const runId = await submitJob(services, body, options);
       // An agent may have taken the job already, but scripts expect the state that it was created in.
-      const submittedAt = await submitTimeOf(init, runId);
+      const submittedAt = await submitTimeOf(services, runId);
       const { scenario, confidence, parameters } = body;
       return {
         id: runId,
@@ -77,74 +69,53 @@ export function jobRoutes(app: FastifyInstance, init: CompatInit): void {
         retry_count: 0,
       };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/jobs',
-    {
-      summary: 'List the jobs, oldest first',
-      role: 'viewer',
-      description: `Returns the newest ${JOBS_LISTED_MAX} jobs at most. \`truncated\` is set if there are more.`,
-      answer: jobListSchema,
-    },
-    async () => listJobs(init),
-  );
-}
-
-/** Adds the routes with which agents take jobs and report their results. */
-export function dispatchRoutes(app: FastifyInstance, init: CompatInit): void {
-  const polls = new OpenPolls();
-  app.addHook('preClose', async () => polls.close());
-  route(
-    app,
-    'GET',
-    '/jobs/next',
-    {
-      summary: 'Take the next job',
-      role: 'worker',
-      description:
-        'Returns the job both at the top level and as `job`, or `{"job":null}`. An agent that still holds a job gets the same one again.',
-      query: z.object({ node_id: z.string().min(1) }),
-      answer: jobSchema.partial().extend({ job: jobSchema.nullable() }),
-    },
-    async ({ query, request }, reply) => {
+  }),
+  operation('GET /jobs', {
+    summary: 'List the jobs, oldest first',
+    role: 'viewer',
+    description: `Returns the newest ${JOBS_LISTED_MAX} jobs at most. \`truncated\` is set if there are more.`,
+    answer: jobListSchema,
+    handle: async (services) => listJobs(services),
+  }),
+  operation('GET /jobs/next', {
+    summary: 'Take the next job',
+    role: 'worker',
+    description:
+      'Returns the job both at the top level and as `job`, or `{"job":null}`. An agent that still holds a job gets the same one again.',
+    query: z.object({ node_id: z.string().min(1) }),
+    answer: jobSchema.partial().extend({ job: jobSchema.nullable() }),
+    handle: async (services, { query, request, reply }) => {
       refuseAccidentalClaim(request);
-      const job = await nextJob(init, polls, query.node_id, reply);
+      const job = await nextJob(services, query.node_id, reply);
       return { ...job, job };
     },
-  );
-  route(
-    app,
-    'POST',
-    '/results',
-    {
-      summary: 'Report the result of a job',
-      role: 'worker',
-      isAudited: false,
-      description:
-        'It is 409 if the job was cancelled, or has been requeued in the meantime. `node_id` is required once several agents have taken the job.',
-      body: resultBodySchema,
-      answer: z.strictObject({ status: z.literal('success') }),
-    },
-    async ({ body, request }) => {
-      await recordResult(init, request, body);
+  }),
+  operation('POST /results', {
+    summary: 'Report the result of a job',
+    role: 'worker',
+    isAudited: false,
+    description:
+      'It is 409 if the job was cancelled, or has been requeued in the meantime. `node_id` is required once several agents have taken the job.',
+    body: resultBodySchema,
+    answer: z.strictObject({ status: z.literal('success') }),
+    handle: async (services, { body, request }) => {
+      await recordResult(services, request, body);
       return { status: 'success' };
     },
-  );
-}
+  }),
+];
 
 async function submitJob(
-  init: CompatInit,
+  services: Services,
   body: z.output<typeof jobBodySchema>,
   options: SubmitOptions,
 ): Promise<RunId> {
   const { scenario } = body;
   const [confidence, parameters] = [body.confidence ?? '', body.parameters ?? {}];
   const job: RunJob = { scenario, confidence, parameters: JSON.stringify(parameters) };
-  const trigger = (await mappedTriggers(init, [scenario])).get(scenario);
+  const trigger = (await mappedTriggers(services, [scenario])).get(scenario);
   if (trigger === undefined) {
-    const builder = new RunBuilder(init);
+    const builder = new RunBuilder(services);
     builder.add({
       name: JOB_TYPE,
       worker: JOB_TYPE,
@@ -155,19 +126,20 @@ async function submitJob(
         RESULT_OUTPUTS.map(({ name, pattern }) => [name, { path: pattern, optional: true }]),
       ),
     });
-    return (await init.api.submit({ ...(await builder.compile(scenario)), job }, options)).runId;
+    return (await services.api.submit({ ...(await builder.compile(scenario)), job }, options))
+      .runId;
   }
   const { requestKey = randomUUID(), by, isAbandoned } = options;
   const answer = await fireTrigger(
-    triggersOf(init.api),
-    init.blobs,
+    triggersOf(services.api),
+    services.blobs,
     trigger,
     { occasion: { kind: 'manual', id: requestKey }, isAbandoned, ...(by && { by }) },
     {
       params: parameters,
       job,
       fetch: async ({ secret }) => ({
-        credentials: secret === undefined ? undefined : await init.secretOf?.(secret),
+        credentials: secret === undefined ? undefined : await services.secretOf?.(secret),
       }),
     },
   );
@@ -176,7 +148,7 @@ async function submitJob(
 }
 
 /** The run exists, so an error here would make the client retry and run the job twice. */
-async function submitTimeOf({ api }: CompatInit, runId: RunId): Promise<number> {
+async function submitTimeOf({ api }: Services, runId: RunId): Promise<number> {
   const now = Date.now();
   const signal = AbortSignal.timeout(SUBMIT_TIME_WAIT_MS);
   try {
@@ -187,7 +159,7 @@ async function submitTimeOf({ api }: CompatInit, runId: RunId): Promise<number> 
   }
 }
 
-async function listJobs({ api }: CompatInit): Promise<z.infer<typeof jobListSchema>> {
+async function listJobs({ api }: Services): Promise<z.infer<typeof jobListSchema>> {
   const { runs, next } = await api.runList({ ...STRONG, limit: JOBS_LISTED_MAX, jobsOnly: true });
   const jobs = runs.toReversed().flatMap((run) => (run.job ? [presentJob(run, run.job)] : []));
   return { jobs, count: jobs.length, ...(next !== '' && { truncated: true }) };
@@ -209,13 +181,13 @@ function refuseAccidentalClaim({ method, headers }: FastifyRequest): void {
  * All its polls therefore share a key, which returns that claim again.
  */
 async function nextJob(
-  init: CompatInit,
-  polls: OpenPolls,
+  services: Services,
+
   worker: string,
   { raw, request }: FastifyReply,
 ): Promise<JobJson | null> {
-  const { api, call } = callerApi(init.httpWorkers, request);
-  const claim = await polls.wait(api, { worker, key: 'jobs-next', waitMs: 0 }, raw);
+  const { api, call } = services.workersOf(request);
+  const claim = await services.agentPolls.wait(api, { worker, key: 'jobs-next', waitMs: 0 }, raw);
   if (claim === null) return null;
   let payload: Json;
   try {
@@ -223,14 +195,14 @@ async function nextJob(
   } catch (error) {
     if (!(error instanceof SkeinError)) throw error;
     const { code, message } = error;
-    await call<ResultReply>((workers, done) => workers.fail(claim.id, { code, message }, done));
+    await call('fail', claim.id, { code, message });
     return null;
   }
-  return presentClaim(claim, payload, await init.api.summary(claim.runId, STRONG));
+  return presentClaim(claim, payload, await services.api.summary(claim.runId, STRONG));
 }
 
 async function recordResult(
-  init: CompatInit,
+  services: Services,
   request: FastifyRequest,
   result: z.output<typeof resultBodySchema>,
 ): Promise<void> {
@@ -238,11 +210,10 @@ async function recordResult(
     ...parseJobId(result.job_id),
     ...(result.node_id && { worker: result.node_id }),
   };
-  const claim = await callWorkers<string>(init, request, (workers, done) =>
-    workers.findClaim(target, done),
-  );
+  const { call } = services.workersOf(request);
+  const claim = await call('findClaim', target);
   // A module with `worker: job` in a pipeline does not declare the outputs for large fields.
-  const { job, trigger } = await init.api.summary(target.run, STRONG);
+  const { job, trigger } = await services.api.summary(target.run, STRONG);
   const outputs = job !== undefined && trigger === undefined ? RESULT_OUTPUTS : [];
   const values: Record<string, Json> = {};
   const uploads = [];
@@ -252,17 +223,15 @@ async function recordResult(
     const bytes = Buffer.from(JSON.stringify(value));
     if (bytes.length <= LEGACY_VALUE_BYTES_MAX || outputs.length === 0) values[field] = value;
     else {
-      const { cid } = await init.blobs.putBytes(bytes);
+      const { cid } = await services.blobs.putBytes(bytes);
       uploads.push({ path: `${field}.json`, cid, executable: false });
     }
   }
-  const files = await storeOutputs(outputs, uploads, init.blobs, result.status === 'completed');
+  const files = await storeOutputs(outputs, uploads, services.blobs, result.status === 'completed');
   const message = result.error || 'the agent reported a failure';
-  const { recorded } = await callWorkers<ResultReply>(init, request, (workers, done) =>
-    result.status === 'completed'
-      ? workers.complete(claim, { values, files }, done)
-      : workers.fail(claim, { values, files, message }, done),
-  );
+  const { recorded } = await (result.status === 'completed'
+    ? call('complete', claim, { values, files })
+    : call('fail', claim, { values, files, message }));
   if (result.status === 'completed' && recorded === 'failed')
     throw conflict(
       'The result was recorded as a failure, because its outputs are missing or invalid',

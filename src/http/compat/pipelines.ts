@@ -18,7 +18,7 @@ import { literalTemplate } from '../../records/steps.ts';
 import type { TriggerView } from '../../runtime/api.ts';
 import { triggersOf } from '../../io/automation/fire-trigger.ts';
 import { loadRegistered, type RegisteredPipeline } from '../../io/automation/recompile.ts';
-import type { CompatInit } from './context.ts';
+import type { Services } from '../server/services.ts';
 
 type Values = Readonly<Record<string, Json>>;
 
@@ -28,7 +28,7 @@ type Values = Readonly<Record<string, Json>>;
  * @throws SkeinError REQUEST_INVALID with status 409 if a trigger is paused or not the only one.
  */
 export async function mappedTriggers(
-  { api }: CompatInit,
+  { api }: Services,
   types: readonly string[],
 ): Promise<ReadonlyMap<string, TriggerView>> {
   const triggers = triggersOf(api);
@@ -67,7 +67,7 @@ export function literally(value: Json): Json {
 
 /** Builds one run from modules for HTTP workers and from registered pipelines. */
 export class RunBuilder {
-  readonly #init: CompatInit;
+  readonly #services: Services;
   readonly #modules: Values[] = [];
   /** The included pipelines, by trigger ID. */
   readonly #registered = new Map<string, RegisteredPipeline>();
@@ -76,8 +76,8 @@ export class RunBuilder {
   readonly #files = new Map<string, { readonly type: string; readonly value: Json }>();
   #attached: AttachedFiles = { bundles: {}, sources: {} };
 
-  constructor(init: CompatInit) {
-    this.#init = init;
+  constructor(services: Services) {
+    this.#services = services;
   }
 
   /** @param module The module's keys, as in a pipeline file. */
@@ -127,7 +127,7 @@ export class RunBuilder {
       checkPipeline(root, { ...source, parts: this.#parts }, new Problems(file, '')),
     );
     const given = Object.fromEntries(files.map(([param, { value }]) => [param, value]));
-    const options = { place: this.#init.blobs, directory: null, beside: this.#attached };
+    const options = { place: this.#services.blobs, directory: null, beside: this.#attached };
     return compileRun(pipeline, given, options);
   }
 
@@ -144,7 +144,7 @@ export class RunBuilder {
     const { id, name, spec } = trigger;
     const known = this.#registered.get(id);
     if (known !== undefined) return known;
-    const registered = await loadRegistered(trigger, this.#init.blobs);
+    const registered = await loadRegistered(trigger, this.#services.blobs);
     const { pipeline } = registered;
     refuseRunSettings(trigger, pipeline);
     const inside = (folder: string): string => (folder === '' ? name : `${name}/${folder}`);

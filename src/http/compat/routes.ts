@@ -7,31 +7,33 @@ import { hintOf } from '../../error-hints.ts';
 import { SkeinError } from '../../errors.ts';
 import { acceptUntypedJson } from '../server/json-body.ts';
 import type { Problem } from '../server/problem.ts';
-import { agentRoutes } from './agents.ts';
-import type { CompatInit } from './context.ts';
-import { executionRoutes } from './executions.ts';
-import { dispatchRoutes, jobRoutes } from './jobs.ts';
-import { orchestrationRoutes } from './orchestration.ts';
+import { inScope } from '../server/operation.ts';
+import { agentOperations } from './agents.ts';
+import { executionOperations } from './executions.ts';
+import { jobOperations } from './jobs.ts';
+import { orchestrationOperations } from './orchestration.ts';
 
 /** The routes between a .NET orchestrator and its workers, which exchange serialised modules. */
 const DOTNET_PATH = /^\/api\/(?:workers\/(?:register|heartbeat)|execution\/[\w-]{1,40})$/;
 
-export function compatRoutes(app: FastifyInstance, init: CompatInit): void {
-  void app.register(async (scope) => {
-    acceptUntypedJson(scope);
-    formatErrors(scope, 'text/plain', (problem) => `${messageOf(problem)}\n`);
-    agentRoutes(scope, init);
-    jobRoutes(scope, init);
-    dispatchRoutes(scope, init);
-  });
-  void app.register(async (scope) => {
-    acceptUntypedJson(scope);
-    formatErrors(scope, 'application/json', (problem) =>
-      JSON.stringify({ success: false, error: messageOf(problem), code: problem.code }),
-    );
-    orchestrationRoutes(scope, init);
-    executionRoutes(scope, init);
-  });
+export const compatOperations = [
+  ...inScope(setUpJobQueue, [...agentOperations, ...jobOperations]),
+  ...inScope(setUpOrchestration, [...orchestrationOperations, ...executionOperations]),
+];
+
+function setUpJobQueue(scope: FastifyInstance): void {
+  acceptUntypedJson(scope);
+  formatErrors(scope, 'text/plain', (problem) => `${messageOf(problem)}\n`);
+}
+
+function setUpOrchestration(scope: FastifyInstance): void {
+  acceptUntypedJson(scope);
+  formatErrors(scope, 'application/json', (problem) =>
+    JSON.stringify({ success: false, error: messageOf(problem), code: problem.code }),
+  );
+}
+
+export function explainDotnetRoutes(app: FastifyInstance): void {
   app.addHook('onRequest', async ({ is404, url }) => {
     const [path = ''] = url.split('?');
     if (is404 && DOTNET_PATH.test(path))

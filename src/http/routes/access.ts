@@ -1,21 +1,17 @@
 /** Routes to create, list and revoke tokens, and to read the audit log. */
 import { randomUUID } from 'node:crypto';
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { AUDIT_ENTRIES_MAX } from '../../core/cell/spec/limits.ts';
-import { SkeinError } from '../../errors.ts';
 import { AUDIT_TEXT_LENGTH_MAX, roles } from '../../records/access.ts';
-import type { NodeApi } from '../../runtime/api.ts';
 import type { Token } from '../../runtime/client/access-queries.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import { digestOf, newClusterToken } from '../../io/key/cluster-token.ts';
 import { callerOf } from '../auth/guard.ts';
 import { PAGE_LIMIT_DEFAULT } from '../limits.ts';
-import { checked } from '../server/problem.ts';
-import { route } from '../server/route.ts';
-import { keyHeader, writeOf } from '../server/writes.ts';
+import { checked, required } from '../server/problem.ts';
 import { count, time, timeText, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
+import { operation } from '../server/operation.ts';
 
 const nameSchema = z
   .string()
@@ -100,27 +96,58 @@ const auditSchema = z
   .meta({ id: 'AuditLog', description: 'Newest first' });
 export type AuditJson = z.infer<typeof auditSchema>;
 
-export function accessRoutes(app: FastifyInstance, api: NodeApi, given?: ClusterAccess): void {
-  const access = (): ClusterAccess => {
-    if (given !== undefined) return given;
-    throw new SkeinError('REQUEST_INVALID', 'This server has no tokens and no audit log', {
-      status: 404,
-    });
-  };
-  tokenRoutes(app, api, access);
-  route(
-    app,
-    'GET',
-    '/api/v1/audit',
-    {
-      summary: 'List who changed what, newest first',
-      role: 'admin',
-      query: auditQuerySchema,
-      answer: auditSchema,
+export const accessOperations = [
+  operation('GET /api/v1/tokens', {
+    summary: 'List the tokens of the cluster',
+    role: 'admin',
+    answer: tokenListSchema,
+    handle: async ({ clusterAccess }) => {
+      const access = accessOf(clusterAccess);
+      const tokens = await access.tokens(access.hasQuorum ? 'strong' : 'local');
+      return { count: tokens.length, tokens: tokens.map(presentToken) };
     },
-    async ({ query: { since, ...filter } }): Promise<AuditJson> => {
+  }),
+  operation('POST /api/v1/tokens', {
+    summary: 'Create a token',
+    role: 'admin',
+    description:
+      'The token is returned only once, and an existing name is 409. To make the request safe to repeat, generate the token yourself and send its `sha256`.',
+    isWrite: true,
+    body: createBodySchema,
+    answer: createdSchema,
+    status: 201,
+    handle: async ({ clusterAccess }, { body, request, write }) => {
+      const token = newClusterToken();
+      const { name, role, sha256 = digestOf(token) } = body;
+      const value = { role, sha256, by: callerOf(request).name };
+      const made = await accessOf(clusterAccess).createToken(name, value, write.isAbandoned);
+      return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
+    },
+  }),
+  operation('DELETE /api/v1/tokens/{token}', {
+    summary: 'Revoke a token',
+    role: 'admin',
+    action: 'tokens.revoke',
+    description:
+      'Also ends its browser sessions and open streams. `warning` names the unreachable nodes, which may still accept the token.',
+    query: revokeQuerySchema,
+    isWrite: true,
+    answer: revokedSchema,
+    handle: async ({ api, clusterAccess }, { params, query: { id = '' }, write }) => {
+      const name = checked(nameSchema, params.token, 'The token name');
+      const { requestKey = randomUUID(), isAbandoned } = write;
+      await accessOf(clusterAccess).revokeToken(name, id, requestKey, isAbandoned);
+      return { name, ...unreachableWarning(api, describeUnrevoked) };
+    },
+  }),
+  operation('GET /api/v1/audit', {
+    summary: 'List who changed what, newest first',
+    role: 'admin',
+    query: auditQuerySchema,
+    answer: auditSchema,
+    handle: async ({ clusterAccess }, { query: { since, ...filter } }) => {
       const from = since === undefined ? {} : { since: Date.parse(since) };
-      const entries = (await access().audit({ ...filter, ...from })).map(
+      const entries = (await accessOf(clusterAccess).audit({ ...filter, ...from })).map(
         ({ at, by: { name, address, node }, action, target }) => ({
           at: timeText(at),
           by: name,
@@ -132,64 +159,8 @@ export function accessRoutes(app: FastifyInstance, api: NodeApi, given?: Cluster
       );
       return { count: entries.length, entries };
     },
-  );
-}
-
-function tokenRoutes(app: FastifyInstance, api: NodeApi, access: () => ClusterAccess): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/tokens',
-    { summary: 'List the tokens of the cluster', role: 'admin', answer: tokenListSchema },
-    async (): Promise<TokenListJson> => {
-      const tokens = await access().tokens(access().hasQuorum ? 'strong' : 'local');
-      return { count: tokens.length, tokens: tokens.map(presentToken) };
-    },
-  );
-  route(
-    app,
-    'POST',
-    '/api/v1/tokens',
-    {
-      summary: 'Create a token',
-      role: 'admin',
-      description:
-        'The token is returned only once, and an existing name is 409. To make the request safe to repeat, generate the token yourself and send its `sha256`.',
-      headers: keyHeader,
-      body: createBodySchema,
-      answer: createdSchema,
-      status: 201,
-    },
-    async ({ headers, body, request }): Promise<TokenCreatedJson> => {
-      const token = newClusterToken();
-      const { name, role, sha256 = digestOf(token) } = body;
-      const value = { role, sha256, by: callerOf(request).name };
-      const made = await access().createToken(name, value, writeOf(headers, request).isAbandoned);
-      return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
-    },
-  );
-  route(
-    app,
-    'DELETE',
-    '/api/v1/tokens/:token',
-    {
-      summary: 'Revoke a token',
-      role: 'admin',
-      action: 'tokens.revoke',
-      description:
-        'Also ends its browser sessions and open streams. `warning` names the unreachable nodes, which may still accept the token.',
-      query: revokeQuerySchema,
-      headers: keyHeader,
-      answer: revokedSchema,
-    },
-    async ({ params, query: { id = '' }, headers, request }): Promise<TokenRevokedJson> => {
-      const name = checked(nameSchema, params.token, 'The token name');
-      const { requestKey = randomUUID(), isAbandoned } = writeOf(headers, request);
-      await access().revokeToken(name, id, requestKey, isAbandoned);
-      return { name, ...unreachableWarning(api, describeUnrevoked) };
-    },
-  );
-}
+  }),
+];
 
 function presentToken({ name, id, role, createdAt, by }: Token): TokenListJson['tokens'][number] {
   return { name, id, role, createdAt: timeText(createdAt), createdBy: by };
@@ -197,4 +168,8 @@ function presentToken({ name, id, role, createdAt, by }: Token): TokenListJson['
 
 function describeUnrevoked(nodes: string): string {
   return `The revocation has not reached ${nodes}. An unreachable node may accept the token until it rejoins the cluster.`;
+}
+
+function accessOf(access: ClusterAccess | undefined): ClusterAccess {
+  return required(access, 'This server has no tokens and no audit log');
 }

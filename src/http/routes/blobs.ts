@@ -7,9 +7,7 @@ import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
 import { checkedCid } from '../../protocol/cid.ts';
 import { BLOB_BYTES_MAX } from '../../protocol/limits.ts';
-import type { BlobProgress, NodeBlobs } from '../../io/blobs/node-blobs.ts';
-import type { Imported } from '../../io/blobs/import-file.ts';
-import type { UploadState } from '../../io/blobs/upload-sessions.ts';
+import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { PACK_BYTES_MAX } from '../../io/blobs/pack.ts';
 import { safeDirectoryName } from '../../io/artifact-paths.ts';
 import { archiveEntries, sendArchive } from '../server/archive.ts';
@@ -18,7 +16,6 @@ import { matchesIfNoneMatch, parseRangeHeader } from '../server/conditional-requ
 import { abortOf } from '../server/abort-signal.ts';
 import { FETCH_WAIT_MS, REQUEST_TIMEOUT_MS } from '../limits.ts';
 import { checked } from '../server/problem.ts';
-import { route, verbs } from '../server/route.ts';
 import {
   blobsQuerySchema,
   contentQuerySchema,
@@ -31,22 +28,16 @@ import {
   uploadQuerySchema,
 } from '../server/schemas.ts';
 import * as view from '../views/blobs.ts';
+import { operation } from '../server/operation.ts';
+import { declaredFields } from '../../api/view.ts';
 
-export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
-  app.addContentTypeParser('application/octet-stream', (_request, payload, done) =>
-    done(null, payload),
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/blobs',
-    {
-      summary: 'List the blobs on this node',
-      role: 'viewer',
-      query: blobsQuerySchema,
-      answer: view.blobListSchema,
-    },
-    async ({ query: { standing } }): Promise<view.BlobListJson> => {
+export const blobOperations = [
+  operation('GET /api/v1/blobs', {
+    summary: 'List the blobs on this node',
+    role: 'viewer',
+    query: blobsQuerySchema,
+    answer: view.blobListSchema,
+    handle: async ({ blobs }, { query: { standing } }) => {
       const words = standing === 'true' ? await blobs.standings() : undefined;
       const list = blobs.list();
       return {
@@ -55,44 +46,28 @@ export function blobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
         blobs: list.map((blob) => view.presentBlob(blob, words?.get(blob.cid) ?? null)),
       };
     },
-  );
-  verbs(app, '/api/v1/blobs')(
-    'gc',
-    {
-      summary: 'Delete blobs that no run needs',
-      role: 'admin',
-      body: gcBodySchema,
-      answer: view.blobSweepSchema,
-    },
-    async ({ body }) => {
+  }),
+  operation('POST /api/v1/blobs:gc', {
+    summary: 'Delete blobs that no run needs',
+    role: 'admin',
+    body: gcBodySchema,
+    answer: view.blobSweepSchema,
+    handle: async ({ blobs }, { body }) => {
       const { dryRun = false } = body ?? {};
       return view.presentSweep(await blobs.gc(dryRun), dryRun);
     },
-  );
-  uploadRoutes(app, blobs);
-  packRoutes(app, blobs);
-  oneBlobRoutes(app, blobs);
-  oneBlobVerbs(app, blobs);
-}
-
-function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
-  route(
-    app,
-    'POST',
-    '/api/v1/blobs',
-    {
-      summary: 'Upload a file',
-      role: 'runner',
-      isAudited: false,
-      description:
-        'The body is the content of the file. Set `upload` to make the upload resumable.',
-      query: uploadQuerySchema,
-      body: 'bytes',
-      bodyBytesMax: BLOB_BYTES_MAX,
-      answer: view.blobStoredSchema,
-      status: 201,
-    },
-    async ({ query: { upload, offset }, body }, reply): Promise<Imported> => {
+  }),
+  operation('POST /api/v1/blobs', {
+    summary: 'Upload a file',
+    role: 'runner',
+    isAudited: false,
+    description: 'The body is the content of the file. Set `upload` to make the upload resumable.',
+    query: uploadQuerySchema,
+    body: 'bytes',
+    bodyBytesMax: BLOB_BYTES_MAX,
+    answer: view.blobStoredSchema,
+    status: 201,
+    handle: async ({ blobs }, { query: { upload, offset }, body, reply }) => {
       const imported =
         upload === undefined
           ? await blobs.put(body)
@@ -100,118 +75,77 @@ function uploadRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
       reply.header('location', `/api/v1/blobs/${imported.cid}`);
       return imported;
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/uploads/:upload',
-    {
-      summary: 'Get the state of a resumable upload',
-      role: 'runner',
-      description:
-        'Aborts a transfer that is still in progress for this upload. To resume, send the rest of the file to `POST /api/v1/blobs` with `offset` set to `received`. An interrupted upload is kept for ten minutes.',
-      answer: view.uploadStateSchema,
-    },
-    ({ params: { upload } }): Promise<UploadState> =>
+  }),
+  operation('GET /api/v1/uploads/{upload}', {
+    summary: 'Get the state of a resumable upload',
+    role: 'runner',
+    description:
+      'Aborts a transfer that is still in progress for this upload. To resume, send the rest of the file to `POST /api/v1/blobs` with `offset` set to `received`. An interrupted upload is kept for ten minutes.',
+    answer: view.uploadStateSchema,
+    handle: ({ blobs }, { params: { upload } }) =>
       blobs.uploads.state(checked(uploadKeySchema, upload, 'The upload name')),
-  );
-}
-
-/**
- * Registers the routes that handle many blobs in one request. In fastify paths, `::` is a literal
- * colon.
- */
-function packRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
-  route(
-    app,
-    'POST',
-    '/api/v1/blobs::pack',
-    {
-      summary: 'Upload many small files in one request',
-      role: 'runner',
-      isAudited: false,
-      description:
-        'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. The response lists the blobs in the same order.',
-      body: 'bytes',
-      bodyBytesMax: PACK_BYTES_MAX,
-      answer: view.blobPackSchema,
-      status: 201,
-    },
-    async ({ body }): Promise<view.BlobPackJson> => ({ blobs: await blobs.putPack(body) }),
-  );
-  route(
-    app,
-    'POST',
-    '/api/v1/blobs::list',
-    {
-      summary: 'Create a file list from blobs on this node',
-      role: 'runner',
-      isAudited: false,
-      description: 'Pass the result as `{"cid": CID}` to a parameter of type `files`.',
-      body: listBodySchema,
-      answer: view.blobStoredSchema,
-      status: 201,
-    },
-    ({ body: { files } }): Promise<Imported> => blobs.putList(files),
-  );
-  route(
-    app,
-    'POST',
-    '/api/v1/blobs::missing',
-    {
-      summary: 'Check which blobs are missing on this node',
-      role: 'runner',
-      isAudited: false,
-      body: readBodySchema,
-      answer: view.blobMissingSchema,
-    },
-    ({ body: { cids } }): view.BlobMissingJson => ({ cids: blobs.missing(cids) }),
-  );
-  route(
-    app,
-    'POST',
-    '/api/v1/blobs::read',
-    {
-      summary: 'Download many small files in one response',
-      role: 'viewer',
-      description:
-        'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. Missing blobs are fetched from other nodes first.',
-      body: readBodySchema,
-      answer: 'bytes',
-    },
-    async ({ body: { cids } }, reply) =>
+  }),
+  operation('POST /api/v1/blobs:pack', {
+    summary: 'Upload many small files in one request',
+    role: 'runner',
+    isAudited: false,
+    description:
+      'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. The response lists the blobs in the same order.',
+    body: 'bytes',
+    bodyBytesMax: PACK_BYTES_MAX,
+    answer: view.blobPackSchema,
+    status: 201,
+    hasOwnRoute: true,
+    handle: async ({ blobs }, { body }) => ({ blobs: await blobs.putPack(body) }),
+  }),
+  operation('POST /api/v1/blobs:list', {
+    summary: 'Create a file list from blobs on this node',
+    role: 'runner',
+    isAudited: false,
+    description: 'Pass the result as `{"cid": CID}` to a parameter of type `files`.',
+    body: listBodySchema,
+    answer: view.blobStoredSchema,
+    status: 201,
+    hasOwnRoute: true,
+    handle: ({ blobs }, { body: { files } }) => blobs.putList(files),
+  }),
+  operation('POST /api/v1/blobs:missing', {
+    summary: 'Check which blobs are missing on this node',
+    role: 'runner',
+    isAudited: false,
+    body: readBodySchema,
+    answer: view.blobMissingSchema,
+    hasOwnRoute: true,
+    handle: ({ blobs }, { body: { cids } }) => ({ cids: blobs.missing(cids) }),
+  }),
+  operation('POST /api/v1/blobs:read', {
+    summary: 'Download many small files in one response',
+    role: 'viewer',
+    description:
+      'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. Missing blobs are fetched from other nodes first.',
+    body: readBodySchema,
+    answer: 'bytes',
+    hasOwnRoute: true,
+    handle: async ({ blobs }, { body: { cids }, reply }) =>
       reply
         .type('application/octet-stream')
         .send(Buffer.from((await blobs.readPack(cids, abortOf(reply))).buffer)),
-  );
-}
-
-function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/blobs/:cid',
-    {
-      summary: 'Show how much of a blob is on this node',
-      role: 'viewer',
-      answer: view.blobProgressSchema,
-    },
-    ({ params }): BlobProgress => blobs.progress(params.cid),
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/blobs/:cid/content',
-    {
-      summary: 'Download a blob',
-      role: 'viewer',
-      description:
-        'A missing blob is fetched from other nodes first. `Range` selects one byte range (206, or 416 if it starts past the end). The `ETag` is the CID, for use with `If-Range` and `If-None-Match` (304).',
-      query: contentQuerySchema,
-      headers: { Range: z.string(), 'If-Range': z.string(), 'If-None-Match': z.string() },
-      answer: 'bytes',
-    },
-    ({ params: { cid }, query: { name = '', as, details }, request }, reply) => {
+  }),
+  operation('GET /api/v1/blobs/{cid}', {
+    summary: 'Show how much of a blob is on this node',
+    role: 'viewer',
+    answer: view.blobProgressSchema,
+    handle: ({ blobs }, { params }) => blobs.progress(params.cid),
+  }),
+  operation('GET /api/v1/blobs/{cid}/content', {
+    summary: 'Download a blob',
+    role: 'viewer',
+    description:
+      'A missing blob is fetched from other nodes first. `Range` selects one byte range (206, or 416 if it starts past the end). The `ETag` is the CID, for use with `If-Range` and `If-None-Match` (304).',
+    query: contentQuerySchema,
+    headers: { Range: z.string(), 'If-Range': z.string(), 'If-None-Match': z.string() },
+    answer: 'bytes',
+    handle: ({ blobs }, { params: { cid }, query: { name = '', as, details }, request, reply }) => {
       if (as === undefined) {
         reply.header('content-disposition', attachment(name));
         return sendContent(blobs, cid, request, reply);
@@ -226,37 +160,70 @@ function oneBlobRoutes(app: FastifyInstance, blobs: NodeBlobs): void {
         archiveEntries(folder, tree, blobs, signal),
       );
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/blobs/:cid/files',
-    {
-      summary: 'List the files of a file list',
-      role: 'viewer',
-      description: 'An output with several files is stored as a file list (its `kind` is `tree`).',
-      query: filesQuerySchema,
-      answer: view.blobFilesSchema,
-    },
-    async ({ params, query: { details } }, reply): Promise<view.BlobFilesJson> => {
+  }),
+  operation('GET /api/v1/blobs/{cid}/files', {
+    summary: 'List the files of a file list',
+    role: 'viewer',
+    description: 'An output with several files is stored as a file list (its `kind` is `tree`).',
+    query: filesQuerySchema,
+    answer: view.blobFilesSchema,
+    handle: async ({ blobs }, { params, query: { details }, reply }) => {
       const signal = abortOf(reply);
       const list = await blobs.files(params.cid, signal);
       if (details === undefined) return { count: list.length, files: list };
       const { files, folders } = await blobs.tree(list, details, signal);
       return { count: files.length, files: [...files], folders: [...folders] };
     },
-  );
-  route(
-    app,
-    'DELETE',
-    '/api/v1/blobs/:cid',
-    { summary: "Delete this node's copy of a blob", role: 'admin', answer: 'nothing', status: 204 },
-    async ({ params }, reply) => {
+  }),
+  operation('DELETE /api/v1/blobs/{cid}', {
+    summary: "Delete this node's copy of a blob",
+    role: 'admin',
+    answer: 'nothing',
+    status: 204,
+    handle: async ({ blobs }, { params, reply }) => {
       await blobs.remove(params.cid);
       return reply.send();
     },
-  );
-}
+  }),
+  operation('POST /api/v1/blobs/{cid}:fetch', {
+    summary: 'Copy a blob to this node',
+    role: 'viewer',
+    description:
+      'Returns 200 once the blob is complete, or 202 with the progress if it is still being transferred after `waitMs` (at most 10 s).',
+    body: fetchBodySchema,
+    answer: view.blobProgressSchema,
+    handle: async ({ blobs }, { params, body, reply }) => {
+      const { waitMs = FETCH_WAIT_MS } = body ?? {};
+      const progress = await blobs.fetch(params.cid, { waitMs, signal: abortOf(reply) });
+      reply.code(progress.whole ? 200 : 202);
+      return progress;
+    },
+  }),
+  operation('POST /api/v1/blobs/{cid}:verify', {
+    summary: "Verify this node's copy of a blob",
+    role: 'admin',
+    description: 'Checks every digest. A damaged copy is deleted.',
+    answer: view.blobVerifiedSchema,
+    handle: async ({ blobs }, { params: { cid } }) => ({
+      cid,
+      fits: await blobs.verify(cid),
+    }),
+  }),
+  operation('POST /api/v1/blobs/{cid}:pin', {
+    summary: 'Pin a blob so that this node never evicts it',
+    role: 'admin',
+    answer: view.blobPinnedSchema,
+    handle: async ({ blobs }, { params }) =>
+      declaredFields(view.blobPinnedSchema, await blobs.pin(params.cid, true)),
+  }),
+  operation('POST /api/v1/blobs/{cid}:unpin', {
+    summary: 'Unpin a blob',
+    role: 'admin',
+    answer: view.blobPinnedSchema,
+    handle: async ({ blobs }, { params }) =>
+      declaredFields(view.blobPinnedSchema, await blobs.pin(params.cid, false)),
+  }),
+];
 
 export async function sendContent(
   blobs: NodeBlobs,
@@ -293,52 +260,6 @@ export async function sendContent(
     .header('content-length', to - from)
     .header('content-range', `bytes ${from}-${to - 1}/${size}`)
     .send(blobs.read(cid, from, to));
-}
-
-function oneBlobVerbs(app: FastifyInstance, blobs: NodeBlobs): void {
-  const verb = verbs(app, '/api/v1/blobs/:cid');
-  verb(
-    'fetch',
-    {
-      summary: 'Copy a blob to this node',
-      role: 'viewer',
-      description:
-        'Returns 200 once the blob is complete, or 202 with the progress if it is still being transferred after `waitMs` (at most 10 s).',
-      body: fetchBodySchema,
-      answer: view.blobProgressSchema,
-    },
-    async ({ params, body }, reply): Promise<BlobProgress> => {
-      const { waitMs = FETCH_WAIT_MS } = body ?? {};
-      const progress = await blobs.fetch(params.cid, { waitMs, signal: abortOf(reply) });
-      reply.code(progress.whole ? 200 : 202);
-      return progress;
-    },
-  );
-  verb(
-    'verify',
-    {
-      summary: "Verify this node's copy of a blob",
-      role: 'admin',
-      description: 'Checks every digest. A damaged copy is deleted.',
-      answer: view.blobVerifiedSchema,
-    },
-    async ({ params: { cid } }): Promise<view.BlobVerifiedJson> => ({
-      cid,
-      fits: await blobs.verify(cid),
-    }),
-  );
-  for (const [word, summary] of [
-    ['pin', 'Pin a blob so that this node never evicts it'],
-    ['unpin', 'Unpin a blob'],
-  ] as const)
-    verb(
-      word,
-      { summary, role: 'admin', answer: view.blobPinnedSchema },
-      async ({ params }): Promise<view.BlobPinnedJson> => {
-        const { cid, pinned } = await blobs.pin(params.cid, word === 'pin');
-        return { cid, pinned };
-      },
-    );
 }
 
 /**

@@ -1,11 +1,10 @@
 /** Routes to list and delete the dependency caches of all reachable nodes. */
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { CACHE_KEYS_PER_MESSAGE_MAX } from '../../protocol/limits.ts';
-import type { CacheView, NodeApi } from '../../runtime/api.ts';
-import { route, verbs } from '../server/route.ts';
+import type { CacheView } from '../../runtime/api.ts';
 import { count, time, timeText } from '../views/common.ts';
+import { operation } from '../server/operation.ts';
 
 const cacheListSchema = z
   .strictObject({
@@ -36,30 +35,22 @@ const keysBodySchema = z
   })
   .meta({ examples: [{ keys: ['npm-1'] }] });
 
-export function cacheRoutes(app: FastifyInstance, api: NodeApi): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/caches',
-    {
-      summary: 'List the dependency caches on all reachable nodes',
-      role: 'viewer',
-      answer: cacheListSchema,
-    },
-    async () => presentCaches(await api.caches()),
-  );
-  verbs(app, '/api/v1/caches')(
-    'remove',
-    {
-      summary: 'Delete dependency caches by key',
-      role: 'admin',
-      description: 'Also applies to nodes that are offline. The response lists the deleted caches.',
-      body: keysBodySchema,
-      answer: cacheListSchema,
-    },
-    async ({ body: { keys } }) => presentCaches(await api.removeCaches(keys)),
-  );
-}
+export const cacheOperations = [
+  operation('GET /api/v1/caches', {
+    summary: 'List the dependency caches on all reachable nodes',
+    role: 'viewer',
+    answer: cacheListSchema,
+    handle: async ({ api }) => presentCaches(await api.caches()),
+  }),
+  operation('POST /api/v1/caches:remove', {
+    summary: 'Delete dependency caches by key',
+    role: 'admin',
+    description: 'Also applies to nodes that are offline. The response lists the deleted caches.',
+    body: keysBodySchema,
+    answer: cacheListSchema,
+    handle: async ({ api }, { body: { keys } }) => presentCaches(await api.removeCaches(keys)),
+  }),
+];
 
 function presentCaches(caches: readonly CacheView[]): CacheListJson {
   return {

@@ -1,7 +1,4 @@
 /** The routes that list and download the artifacts of a run. */
-import type { FastifyInstance } from 'fastify';
-import type { NodeApi } from '../../runtime/api.ts';
-import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import {
   safeDirectoryName,
   moduleDirectories,
@@ -16,24 +13,19 @@ import {
   treeOfRef,
 } from '../server/archive.ts';
 import { jsonChunks } from '../server/large-json.ts';
-import { route } from '../server/route.ts';
 import { artifactsQuerySchema, presentArtifacts, runArtifactsSchema } from '../views/artifacts.ts';
 import { lazyRunJson } from '../views/runs.ts';
 import { runFilesQuerySchema } from '../server/schemas.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
+import { operation } from '../server/operation.ts';
 
-export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/artifacts',
-    {
-      summary: "List a run's artifacts, one page of modules at a time",
-      role: 'viewer',
-      query: artifactsQuerySchema,
-      answer: runArtifactsSchema,
-    },
-    async ({ params, query: { module } }) => {
+export const fileOperations = [
+  operation('GET /api/v1/runs/{run}/artifacts', {
+    summary: "List a run's artifacts, one page of modules at a time",
+    role: 'viewer',
+    query: artifactsQuerySchema,
+    answer: runArtifactsSchema,
+    handle: async ({ api }, { params, query: { module } }) => {
       const { runId, moduleList } = await api.run(params.run, { partial: true });
       // An unknown module selects the first page.
       const found = module?.includes(' (')
@@ -41,20 +33,15 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
         : undefined;
       return presentArtifacts(moduleList, found?.name ?? module);
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/files',
-    {
-      summary: "Download a run's artifacts as a zip archive",
-      role: 'viewer',
-      description:
-        'The archive contains `MODULE/OUTPUT/…` and `run.json`, unless `layout` is `final`. That layout fails with 410 if the run finished too long ago.',
-      query: runFilesQuerySchema,
-      answer: 'bytes',
-    },
-    async ({ params, query: { module: wanted, layout } }, reply) => {
+  }),
+  operation('GET /api/v1/runs/{run}/files', {
+    summary: "Download a run's artifacts as a zip archive",
+    role: 'viewer',
+    description:
+      'The archive contains `MODULE/OUTPUT/…` and `run.json`, unless `layout` is `final`. That layout fails with 410 if the run finished too long ago.',
+    query: runFilesQuerySchema,
+    answer: 'bytes',
+    handle: async ({ api, blobs }, { params, query: { module: wanted, layout }, reply }) => {
       const run = await api.run(params.run, { partial: true });
       const modules = await selectModules(run, wanted, async (name) =>
         api.moduleOf(run.runId, name, { partial: true }),
@@ -88,5 +75,5 @@ export function fileRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
         return files;
       });
     },
-  );
-}
+  }),
+];

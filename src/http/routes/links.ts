@@ -1,36 +1,18 @@
 /** The route that measures the link between two nodes, for `skein bench`. */
-import type { FastifyInstance } from 'fastify';
 import { SkeinError } from '../../errors.ts';
-import type { NodeApi } from '../../runtime/api.ts';
-import {
-  linkRequestSchema,
-  linkResultSchema,
-  type LinkRequest,
-  type LinkResult,
-} from '../../io/libp2p/bench/messages.ts';
-import { route } from '../server/route.ts';
+import { linkRequestSchema, linkResultSchema } from '../../io/libp2p/bench/messages.ts';
+import { operation } from '../server/operation.ts';
 
-export type MeasureLink = (request: LinkRequest) => Promise<LinkResult>;
-
-interface LinkRoutesInit {
-  readonly api: NodeApi;
-  readonly measureLink?: MeasureLink;
-}
-
-export function linkRoutes(app: FastifyInstance, { api, measureLink }: LinkRoutesInit): void {
-  route(
-    app,
-    'POST',
-    '/api/v1/links::measure',
-    {
-      role: 'admin',
-      isAudited: false,
-      summary: 'Measure the round trip and bandwidth between two nodes',
-      description: 'The response comes when the transfer has ended. Nothing is stored.',
-      body: linkRequestSchema,
-      answer: linkResultSchema,
-    },
-    ({ body }) => {
+export const linkOperations = [
+  operation('POST /api/v1/links:measure', {
+    role: 'admin',
+    isAudited: false,
+    summary: 'Measure the round trip and bandwidth between two nodes',
+    description: 'The response comes when the transfer has ended. Nothing is stored.',
+    body: linkRequestSchema,
+    answer: linkResultSchema,
+    hasOwnRoute: true,
+    handle: ({ api, measureLink }, { body }) => {
       for (const id of [body.from, body.to])
         if (!api.nodes().some(({ nodeId }) => nodeId === id))
           throw new SkeinError('NODE_NOT_FOUND', `No node has the ID ${id}`);
@@ -40,5 +22,5 @@ export function linkRoutes(app: FastifyInstance, { api, measureLink }: LinkRoute
         throw new SkeinError('REQUEST_INVALID', 'This node cannot measure links');
       return measureLink(body);
     },
-  );
-}
+  }),
+];

@@ -2,16 +2,15 @@
 import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { LogEvent, LogOptions, LogPosition, NodeApi } from '../../runtime/api.ts';
+import type { LogEvent, LogOptions, LogPosition } from '../../runtime/api.ts';
 import { isFinalPhase } from '../../runtime/node-api.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { openEventStream, type EventStream } from '../streams/event-stream.ts';
 import { SSE_STREAMS_MAX } from '../limits.ts';
 import { outlineOf } from './log-outline.ts';
 import { findInLog } from './log-search.ts';
-import { route } from '../server/route.ts';
 import { LineStamper } from '../streams/line-stamper.ts';
 import { prefixedLines, prefixOf, runLog, type RunLogEvent } from '../streams/run-log.ts';
 import {
@@ -21,14 +20,9 @@ import {
   logQuerySchema,
   runLogQuerySchema,
 } from '../server/schemas.ts';
-import {
-  logHitsSchema,
-  logOutlineSchema,
-  type LogEventJson,
-  type LogHitsJson,
-  type LogOutlineJson,
-} from '../views/events.ts';
+import { logHitsSchema, logOutlineSchema, type LogEventJson } from '../views/events.ts';
 import { presentSummary } from '../views/runs.ts';
+import { operation } from '../server/operation.ts';
 
 /**
  * If a log becomes unavailable during a text response, a final line gives the reason. The
@@ -36,26 +30,19 @@ import { presentSummary } from '../views/runs.ts';
  */
 const REASON_FLUSH_MS = 100;
 
-export interface LogRoutesInit {
-  readonly api: NodeApi;
-  readonly streams: Set<EventStream>;
-}
-
-export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/modules/:module/log',
-    {
-      summary: "Get a module's log",
-      role: 'viewer',
-      description:
-        'Returns the output of all retained executions. Services have their own logs, which a text response names in the header `Skein-Services`. With `Accept: text/event-stream` it sends events: `execution` (starts the output of one execution), `output` (`text`, or `base64` if it is not UTF-8, from byte `offset` to `next`), `lost` (the rest is unavailable; `why` is `node` if the node was lost, `dropped` if the execution was stopped or requeued, `silent` if the node does not respond), `idle` (all output so far was sent) and `final` (with the `phase` of the module). An event ID is a log position, so any node can resume from it. Fails with 404 `BLOB_NOT_FOUND` if only offline nodes have the log; a text response that has already begun ends with the reason and is aborted.',
-      query: logQuerySchema,
-      headers: { 'Last-Event-ID': logPositionSchema },
-      answer: 'bytes',
-    },
-    async ({ params: { run, module }, query, headers, request }, reply) => {
+export const logOperations = [
+  operation('GET /api/v1/runs/{run}/modules/{module}/log', {
+    summary: "Get a module's log",
+    role: 'viewer',
+    description:
+      'Returns the output of all retained executions. Services have their own logs, which a text response names in the header `Skein-Services`. With `Accept: text/event-stream` it sends events: `execution` (starts the output of one execution), `output` (`text`, or `base64` if it is not UTF-8, from byte `offset` to `next`), `lost` (the rest is unavailable; `why` is `node` if the node was lost, `dropped` if the execution was stopped or requeued, `silent` if the node does not respond), `idle` (all output so far was sent) and `final` (with the `phase` of the module). An event ID is a log position, so any node can resume from it. Fails with 404 `BLOB_NOT_FOUND` if only offline nodes have the log; a text response that has already begun ends with the reason and is aborted.',
+    query: logQuerySchema,
+    headers: { 'Last-Event-ID': logPositionSchema },
+    answer: 'bytes',
+    handle: async (
+      { api, streams },
+      { params: { run, module }, query, headers, request, reply },
+    ) => {
       const { attempt, follow = 'false' } = query;
       const seen = positionOf(headers['Last-Event-ID']);
       const after = seen ?? positionOf(query.after);
@@ -77,18 +64,13 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         ? stream(reply, streams, await begun(logStreamEvents(log)))
         : sendText(reply, bytesOf(log, reply));
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/modules/:module/log/hits',
-    {
-      summary: "Search a module's log",
-      role: 'viewer',
-      query: logHitsQuerySchema,
-      answer: logHitsSchema,
-    },
-    async ({ params: { run, module }, query }, reply): Promise<LogHitsJson> => {
+  }),
+  operation('GET /api/v1/runs/{run}/modules/{module}/log/hits', {
+    summary: "Search a module's log",
+    role: 'viewer',
+    query: logHitsQuerySchema,
+    answer: logHitsSchema,
+    handle: async ({ api }, { params: { run, module }, query, reply }) => {
       const { text, attempt, before, service } = query;
       const position = positionOf(before);
       const { count, lines, places } = await findInLog(
@@ -102,20 +84,15 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       );
       return { count, lines, places: places.map(({ fence, offset }) => `${fence}.${offset}`) };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/modules/:module/log/outline',
-    {
-      summary: "List the executions and steps in a module's log",
-      role: 'viewer',
-      description:
-        'Returns the events of the log without its output. Reading stops after 1 MiB of output without a step.',
-      query: logOutlineQuerySchema,
-      answer: logOutlineSchema,
-    },
-    async ({ params: { run, module }, query }, reply): Promise<LogOutlineJson> => {
+  }),
+  operation('GET /api/v1/runs/{run}/modules/{module}/log/outline', {
+    summary: "List the executions and steps in a module's log",
+    role: 'viewer',
+    description:
+      'Returns the events of the log without its output. Reading stops after 1 MiB of output without a step.',
+    query: logOutlineQuerySchema,
+    answer: logOutlineSchema,
+    handle: async ({ api }, { params: { run, module }, query, reply }) => {
       const after = positionOf(query.after);
       const { events, next } = await outlineOf(
         api.log(run, module, { steps: true, signal: abortOf(reply), ...(after && { after }) }),
@@ -126,20 +103,15 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
         next: next === undefined ? '' : `${next.fence}.${next.offset}`,
       };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/log',
-    {
-      summary: 'Get the logs of all modules of a run',
-      role: 'viewer',
-      description:
-        'Each line is prefixed with the name of its module, and a line of a service also with `[NAME]`. With `Accept: text/event-stream` it sends the events of the module logs, each with `module`, and ends with `final`, or with `problem` (`code`, `detail`) if a log is unavailable. These events have no ID, so a client that reconnects starts over.',
-      query: runLogQuerySchema,
-      answer: 'bytes',
-    },
-    async ({ params: { run }, query, request }, reply) => {
+  }),
+  operation('GET /api/v1/runs/{run}/log', {
+    summary: 'Get the logs of all modules of a run',
+    role: 'viewer',
+    description:
+      'Each line is prefixed with the name of its module, and a line of a service also with `[NAME]`. With `Accept: text/event-stream` it sends the events of the module logs, each with `module`, and ends with `final`, or with `problem` (`code`, `detail`) if a log is unavailable. These events have no ID, so a client that reconnects starts over.',
+    query: runLogQuerySchema,
+    answer: 'bytes',
+    handle: async ({ api, streams }, { params: { run }, query, request, reply }) => {
       const { follow, tail } = query;
       const { runId, phase } = await api.summary(run);
       const log = runLog(api, runId, {
@@ -161,8 +133,8 @@ export function logRoutes(app: FastifyInstance, { api, streams }: LogRoutesInit)
       const mayWait = follow === 'true' && !isFinalPhase(phase);
       return stream(reply, streams, mayWait ? events : await begun(events));
     },
-  );
-}
+  }),
+];
 
 function detailsOf({
   timestamps,

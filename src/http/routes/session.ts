@@ -1,23 +1,12 @@
 /** Routes with which browsers log in. */
-import type { Socket } from 'node:net';
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
-import type { Authenticator } from '../auth/authenticator.ts';
 import { callerOf } from '../auth/guard.ts';
 import { mayCall } from '../auth/roles.ts';
-import { LINK_MS, type Sessions } from '../auth/sessions.ts';
+import { LINK_MS } from '../auth/sessions.ts';
 import { LOGIN_BODY_BYTES_MAX } from '../limits.ts';
-import { route, verbs } from '../server/route.ts';
 import { cookieFor } from '../tls/secure-cookie.ts';
-
-export interface SessionRouteInit {
-  readonly sessions: Sessions;
-  readonly authenticator: Authenticator;
-  readonly userOf: (socket: Socket) => Promise<number | undefined>;
-  /** Returns the URLs of the web UI, the local one first. */
-  readonly pageUrls: () => readonly string[];
-}
+import { operation } from '../server/operation.ts';
 
 const loginLinkSchema = z
   .strictObject({
@@ -40,64 +29,51 @@ const viewerSchema = z
   .meta({ id: 'Viewer' });
 export type ViewerJson = z.infer<typeof viewerSchema>;
 
-export function sessionRoute(
-  app: FastifyInstance,
-  { sessions, authenticator, userOf, pageUrls }: SessionRouteInit,
-): void {
-  route(
-    app,
-    'POST',
-    '/api/v1/session',
-    {
-      summary: 'Log in and get a session cookie',
-      role: 'anyone',
-      description:
-        'Exchanges a token or a one-time login code for a cookie that is valid for 12 hours. Browsers need it because they cannot send a token with event streams and downloads.',
-      bodyBytesMax: LOGIN_BODY_BYTES_MAX,
-      body: z.union([
-        z.strictObject({ token: z.string().max(1024) }),
-        z.strictObject({ login: z.string().max(100) }),
-      ]),
-      answer: z.strictObject({ isOpen: z.boolean() }),
-    },
-    async ({ body, request }, reply) => {
+export const sessionOperations = [
+  operation('POST /api/v1/session', {
+    summary: 'Log in and get a session cookie',
+    role: 'anyone',
+    description:
+      'Exchanges a token or a one-time login code for a cookie that is valid for 12 hours. Browsers need it because they cannot send a token with event streams and downloads.',
+    bodyBytesMax: LOGIN_BODY_BYTES_MAX,
+    body: z.union([
+      z.strictObject({ token: z.string().max(1024) }),
+      z.strictObject({ login: z.string().max(100) }),
+    ]),
+    answer: z.strictObject({ isOpen: z.boolean() }),
+    handle: async ({ sessions, authenticator, userOf }, { body, request, reply }) => {
       const identity = await ('login' in body
         ? authenticator.confirm(sessions.takeLink(body.login))
         : authenticator.ofToken(body.token, request));
       if (identity === undefined) throw authenticator.failed(request, refusal('login' in body));
       if (!mayCall(identity.role, 'viewer'))
         throw new SkeinError('UNAUTHORISED', `A ${identity.role} token cannot use the web UI`);
-      const cookie = sessions.begin(identity, await userOf(request.raw.socket));
+      const cookie = sessions.begin(identity, await userOf?.(request.raw.socket));
       reply.header('set-cookie', cookieFor(request, cookie));
       return { isOpen: true };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/session',
-    { summary: 'Get the name and role of the caller', role: 'viewer', answer: viewerSchema },
-    ({ request }): ViewerJson => {
+  }),
+  operation('GET /api/v1/session', {
+    summary: 'Get the name and role of the caller',
+    role: 'viewer',
+    answer: viewerSchema,
+    handle: (_services, { request }) => {
       const { name, role } = callerOf(request);
       return { name, role };
     },
-  );
-  verbs(app, '/api/v1/session')(
-    'link',
-    {
-      summary: 'Create a login link for the web UI',
-      role: 'viewer',
-      description:
-        'The link can be used once, within one minute. It grants the role of the caller.',
-      answer: loginLinkSchema,
-    },
-    ({ request }): LoginLinkJson => ({
+  }),
+  operation('POST /api/v1/session:link', {
+    summary: 'Create a login link for the web UI',
+    role: 'viewer',
+    description: 'The link can be used once, within one minute. It grants the role of the caller.',
+    answer: loginLinkSchema,
+    handle: ({ sessions, pageUrls }, { request }) => ({
       login: sessions.newLink(callerOf(request)),
       validMs: LINK_MS,
-      urls: [...pageUrls()],
+      urls: pageUrls?.() ?? [],
     }),
-  );
-}
+  }),
+];
 
 function refusal(isLink: boolean): SkeinError {
   return isLink

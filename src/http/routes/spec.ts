@@ -1,7 +1,6 @@
 /**
  * Routes for the specification and pipeline file of a run, and for the specification of a module.
  */
-import type { FastifyInstance } from 'fastify';
 import { SOURCE_VARIABLE } from '../../core/cell/spec/source.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { newerNamesIn, ownFunctions } from '../../records/expression-names.ts';
@@ -9,46 +8,33 @@ import { evaluateEnv } from '../../pipeline/expressions/expressions.ts';
 import { withoutSecretVariables } from '../../pipeline/expressions/secret-references.ts';
 import { paramsForRerun } from '../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';
-import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { sendLarge } from '../server/large-json.ts';
-import { route } from '../server/route.ts';
 import { givenOfRun, textOfRun } from './run-origin.ts';
 import { runSpecSchema } from '../server/schemas.ts';
 import {
   moduleDefinitionSchema,
   presentModuleDefinition,
   runPipelineSchema,
-  type ModuleDefinitionJson,
-  type RunPipelineJson,
 } from '../views/specs.ts';
+import { operation } from '../server/operation.ts';
 
-export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/spec',
-    {
-      summary: 'Get the compiled specification of a run',
-      role: 'viewer',
-      description:
-        'The result can be submitted as `spec`. Fails with 410 if the run finished too long ago.',
-      answer: runSpecSchema,
-    },
-    async ({ params: { run } }, reply) => sendLarge(reply, await api.spec(run)),
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/pipeline',
-    {
-      summary: 'Get the pipeline file and parameters of a run',
-      role: 'viewer',
-      description:
-        'The file is returned as written, without evaluating expressions. The source of a TypeScript pipeline is not stored.',
-      answer: runPipelineSchema,
-    },
-    async ({ params: { run } }, reply): Promise<RunPipelineJson> => {
+export const specOperations = [
+  operation('GET /api/v1/runs/{run}/spec', {
+    summary: 'Get the compiled specification of a run',
+    role: 'viewer',
+    description:
+      'The result can be submitted as `spec`. Fails with 410 if the run finished too long ago.',
+    answer: runSpecSchema,
+    handle: async ({ api }, { params: { run }, reply }) => sendLarge(reply, await api.spec(run)),
+  }),
+  operation('GET /api/v1/runs/{run}/pipeline', {
+    summary: 'Get the pipeline file and parameters of a run',
+    role: 'viewer',
+    description:
+      'The file is returned as written, without evaluating expressions. The source of a TypeScript pipeline is not stored.',
+    answer: runPipelineSchema,
+    handle: async ({ api, blobs }, { params: { run }, reply }) => {
       const { runId } = await api.summary(run);
       const spec = await api.spec(runId);
       const text = await textOfRun(spec, blobs, abortOf(reply));
@@ -63,17 +49,12 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
         ...(given && text !== undefined && { given: [...given] }),
       };
     },
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/runs/:run/modules/:module/spec',
-    {
-      summary: "Get a module's command, environment variables and inputs",
-      role: 'viewer',
-      answer: moduleDefinitionSchema,
-    },
-    async ({ params: { run, module: name } }): Promise<ModuleDefinitionJson> => {
+  }),
+  operation('GET /api/v1/runs/{run}/modules/{module}/spec', {
+    summary: "Get a module's command, environment variables and inputs",
+    role: 'viewer',
+    answer: moduleDefinitionSchema,
+    handle: async ({ api }, { params: { run, module: name } }) => {
       const { runId } = await api.summary(run);
       const [spec, view] = await Promise.all([
         api.spec(runId),
@@ -90,8 +71,8 @@ export function specRoutes(app: FastifyInstance, api: NodeApi, blobs: NodeBlobs)
       const inputs = told.inputs.filter(({ variable }) => variable !== SOURCE_VARIABLE);
       return { ...told, module: view.name, inputs };
     },
-  );
-}
+  }),
+];
 
 /**
  * Evaluates a module's environment variables in the same way as the node that runs it. Variables

@@ -2,16 +2,16 @@
  * Routes to list, read, write and delete rows of the replicated tables. The tables are declared in
  * `records/tables.ts`.
  */
-import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
+import type { Json } from '../../records/json.ts';
 import { publicTableNames, tables } from '../../records/tables.ts';
-import type { NodeApi, RowView } from '../../runtime/api.ts';
+import type { RowView } from '../../runtime/api.ts';
 import { valueSchema } from '../../runtime/client/table-requests.ts';
-import { route } from '../server/route.ts';
 import { runQuerySchema } from '../server/schemas.ts';
 import { count, json, time, timeText, warningShape } from '../views/common.ts';
-import { keyHeader, writeOf, withWarning } from '../server/writes.ts';
+import { operation } from '../server/operation.ts';
+import type { Services } from '../server/services.ts';
 
 const tableListSchema = z
   .strictObject({
@@ -56,103 +56,80 @@ const rowBodySchema = z
   .strictObject({ value: json })
   .meta({ examples: [{ value: { reason: 'maintenance' } }] });
 
-export function tableRoutes(app: FastifyInstance, api: NodeApi): void {
-  route(
-    app,
-    'GET',
-    '/api/v1/tables',
-    {
-      summary: 'List the replicated tables and their schemas',
-      role: 'viewer',
-      description:
-        'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
-      answer: tableListSchema,
-    },
-    () => ({
+const reading = { isServed: hasTables, query: runQuerySchema, answer: rowListSchema };
+const writing = {
+  isServed: hasTables,
+  query: rowQuerySchema,
+  isWrite: true,
+  answer: rowListSchema,
+} as const;
+
+export const tableOperations = [
+  operation('GET /api/v1/tables', {
+    summary: 'List the replicated tables and their schemas',
+    role: 'viewer',
+    description:
+      'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
+    answer: tableListSchema,
+    handle: () => ({
       count: publicTableNames.length,
       tables: publicTableNames.map((name) => {
         const { kind, key, keysMax } = tables[name];
-        return { name, kind, key, keysMax, schema: z.toJSONSchema(valueSchema(name)) };
+        return { name, kind, key, keysMax, schema: z.toJSONSchema(valueSchema(name)) as Json };
       }),
     }),
-  );
-  if (!hasTables(api)) return;
-  const read = { query: runQuerySchema, answer: rowListSchema };
-  route(
-    app,
-    'GET',
-    '/api/v1/tables/:table',
-    {
-      ...read,
-      summary: 'List the rows of a table',
-      role: 'viewer',
-      description:
-        'Rows are sorted by key. Reads from the leader unless `consistency=local` is set.',
-    },
-    async ({ params: { table }, query: { consistency = 'strong' } }) =>
-      presentRows(await api.listRows(table, { consistency })),
-  );
-  route(
-    app,
-    'GET',
-    '/api/v1/tables/:table/:key',
-    {
-      ...read,
-      summary: 'Get the rows of one key',
-      role: 'viewer',
-      description:
-        'A key has several rows if each side of a partition created one. Fails with 404 if it has none.',
-    },
-    async ({ params: { table, key }, query: { consistency = 'strong' } }) => {
-      const rows = await api.getRows(table, key, { consistency });
+  }),
+  operation('GET /api/v1/tables/{table}', {
+    ...reading,
+    summary: 'List the rows of a table',
+    role: 'viewer',
+    description: 'Rows are sorted by key. Reads from the leader unless `consistency=local` is set.',
+    handle: async ({ api }, { params: { table }, query: { consistency = 'strong' } }) =>
+      presentRows(await api.listRows!(table, { consistency })),
+  }),
+  operation('GET /api/v1/tables/{table}/{key}', {
+    ...reading,
+    summary: 'Get the rows of one key',
+    role: 'viewer',
+    description:
+      'A key has several rows if each side of a partition created one. Fails with 404 if it has none.',
+    handle: async ({ api }, { params: { table, key }, query: { consistency = 'strong' } }) => {
+      const rows = await api.getRows!(table, key, { consistency });
       if (rows.length > 0) return presentRows(rows);
       throw new SkeinError('REQUEST_INVALID', `${table} has no key ${JSON.stringify(key)}`, {
         status: 404,
         hint: `GET /api/v1/tables/${table} lists its rows.`,
       });
     },
-  );
-  const write = { query: rowQuerySchema, headers: keyHeader, answer: rowListSchema };
-  route(
-    app,
-    'PUT',
-    '/api/v1/tables/:table/:key',
-    {
-      ...write,
-      summary: 'Create or update a row',
-      role: 'admin',
-      description:
-        'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
-      body: rowBodySchema,
-    },
-    async ({ params: { table, key }, query, headers, body, request }) => {
-      const rows = await api.putRow(table, key, body.value, {
+  }),
+  operation('PUT /api/v1/tables/{table}/{key}', {
+    ...writing,
+    summary: 'Create or update a row',
+    role: 'admin',
+    description:
+      'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
+    body: rowBodySchema,
+    handle: async ({ api }, { params: { table, key }, query, body, write }) => {
+      const rows = await api.putRow!(table, key, body.value, {
         ...query,
-        ...writeOf(headers, request),
+        ...write,
       });
-      return withWarning(api, presentRows(rows));
+      return presentRows(rows);
     },
-  );
-  route(
-    app,
-    'DELETE',
-    '/api/v1/tables/:table/:key',
-    {
-      ...write,
-      summary: 'Delete the rows of a key',
-      role: 'admin',
-      description: 'Also succeeds if the key has no rows.',
+  }),
+  operation('DELETE /api/v1/tables/{table}/{key}', {
+    ...writing,
+    summary: 'Delete the rows of a key',
+    role: 'admin',
+    description: 'Also succeeds if the key has no rows.',
+    handle: async ({ api }, { params: { table, key }, query, write }) => {
+      const rows = await api.deleteRows!(table, key, { ...query, ...write });
+      return presentRows(rows);
     },
-    async ({ params: { table, key }, query, headers, request }) => {
-      const rows = await api.deleteRows(table, key, { ...query, ...writeOf(headers, request) });
-      return withWarning(api, presentRows(rows));
-    },
-  );
-}
+  }),
+];
 
-type TableApi = Required<Pick<NodeApi, 'listRows' | 'getRows' | 'putRow' | 'deleteRows'>>;
-
-function hasTables(api: NodeApi): api is NodeApi & TableApi {
+function hasTables({ api }: Services): boolean {
   return 'listRows' in api && 'getRows' in api && 'putRow' in api && 'deleteRows' in api;
 }
 

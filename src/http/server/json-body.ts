@@ -41,6 +41,15 @@ function spelled(body: unknown, text: string): unknown {
   }
 }
 
+/**
+ * Accepts only this content type, and passes bodies to the handlers unread. A request that is
+ * rejected before its handler runs then reserves no memory.
+ */
+export function acceptUnread(scope: FastifyInstance, contentType: string): void {
+  scope.removeAllContentTypeParsers();
+  scope.addContentTypeParser(contentType, (_request, payload, done) => done(null, payload));
+}
+
 /** Accepts the content types that `curl -d`, `fetch` and Perl's HTTP::Tiny send by default as JSON. */
 export function acceptUntypedJson(app: FastifyInstance): void {
   const types = ['application/x-www-form-urlencoded', 'text/plain', 'application/octet-stream'];

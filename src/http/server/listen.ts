@@ -18,7 +18,8 @@ import {
   PORT_TRIES_MAX,
   REQUEST_TIMEOUT_MS,
 } from '../limits.ts';
-import { buildServer, type HttpInit } from './server.ts';
+import { buildServer } from './server.ts';
+import type { HttpInit } from './services.ts';
 import { hostNamesOf, type Certificate, type CertificateFiles } from '../tls/certificate-files.ts';
 import { acceptTls } from '../tls/shared-port.ts';
 

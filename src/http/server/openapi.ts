@@ -31,7 +31,10 @@ const pathParameters: Readonly<Record<string, Schema>> = {
   worker: { description: 'ID of an HTTP worker', example: 'box-1' },
 };
 
-export function openApiDocument(version: string, operations: readonly DeclaredOperation[]): Schema {
+export function openApiDocument(
+  version: string,
+  operations: readonly DeclaredOperation[],
+): Schema & { readonly openapi: string } {
   const components = new Map<string, Schema>();
   const paths: Record<string, Record<string, unknown>> = {};
   for (const declared of operations) {

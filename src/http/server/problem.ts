@@ -180,3 +180,12 @@ function jsonPath(path: readonly PropertyKey[]): string {
       : `${text}[${JSON.stringify(name)}]`;
   }, '$');
 }
+
+/**
+ * Returns an optional part of the server.
+ * @throws SkeinError REQUEST_INVALID with status 404 if the server lacks it
+ */
+export function required<T>(service: T | undefined, message: string): T {
+  if (service === undefined) throw new SkeinError('REQUEST_INVALID', message, { status: 404 });
+  return service;
+}

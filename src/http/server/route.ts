@@ -1,10 +1,9 @@
-/**
- * Declarative routes. Each declaration validates the route's requests and generates its part of the
- * OpenAPI document (`openapi.ts`).
- */
+/** Registers operations (`operation.ts`) as fastify routes, and validates their requests. */
 import type { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
+import { splitName, type PathParams } from '../../api/target.ts';
+import type { WriteOptions } from '../../runtime/api.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RequiredRole } from '../auth/roles.ts';
 import { checked } from './problem.ts';
@@ -13,6 +12,11 @@ export interface Operation {
   readonly summary: string;
   /** The least role that may call the route (`auth/roles.ts`). */
   readonly role: RequiredRole;
+  /**
+   * Set for a replicated write. It accepts an `Idempotency-Key`, and its response gets the partition
+   * warning if `answer` has the field `warning`.
+   */
+  readonly isWrite?: true;
   /** Set if the handler verifies a signature. Any `Host` and `Origin` are then accepted. */
   readonly isSigned?: true;
   /**
@@ -48,6 +52,13 @@ export interface Operation {
    * @default 200
    */
   readonly status?: number;
+  /**
+   * Keeps `POST /collection:verb` out of the route that the collection's other verbs share. Those
+   * have one `scope` and one `bodyBytesMax`, and are listed in the error for an unknown verb.
+   */
+  readonly hasOwnRoute?: true;
+  /** Sets up body parsers or hooks. Operations with the same function share a fastify scope. */
+  readonly scope?: (scope: FastifyInstance) => void;
 }
 
 /** An operation with its method and path, as listed in the OpenAPI document. */
@@ -77,119 +88,96 @@ declare module 'fastify' {
   }
 }
 
-type ParamsOf<P extends string> = P extends `${string}/:${infer Name}/${infer Rest}`
-  ? Name | ParamsOf<`/${Rest}`>
-  : P extends `${string}/:${infer Name}`
-    ? Name
-    : P extends `${string}/*`
-      ? '*'
-      : never;
+type Parsed<S> = S extends z.ZodType ? z.output<S> : S extends 'bytes' ? Readable : unknown;
 
-/**
- * The validated parts of a request, as passed to a handler. Parts that the operation does not
- * declare are undefined.
- */
-export interface RouteInput<O extends Operation, P extends string> {
-  readonly params: { readonly [K in ParamsOf<P>]: string };
-  readonly query: O extends { readonly query: infer Q extends z.ZodType } ? z.output<Q> : undefined;
-  readonly headers: O extends { readonly headers: infer H extends Record<string, z.ZodType> }
-    ? { readonly [K in keyof H]: z.output<H[K]> | undefined }
-    : undefined;
-  readonly body: O extends { readonly body: infer B extends z.ZodType }
-    ? z.output<B>
-    : O extends { readonly body: 'bytes' }
-      ? Readable
-      : undefined;
+/** The second argument of a handler: the validated parts of a request. */
+export interface Call<Name extends string = string, Q = unknown, B = unknown, H = unknown> {
+  readonly params: PathParams<Name>;
+  readonly query: Parsed<Q>;
+  readonly body: Parsed<B>;
+  readonly headers: { readonly [K in keyof H]: Parsed<H[K]> | undefined };
+  /** The request key of a write, and whether its client has hung up. */
+  readonly write: WriteOptions;
   readonly request: FastifyRequest;
+  readonly reply: FastifyReply;
 }
 
-type Handler<O extends Operation, P extends string> = (
-  given: RouteInput<O, P>,
-  reply: FastifyReply,
-) => unknown;
+/** An operation that can be served with the services `S`. */
+export interface Servable<S> extends Operation {
+  /** The method and the path in OpenAPI syntax. A final `{path}` is the rest of the path. */
+  readonly name: string;
+  /**
+   * Returns whether a server has this operation.
+   * @default every server has it
+   */
+  readonly isServed?: (services: S) => boolean;
+  readonly respond: (services: S, call: Call) => unknown;
+}
+
+export function serve<S>(app: FastifyInstance, all: readonly Servable<S>[], services: S): void {
+  const served = all.filter(({ isServed }) => isServed?.(services) ?? true);
+  for (const [setUp, inScope] of Map.groupBy(served, ({ scope }) => scope)) {
+    const addRoutes = (scope: FastifyInstance): void => {
+      setUp?.(scope);
+      for (const [route, operations] of Map.groupBy(inScope, routeOf))
+        addRoute(scope, route, operations, services);
+    };
+    if (setUp === undefined) addRoutes(app);
+    else void app.register(async (scope) => addRoutes(scope));
+  }
+}
 
 /**
- * Registers a route.
- * @param path In fastify syntax: `:name` is a parameter, a final `*` is the rest of the path, and
- * `::` is a literal colon.
+ * Returns the method and the path in fastify syntax, where `::` is a literal colon. The verb of
+ * `POST …/NAME:VERB` (a custom method in Google's API design guide) is part of the last parameter.
  */
-export function route<const P extends string, const O extends Operation>(
+function routeOf({ name, hasOwnRoute }: Servable<never>): string {
+  return name
+    .replace(/:\w+$/, hasOwnRoute ? ':$&' : name.includes('}:') ? '' : ':verb')
+    .replace('{path}', '*')
+    .replaceAll(/\{(\w+)\}/g, ':$1');
+}
+
+/** @param sharing One operation, or all verbs of one resource. */
+function addRoute<S>(
   app: FastifyInstance,
-  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
-  path: P,
-  operation: O,
-  handler: Handler<O, P>,
+  route: string,
+  sharing: readonly Servable<S>[],
+  services: S,
 ): void {
-  const { bodyBytesMax, body } = operation;
-  const declared = { method, path: shown(path), operation };
-  app.route({
-    method: method === 'GET' ? ['GET', 'HEAD'] : method,
-    url: path,
-    ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
-    config: {
-      longBody: body === 'bytes',
-      operations: [declared],
-      operationOf: () => declared,
-    },
-    handler: (request, reply) =>
-      handle(operation, handler, request.params as Record<string, string>, request, reply),
-  });
-}
-
-type AddVerb<P extends string> = <const O extends Operation>(
-  verb: string,
-  operation: O,
-  handler: Handler<O, P>,
-) => void;
-
-/**
- * Registers `POST …/NAME:VERB` for actions on a resource (the custom methods of Google's API design
- * guide).
- * @returns A function that adds one verb.
- */
-export function verbs<const P extends string>(
-  app: FastifyInstance,
-  path: P,
-  bodyBytesMax?: number,
-): AddVerb<P> {
-  const [, param = 'verb'] = /\/:([a-z]+)$/.exec(path) ?? [];
-  const byVerb = new Map<string, Verb>();
-  const operations: DeclaredOperation[] = [];
+  const { method, path: url } = splitName(route);
+  const { name, hasOwnRoute, body, bodyBytesMax } = sharing[0]!;
+  const verbParam = name.includes(':') && !hasOwnRoute ? url.split(':').at(-1) : undefined;
+  const operations = sharing.map((operation) => ({
+    ...splitName(operation.name),
+    verb: operation.name.split(':')[1] ?? '',
+    operation,
+  }));
   // The guard and the handler share this lookup, so that they agree on the operation. The name
   // before the colon is not checked here, because the handler's lookup rejects an empty name.
-  const verbOf = (request: FastifyRequest): Verb | undefined => {
-    const target = (request.params as Record<string, string>)[param]!;
-    const colon = target.lastIndexOf(':');
-    return colon === -1 ? undefined : byVerb.get(target.slice(colon + 1));
+  const operationOf = (request: FastifyRequest): (typeof operations)[number] | undefined => {
+    if (verbParam === undefined) return operations[0];
+    const target = (request.params as Record<string, string>)[verbParam]!;
+    return operations.find(({ verb }) => target.endsWith(`:${verb}`));
   };
   app.route({
-    method: 'POST',
-    url: param === 'verb' ? `${path}:verb` : path,
+    method: method === 'GET' ? ['GET', 'HEAD'] : method,
+    url,
     ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
-    config: { operations, operationOf: (request) => verbOf(request)?.declared },
+    config: { longBody: body === 'bytes', operations, operationOf },
     handler: (request, reply) => {
-      const verb = verbOf(request);
-      if (verb === undefined) throw unknownVerb([...byVerb.keys()]);
-      return verb.perform(request, reply);
+      const found = operationOf(request);
+      if (found === undefined) throw unknownVerb(operations.map(({ verb }) => verb));
+      const { operation, verb } = found;
+      const { '*': path, ...params } = request.params as Record<string, string>;
+      if (path !== undefined) params['path'] = path;
+      if (verbParam !== undefined)
+        params[verbParam] = params[verbParam]!.slice(0, -verb.length - 1);
+      const call = callOf(operation, params, reply);
+      if (operation.status !== undefined) reply.code(operation.status);
+      return operation.respond(services, call);
     },
   });
-  return (verb, operation, handler) => {
-    const declared = { method: 'POST', path: `${shown(path)}:${verb}`, operation };
-    operations.push(declared);
-    byVerb.set(verb, {
-      declared,
-      perform: (request, reply) => {
-        const params = request.params as Record<string, string>;
-        const name = params[param]!.slice(0, -verb.length - 1);
-        return handle(operation, handler, { ...params, [param]: name }, request, reply);
-      },
-    });
-  };
-}
-
-interface Verb {
-  readonly declared: DeclaredOperation;
-  readonly perform: (request: FastifyRequest, reply: FastifyReply) => unknown;
 }
 
 function unknownVerb(known: readonly string[]): SkeinError {
@@ -200,32 +188,19 @@ function unknownVerb(known: readonly string[]): SkeinError {
   );
 }
 
-function shown(path: string): string {
-  return path
-    .replaceAll(/\/:([a-z]+)/g, '/{$1}')
-    .replaceAll('::', ':')
-    .replace(/\*$/, '{path}');
-}
-
-function handle<O extends Operation, P extends string>(
-  operation: O,
-  handler: Handler<O, P>,
-  params: Readonly<Record<string, string>>,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): unknown {
-  const { query, headers = {}, status } = operation;
-  const given = {
-    params,
-    query: query && checked(query, request.query, 'The query'),
-    headers: Object.fromEntries(
-      Object.entries(headers).map(([name, schema]) => [name, headerOf(request, name, schema)]),
-    ),
-    body: bodyOf(operation, request.body),
-    request,
+function callOf(operation: Operation, params: Call['params'], reply: FastifyReply): Call {
+  const { request } = reply;
+  const { socket } = request.raw;
+  const query = operation.query && checked(operation.query, request.query, 'The query');
+  const headers: Record<string, unknown> = {};
+  for (const [name, schema] of Object.entries(operation.headers ?? {}))
+    headers[name] = headerOf(request, name, schema);
+  const key = headers['Idempotency-Key'];
+  const write = {
+    ...(typeof key === 'string' && { requestKey: key.replaceAll('"', '') }),
+    isAbandoned: () => socket.destroyed,
   };
-  if (status !== undefined) reply.code(status);
-  return handler(given as unknown as RouteInput<O, P>, reply);
+  return { params, query, headers, body: bodyOf(operation, request.body), write, request, reply };
 }
 
 /**

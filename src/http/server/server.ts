@@ -3,176 +3,39 @@
  * with `inject()`.
  */
 import { randomBytes } from 'node:crypto';
-import type { Socket } from 'node:net';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import * as z from 'zod';
 import { SkeinError } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
-import type { NodeApi } from '../../runtime/api.ts';
-import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
-import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
-import { acceptLongBodies, blobRoutes } from '../routes/blobs.ts';
-import { hookRoutes } from '../automation/hooks.ts';
-import type { WebhookReceiver } from '../../io/webhooks/receiver.ts';
-import { cacheRoutes } from '../routes/caches.ts';
+import { acceptLongBodies } from '../routes/blobs.ts';
+import { deliveryBodies } from '../automation/hooks.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';
 import { guard, hostName, isAdmitted, isLanName, type GuardInit } from '../auth/guard.ts';
 import { TokenChecker } from '../auth/token-checker.ts';
-import { triggerRoutes } from '../automation/triggers.ts';
-import { receiverRoutes } from '../automation/receivers.ts';
-import { accessRoutes } from '../routes/access.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
 import { openApiDocument } from './openapi.ts';
-import { metricsRoute } from '../routes/metrics.ts';
-import { clientRoute } from '../client/client-route.ts';
-import { compatRoutes } from '../compat/routes.ts';
+import { explainDotnetRoutes } from '../compat/routes.ts';
 import { sendHostPage } from './host-page.ts';
 import { redirectBrowsers, wantsPage, webUiRoutes } from './web-files.ts';
 import { Sessions } from '../auth/sessions.ts';
-import { sessionRoute } from '../routes/session.ts';
 import { RETRY_AFTER_S, problemOf, type Problem } from './problem.ts';
-import { route, type DeclaredOperation } from './route.ts';
-import { clusterRoutes } from '../routes/cluster.ts';
-import { linkRoutes, type MeasureLink } from '../routes/links.ts';
-import { nodeRoutes, type NodeControls } from '../routes/node.ts';
-import { queueRoutes } from '../routes/queue.ts';
-import { fileRoutes } from '../routes/files.ts';
-import { keyRoutes, type KeyService } from '../routes/key.ts';
-import { logRoutes } from '../routes/logs.ts';
-import type { EncodedSpec } from '../../protocol/spec-codec.ts';
+import { serve, type DeclaredOperation } from './route.ts';
 import { checkPipelineText } from '../../io/submissions/check.ts';
 import { compileTriggerText } from '../../io/submissions/compile-trigger.ts';
-import type { CompileText } from '../../io/submissions/compile-text.ts';
 import { SUBMISSION_BYTES_MAX } from '../../io/submissions/limits.ts';
-import { readSubmission } from '../../io/submissions/read.ts';
-import { runRoutes } from '../routes/runs.ts';
 import { setStalenessHeader } from './staleness.ts';
-import { specRoutes } from '../routes/spec.ts';
-import { tableRoutes } from '../routes/tables.ts';
-import { rerunSubmission } from '../routes/run-origin.ts';
-import { submitRoutes, type CheckPipeline, type CompileTrigger } from '../routes/submit.ts';
-import { answerRoutes } from '../automation/answers.ts';
-import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
-import type { HttpWorkersApi } from '../../runtime/http-workers/api.ts';
-import { workerRoutes } from '../workers/routes.ts';
 import { acceptJsonAs } from './json-body.ts';
-import { secretRoutes } from '../automation/secrets.ts';
+import type { NodeMetrics } from '../../io/metrics/node-metrics.ts';
+import { operations } from '../operations.ts';
+import { StatusBroadcaster } from '../streams/cluster-status.ts';
+import { RunStreams } from '../streams/run-streams.ts';
+import { callerApi } from '../workers/caller-api.ts';
+import { KnownClaims } from '../workers/known-claims.ts';
+import { OpenPolls } from '../workers/polls.ts';
+import type { AuthServices, HttpInit, Services } from './services.ts';
+import { SubmissionBodies } from './submission-bodies.ts';
 import { bodyError } from './body-errors.ts';
-
-export interface HttpInit extends NodeControls {
-  readonly api: NodeApi;
-  readonly blobs: NodeBlobs;
-  readonly observer: Observer;
-  /** Compiles the text of a pipeline file into a run. */
-  readonly compile: CompileText;
-  /**
-   * Parses submissions that would block this thread.
-   * @default parse on this thread
-   */
-  readonly readElsewhere?: (body: Uint8Array<ArrayBuffer>) => Promise<EncodedSpec>;
-  /**
-   * Validates pipelines without submitting them.
-   * @default validate on this thread
-   */
-  readonly check?: CheckPipeline;
-  /**
-   * Compiles pipelines into triggers.
-   * @default compile on this thread
-   */
-  readonly compileTrigger?: CompileTrigger;
-  /**
-   * Measures a link between two nodes.
-   * @default such requests are refused
-   */
-  readonly measureLink?: MeasureLink;
-  /** The Skein version, for the OpenAPI document. */
-  readonly version: string;
-  /**
-   * The bearer token for TCP, or '' for none.
-   * @default ''
-   */
-  readonly token?: string;
-  /**
-   * The secret from which the key for session cookies is derived.
-   * @default random, so that sessions end with the server
-   */
-  readonly sessionSecret?: Uint8Array;
-  /**
-   * The cluster's tokens and audit log.
-   * @default none
-   */
-  readonly clusterAccess?: ClusterAccess;
-  /**
-   * The cluster's secrets.
-   * @default their routes answer 404
-   */
-  readonly secrets?: ClusterSecrets;
-  /**
-   * The operations of HTTP workers.
-   * @default their routes answer 404
-   */
-  readonly httpWorkers?: HttpWorkersApi;
-  /** The share of runs that are traced. If it is set, executions get a trace context. */
-  readonly traceRatio?: number | undefined;
-  /** Called with the connection of each TCP request that passes authentication. */
-  readonly onAuthenticated?: (socket: Socket) => void;
-  /**
-   * Returns whether the client of a TCP connection needs no token.
-   * @default every client needs one
-   */
-  readonly isTrusted?: (socket: Socket) => Promise<boolean>;
-  /**
-   * Returns the uid of the client, if known.
-   * @default always unknown
-   */
-  readonly userOf?: (socket: Socket) => Promise<number | undefined>;
-  /**
-   * Names to accept in the Host header, in addition to IP addresses and localhost.
-   * @default []
-   */
-  readonly allowedHosts?: readonly string[];
-  /** @default HTTP_BODY_BYTES_MAX, and SUBMISSION_BYTES_MAX for runs */
-  readonly bodyBytesMax?: number;
-  /**
-   * The connections that came over the Unix socket; `listenHttp` adds them.
-   * @default none
-   */
-  readonly localSockets?: WeakSet<object>;
-  /**
-   * The directory with the files of the web UI.
-   * @default beside the program
-   */
-  readonly pageFolder?: string;
-  /**
-   * Returns the commands that add a node, without the cluster key, best first.
-   * @default none
-   */
-  readonly joinCommands?: () => readonly string[];
-  /**
-   * Gives access to the cluster key.
-   * @default none
-   */
-  readonly keys?: KeyService;
-  /**
-   * Handles webhook deliveries.
-   * @default they are refused
-   */
-  readonly webhooks?: WebhookReceiver;
-  /** Reads a secret that the node itself needs. The value must never reach a response. */
-  readonly secretOf?: (name: string) => Promise<string>;
-  /**
-   * Returns the URL of the HTTP server, for the status response.
-   * @default ''
-   */
-  readonly httpUrl?: () => string;
-  /**
-   * Returns the URLs of the web UI, including those for other hosts.
-   * @default none
-   */
-  readonly pageUrls?: () => readonly string[];
-}
 
 export function newApp(bodyLimit = HTTP_BODY_BYTES_MAX): FastifyInstance {
   return fastify({
@@ -191,71 +54,67 @@ export function newApp(bodyLimit = HTTP_BODY_BYTES_MAX): FastifyInstance {
 
 export function buildServer(init: HttpInit): FastifyInstance {
   const app = newApp(init.bodyBytesMax);
-  const streams = new Set<EventStream>();
   const served = collectRoutes(app);
   app.removeContentTypeParser(['application/json', 'text/plain']);
   acceptJsonAs(app, 'application/json');
+  app.addContentTypeParser('application/octet-stream', (_request, payload, done) =>
+    done(null, payload),
+  );
   acceptLongBodies(app);
   redirectBrowsers(app);
-  const guardInit = protect(app, init);
+  const services = startServices(app, init, served);
   app.addHook('onSend', async (request, reply) => {
     if (request.method === 'GET' && reply.statusCode < 400)
       setStalenessHeader(reply, init.api.asOf());
     reply.header('x-content-type-options', 'nosniff').header('referrer-policy', 'no-referrer');
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store');
   });
-  app.addHook('preClose', async () => {
-    for (const stream of streams) stream.end();
-  });
   answerProblems(app, init.observer, served.routes);
-  const { httpUrl = () => '', joinCommands = () => [] } = init;
-  logRoutes(app, { api: init.api, streams });
-  runRoutes(app, {
-    api: init.api,
-    streams,
-    httpUrl,
-    again: async (run, params, options) =>
-      readSubmission(await rerunSubmission(init.api, init.blobs, run, params, options), init),
-  });
-  void app.register(async (scope) =>
-    submitRoutes(scope, {
-      api: init.api,
-      compile: init.compile,
-      readElsewhere: init.readElsewhere,
-      check: init.check ?? ((body, nodes) => checkPipelineText(body, nodes, init.blobs)),
-      compileTrigger: init.compileTrigger ?? ((body) => compileTriggerText(body, init.blobs)),
-      submissionBytesMax: init.bodyBytesMax ?? SUBMISSION_BYTES_MAX,
-    }),
-  );
-  blobRoutes(app, init.blobs);
-  answerRoutes(app, init.api);
-  cacheRoutes(app, init.api);
-  receiverRoutes(app, init.api);
-  hookRoutes(app, init.webhooks);
-  fileRoutes(app, init.api, init.blobs);
-  specRoutes(app, init.api, init.blobs);
-  queueRoutes(app, init.api);
-  triggerRoutes(app, init);
-  nodeRoutes(app, init);
-  linkRoutes(app, init);
-  tableRoutes(app, init.api);
-  keyRoutes(app, init.keys, guardInit.isLocalSocket);
-  metricsRoute(app, { api: init.api, blobs: init.blobs, version: init.version });
-  const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
-  clusterRoutes(app, { api: init.api, httpUrl, joinCommands, isAdmitted: admits });
-  accessRoutes(app, init.api, init.clusterAccess);
-  secretRoutes(app, init.api, init.secrets);
-  workerRoutes(app, init.httpWorkers, init.blobs, init.traceRatio);
-  compatRoutes(app, init);
-  clientRoute(app);
-  webUiRoutes(app, init.pageFolder, admits);
-  documentRoute(app, init.version, served);
+  explainDotnetRoutes(app);
+  serve(app, operations, services);
+  webUiRoutes(app, init.pageFolder, services.isAdmitted);
   return app;
 }
 
-/** Adds the hooks that authorise and audit all requests, and the routes with which browsers log in. */
-function protect(app: FastifyInstance, init: HttpInit): GuardInit {
-  const { token = '', clusterAccess, localSockets, allowedHosts = [], pageUrls = () => [] } = init;
+/** Creates the state that the handlers share, and releases it when the server closes. */
+function startServices(app: FastifyInstance, init: HttpInit, served: Served): Services {
+  const { api, blobs, version, httpUrl = () => '' } = init;
+  const streams = new Set<EventStream>();
+  const [polls, agentPolls] = [new OpenPolls(), new OpenPolls()];
+  let metrics: Promise<NodeMetrics> | undefined;
+  let document: ReturnType<typeof openApiDocument> | undefined;
+  const loadMetrics = async (): Promise<NodeMetrics> => {
+    const { NodeMetrics: Metrics } = await import('../../io/metrics/node-metrics.ts');
+    return new Metrics({ api, blobs, version });
+  };
+  app.addHook('preClose', async () => {
+    for (const stream of streams) stream.end();
+    polls.close();
+    agentPolls.close();
+  });
+  app.addHook('onClose', async () => (await metrics)?.close());
+  return {
+    ...init,
+    ...protect(app, init),
+    check: init.check ?? ((body, nodes) => checkPipelineText(body, nodes, blobs)),
+    compileTrigger: init.compileTrigger ?? ((body) => compileTriggerText(body, blobs)),
+    httpUrl,
+    streams,
+    runStreams: new RunStreams(api, streams, new StatusBroadcaster(api, httpUrl)),
+    submissions: new SubmissionBodies(init.bodyBytesMax ?? SUBMISSION_BYTES_MAX),
+    deliveries: deliveryBodies(),
+    workersOf: (request) => callerApi(init.httpWorkers, request),
+    claims: new KnownClaims(),
+    polls,
+    agentPolls,
+    metrics: () => (metrics ??= loadMetrics()),
+    openApi: () => (document ??= openApiDocument(version, served.operations)),
+  };
+}
+
+/** Adds the hooks that authorise and audit all requests. */
+function protect(app: FastifyInstance, init: HttpInit): AuthServices {
+  const { token = '', clusterAccess, localSockets, allowedHosts = [] } = init;
   const { isTrusted = async () => false, userOf = async () => undefined } = init;
   const { nodeId, name: node } = init.api.status().node;
   const sessions = new Sessions({
@@ -292,26 +151,13 @@ function protect(app: FastifyInstance, init: HttpInit): GuardInit {
   });
   app.addHook('onClose', async () => tokens?.close());
   if (clusterAccess !== undefined) auditChanges(app, (change) => clusterAccess.record(change));
-  sessionRoute(app, { sessions, authenticator, userOf, pageUrls });
-  return guardInit;
+  const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
+  return { nodeId, sessions, authenticator, isLocalSocket, isAdmitted: admits };
 }
 
 function noJsonSchemas(): never {
-  throw new Error('JSON schemas are not supported: declare the route with `route` and zod schemas');
-}
-
-function documentRoute(app: FastifyInstance, version: string, served: Served): void {
-  let document: unknown;
-  route(
-    app,
-    'GET',
-    '/api/v1/openapi.json',
-    {
-      summary: 'Get the OpenAPI 3.1 document',
-      role: 'viewer',
-      answer: z.looseObject({ openapi: z.string() }),
-    },
-    () => (document ??= openApiDocument(version, served.operations)),
+  throw new Error(
+    'JSON schemas are not supported: declare the route with `operation` and zod schemas',
   );
 }
 
@@ -329,11 +175,11 @@ interface Served {
 
 function collectRoutes(app: FastifyInstance): Served {
   const routes: Route[] = [];
-  const verbs: (readonly DeclaredOperation[])[] = [];
+  const declared: DeclaredOperation[] = [];
   app.addHook('onRoute', ({ method, url, config }) => {
     if (config?.operations === undefined)
       throw new TypeError(
-        `${String(method)} ${url} declares no operation: register it with the functions in route.ts`,
+        `${String(method)} ${url} declares no operation: add it to operations.ts`,
       );
     const pattern = new RegExp(
       `^${url
@@ -342,14 +188,9 @@ function collectRoutes(app: FastifyInstance): Served {
         .replace(/\*$/, '.+')}$`,
     );
     for (const one of [method].flat()) routes.push({ method: one, pattern });
-    verbs.push(config.operations);
+    declared.push(...config.operations);
   });
-  return {
-    routes,
-    get operations() {
-      return verbs.flat();
-    },
-  };
+  return { routes, operations: declared };
 }
 
 export function answerProblems(

@@ -7,6 +7,7 @@
 import { on } from 'node:events';
 import type { Readable } from 'node:stream';
 import { sizeText } from '../../core/text/size.ts';
+import type { FastifyRequest } from 'fastify';
 import { SkeinError } from '../../errors.ts';
 import { BytePool } from '../../io/submissions/byte-pool.ts';
 import { TOO_LARGE_HINT } from '../../io/submissions/check-size.ts';
@@ -40,6 +41,15 @@ export class SubmissionBodies {
       small: new BytePool(SMALL_SUBMISSIONS_BYTES_MAX),
       large: new BytePool(Math.max(bytesMax, largeBytesMax)),
     };
+  }
+
+  /** Like `receive`, for a request whose body is unread or absent. */
+  read<T>(
+    { body, headers }: FastifyRequest,
+    use: (bytes: Uint8Array<ArrayBuffer>) => Promise<T>,
+  ): Promise<T> {
+    if (body === undefined) return use(new Uint8Array(0));
+    return this.receive(body as Readable, Number(headers['content-length'] ?? NaN), use);
   }
 
   /**

@@ -4,10 +4,12 @@
  * OpenAPI document, and tests validate real responses against them.
  */
 import * as z from 'zod';
+import { time, timeText } from '../../api/view.ts';
 import type { Json } from '../../records/json.ts';
 import type { Pause } from '../../core/cell/state/state.ts';
 
-export const time = z.iso.datetime().nullable();
+export { time, timeText };
+
 export const count = z.int().min(0);
 /** Any JSON value. It avoids a recursive schema, which client generators cannot handle. */
 export const json = z.custom<Json>(() => true).meta({ description: 'Any JSON value' });
@@ -47,13 +49,6 @@ export const problemSchema = z
   .meta({ id: 'Problem', description: 'An error response (RFC 9457)' });
 
 export type ProblemJson = z.infer<typeof problemSchema>;
-
-/**
- * Formats wall-clock ms as RFC 3339. Returns null for 0 and for times outside the range of `Date`.
- */
-export function timeText(ms: number): string | null {
-  return ms > 0 && ms < 8.64e15 ? new Date(ms).toISOString() : null;
-}
 
 export function presentPause(
   pause: Pause | null,

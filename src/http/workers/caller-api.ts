@@ -4,14 +4,22 @@ import { SkeinError } from '../../errors.ts';
 import type { Done, HttpWorkersApi } from '../../runtime/http-workers/api.ts';
 import { callerOf } from '../auth/guard.ts';
 
+type Calls = {
+  [M in keyof HttpWorkersApi]: Parameters<HttpWorkersApi[M]> extends [...infer Args, Done<infer T>]
+    ? { args: Args; result: T }
+    : never;
+};
+
 export interface CallerApi {
   /** The name of the caller's `worker` token, or '' if the caller may act for all workers. */
   readonly owner: string;
   readonly api: HttpWorkersApi;
-  readonly call: <T>(start: (api: HttpWorkersApi, done: Done<T>) => void) => Promise<T>;
+  /** Calls a method of `api` that takes a callback, and returns its result. */
+  readonly call: <M extends keyof Calls>(
+    method: M,
+    ...args: Calls[M]['args']
+  ) => Promise<Calls[M]['result']>;
 }
-
-export type ApiOf = (request: FastifyRequest) => CallerApi;
 
 export function callerApi(all: HttpWorkersApi | undefined, request: FastifyRequest): CallerApi {
   if (all === undefined)
@@ -19,9 +27,11 @@ export function callerApi(all: HttpWorkersApi | undefined, request: FastifyReque
   const { role, name } = callerOf(request);
   const owner = role === 'worker' ? name : '';
   const api = owner === '' ? all : all.as(owner);
-  const call = <T>(start: (api: HttpWorkersApi, done: Done<T>) => void): Promise<T> =>
-    new Promise((resolve, reject) =>
-      start(api, (error, value) => (error === undefined ? resolve(value as T) : reject(error))),
-    );
+  const call: CallerApi['call'] = (method, ...args) =>
+    new Promise((resolve, reject) => {
+      const done: Done<never> = (error, value) =>
+        error === undefined ? resolve(value!) : reject(error);
+      Reflect.apply(api[method], api, [...args, done]);
+    });
   return { owner, api, call };
 }

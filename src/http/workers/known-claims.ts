@@ -1,9 +1,8 @@
 /** Remembers the latest claims, so that a request for one file does not list all of them again. */
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { Claim, ProgressReply, ResultReply } from '../../runtime/http-workers/api.ts';
+import type { Claim } from '../../runtime/http-workers/api.ts';
 import type { CallerApi } from './caller-api.ts';
 import { describeClaim, type ClaimDescription } from './claim.ts';
-import type { OutputSpec } from '../../core/cell/spec/types.ts';
 import { isComputed } from '../../core/lib/paths/output-pattern.ts';
 
 const REMEMBERED_MAX = 64;
@@ -19,7 +18,7 @@ export class KnownClaims {
     } catch (error) {
       if (!isSkeinError(error)) throw error;
       const { code, message } = error;
-      await caller.call<ResultReply>((api, done) => api.fail(id, { code, message }, done));
+      await caller.call('fail', id, { code, message });
       return undefined;
     }
   }
@@ -31,15 +30,13 @@ export class KnownClaims {
   async get(caller: CallerApi, id: string): Promise<ClaimDescription> {
     const known = this.#known.get(keyOf(caller, id));
     if (known !== undefined) return this.#remember(caller, id, known);
-    const { execution } = await caller
-      .call<Claim>((api, done) => api.claim(id, done))
-      .catch((error: unknown) => {
-        if (!isSkeinError(error, 'INPUT_MISSING')) throw error;
-        throw new SkeinError(error.code, error.message, {
-          status: 503,
-          hint: 'Repeat the request.',
-        });
+    const { execution } = await caller.call('claim', id).catch((error: unknown) => {
+      if (!isSkeinError(error, 'INPUT_MISSING')) throw error;
+      throw new SkeinError(error.code, error.message, {
+        status: 503,
+        hint: 'Repeat the request.',
       });
+    });
     return this.#remember(caller, id, describeClaim(execution));
   }
 
@@ -47,7 +44,7 @@ export class KnownClaims {
   async outputs(caller: CallerApi, id: string): Promise<ClaimDescription['outputs']> {
     const known = this.#known.get(keyOf(caller, id));
     if (known !== undefined) return known.outputs;
-    const declared = await caller.call<readonly OutputSpec[]>((api, done) => api.outputs(id, done));
+    const declared = await caller.call('outputs', id);
     const isPlain = !declared.some(({ pattern }) => isComputed(pattern));
     return isPlain ? declared : (await this.get(caller, id)).outputs;
   }
@@ -57,7 +54,7 @@ export class KnownClaims {
    * @throws SkeinError CLAIM_STALE unless the claim is live.
    */
   async assertLive(caller: CallerApi, id: string): Promise<void> {
-    const reply = await caller.call<ProgressReply>((api, done) => api.progress(id, {}, done));
+    const reply = await caller.call('progress', id, {});
     if (reply.cancelled)
       throw new SkeinError('CLAIM_STALE', `the claim has ended: ${reply.reason}`);
   }

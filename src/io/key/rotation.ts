@@ -20,7 +20,7 @@ export interface RotateOptions {
   readonly requestKey?: string;
 }
 
-/** Nodes are given by name. The fields are described in `src/http/routes/key.ts`. */
+/** Nodes are given by name. The fields are described in `src/http/views/key.ts`. */
 export interface RotationResult {
   readonly fingerprint: string;
   readonly nodeCount: number;

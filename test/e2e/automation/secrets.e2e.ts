@@ -5,7 +5,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SecretListJson } from '../../../src/http/automation/secrets.ts';
-import type { KeyJson } from '../../../src/http/routes/key.ts';
+import type { KeyJson } from '../../../src/http/views/key.ts';
 import type { AcceptedJson } from '../../../src/http/views/runs.ts';
 import { scenario } from '../support/scenario.ts';
 import { script } from '../support/test-node.ts';

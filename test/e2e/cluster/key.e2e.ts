@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { KeyJson } from '../../../src/http/routes/key.ts';
+import type { KeyJson } from '../../../src/http/views/key.ts';
 import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { endingAt, layers } from '../support/pipelines.ts';
