@@ -45,7 +45,7 @@ export function nodeOfClient(client: Client): HttpNode {
         const call = { headers, ...(body === undefined ? {} : { body }) };
         return {
           status: 200,
-          body: await (method === 'GET' ? client.get(path, call) : client.post(path, call)),
+          body: await client.request(method, path, call),
         };
       } catch (error) {
         const status = isSkeinError(error) ? error.data['status'] : undefined;

@@ -1,116 +1,107 @@
-/** Helpers for declaring commands, including the options that select a node. */
-import { Command, InvalidArgumentError, Option } from 'commander';
-import { shortSpan } from '../core/text/duration.ts';
-import { isSkeinError } from '../errors.ts';
-import { parseTimeout } from '../options/values.ts';
-import { DURATION_FORM, parseDuration } from '../pipeline/text/units.ts';
-import { Client } from './client/client.ts';
-import { findEndpoints, type EndpointFlags } from './client/endpoints.ts';
-import { pinnedFingerprints } from './client/tls.ts';
-import type { ExitCode } from './exit-codes.ts';
-import type { DocumentedCommand } from './help/documented-command.ts';
-import { line, type CliIo } from './io.ts';
-
-const STALE_MS_MIN = 3000;
-const CONNECTION_OPTIONS = 'Connection options';
+/** Declares commands as rows, and gives each the client and the printers that its options select. */
+import type { StartNode } from '../io/running-node.ts';
+import type { Client } from './client/client.ts';
+import { clientFor } from './client/connect.ts';
+import { writer, type Write } from './client/write.ts';
+import { exitCodes, type ExitCode } from './exit-codes.ts';
+import { optionOf, type ArgumentsOf, type FlagsOf, type OptionRows } from './flags.ts';
+import type { CommandDoc, DocumentedCommand } from './help/documented-command.ts';
+import type { CliIo } from './io.ts';
+import type { writeOptions } from './options.ts';
+import { printList, printOne, type Format, type Listing } from './output/output.ts';
 
 export interface CommandContext {
   readonly io: CliIo;
+  /** Imports the function that starts a node, so that other commands do not load its code. */
+  readonly startNode: () => Promise<StartNode>;
   /** The exit code of the command that ran. */
   exitCode: ExitCode;
 }
 
-/** Adds a command to its parent. */
-export type AddCommand = (program: DocumentedCommand, context: CommandContext) => void;
+interface Printers {
+  /** Prints one object: `name` for `-o name`, `text` for people, and otherwise `data`. */
+  readonly print: (data: unknown, name: string, text: string | (() => string)) => void;
+  readonly printList: <T>(listing: Listing<T>) => void;
+}
 
-/** Wraps a command's action so that its exit code is stored in the context. */
-export function action<A extends unknown[]>(
+/**
+ * What a command with the options `O` works with. It has `client` only with `--api`, `write` only
+ * with `--request-key`, and the printers only with `--output`.
+ */
+export type Session<O> = Omit<CommandContext, 'exitCode'> & {
+  readonly flags: FlagsOf<O>;
+  readonly command: DocumentedCommand;
+} & ('--api <url>' extends keyof O ? { readonly client: Client } : unknown) &
+  ('--request-key <key>' extends keyof O ? { readonly write: Write } : unknown) &
+  (FlagsOf<O> extends { readonly output: Format } ? Printers : unknown);
+
+/** A command that returns no exit code has succeeded. */
+type Outcome = ExitCode | void | Promise<ExitCode | void>;
+
+interface Row<Usage, O, Run> extends CommandDoc {
+  /** The name and the arguments, such as `explain <run> [module]`. */
+  readonly usage: Usage;
+  readonly alias?: string;
+  /** The values that the first argument may have. */
+  readonly choices?: readonly string[];
+  /** Set if the command runs when its parent is given no known subcommand. */
+  readonly isDefault?: true;
+  readonly options?: O | undefined;
+  readonly run?: Run | undefined;
+  readonly subcommands?: readonly CommandRow[];
+}
+
+type FullSession = Session<typeof writeOptions>;
+export type CommandRow = Row<
+  string,
+  OptionRows,
+  (on: FullSession, ...values: unknown[]) => Outcome
+>;
+
+/** Declares a command. The parameter types of `run` follow from `options` and `usage`. */
+export function defineCommand<Usage extends string, const O extends OptionRows = {}>(
+  row: Row<Usage, O, NoInfer<(session: Session<O>, ...values: ArgumentsOf<Usage>) => Outcome>>,
+): CommandRow {
+  return row as unknown as CommandRow;
+}
+
+/** Adds a command and its subcommands to the parser. */
+export function addCommand(
+  parent: DocumentedCommand,
+  row: CommandRow,
   context: CommandContext,
-  run: (...values: A) => Promise<ExitCode> | ExitCode,
-): (...values: A) => Promise<void> {
-  return async (...values) => {
-    context.exitCode = await run(...values);
+): void {
+  const { usage, alias, choices, isDefault = false, options = {}, subcommands = [], run } = row;
+  const command = parent.command(usage, { isDefault }).document(row);
+  if (isDefault) command.allowExcessArguments();
+  if (alias !== undefined) command.alias(alias);
+  if (choices !== undefined) command.registeredArguments[0]!.choices(choices);
+  for (const entry of Object.entries(options)) command.addOption(optionOf(...entry));
+  for (const subcommand of subcommands) addCommand(command, subcommand, context);
+  if (run === undefined) return;
+  command.action(async () => {
+    const code = await run(sessionOf(command, context), ...command.processedArgs);
+    context.exitCode = code ?? exitCodes.ok;
+  });
+}
+
+function sessionOf(command: DocumentedCommand, { io, startNode }: CommandContext): FullSession {
+  const flags = command.opts<FullSession['flags']>();
+  let client: Client | undefined;
+  return {
+    io,
+    startNode,
+    flags,
+    command,
+    // Creating the client validates the addresses, which must not fail a command that needs no node.
+    get client() {
+      return (client ??= clientFor(io, flags));
+    },
+    get write() {
+      return writer(io, this.client, flags.requestKey);
+    },
+    print: (data, name, text) =>
+      printOne(io, flags.output, data, name, typeof text === 'string' ? () => text : text),
+    printList: (listing) => printList(io, flags.output, listing),
   };
-}
-
-/** Adds the options that select the node to connect to. */
-export function withNode<T extends Command>(command: T): T {
-  return command
-    .addOption(
-      new Option(
-        '--api <url>',
-        'Connect to the node at this HTTP address; repeat the option to add fallbacks',
-      )
-        .argParser(collect)
-        .helpGroup(CONNECTION_OPTIONS),
-    )
-    .addOption(
-      new Option(
-        '--data-dir <dir>',
-        'Connect to the local node that uses this data directory',
-      ).helpGroup(CONNECTION_OPTIONS),
-    )
-    .addOption(
-      new Option(
-        '--tls-fingerprint <sha256>',
-        'Trust only the HTTPS certificate with this fingerprint; repeat the option for several nodes',
-      )
-        .argParser(collect)
-        .helpGroup(CONNECTION_OPTIONS),
-    );
-}
-
-export function clientFor(io: CliIo, flags: EndpointFlags): Client {
-  // Validate the addresses now, before any request is sent.
-  findEndpoints(flags, io);
-  let isTold = false;
-  const stale = (ageMs: number): void => {
-    // Brief staleness is normal during an election and needs no warning.
-    if (isTold || ageMs < STALE_MS_MIN) return;
-    isTold = true;
-    line(io.stderr, `This data is ${shortSpan(ageMs)} old: the node cannot reach a quorum.`);
-  };
-  const fingerprints = pinnedFingerprints(flags.tlsFingerprint, io.env);
-  const warn = (warning: string): void => line(io.stderr, `warning: ${warning}`);
-  return new Client({ endpoints: () => findEndpoints(flags, io), fingerprints, stale, warn });
-}
-
-export function collect(value: string, before: readonly string[] | undefined): readonly string[] {
-  return [...(before ?? []), value];
-}
-
-/**
- * Returns an `argParser` for an integer in a range. Commander adds the flag's name to the error
- * message.
- */
-export function wholeNumber(min: number, max: number): (value: string) => number {
-  return (value) => {
-    const amount = Number(value);
-    if (/^\d+$/.test(value) && amount >= min && amount <= max) return amount;
-    throw new InvalidArgumentError(`it must be a whole number from ${min} to ${max}`);
-  };
-}
-
-const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?(?:Z|[+-]\d\d:\d\d)?)?$/;
-
-/**
- * An `argParser` for a point in time: a duration ago, or a date in the local time zone.
- * @returns A function that maps the current time to that point, both in Unix milliseconds.
- */
-export function pointInTime(value: string): (now: number) => number {
-  const agoMs = parseDuration(value.trim());
-  if (agoMs !== undefined) return (now) => Math.max(0, now - agoMs);
-  const at = DATE.test(value) ? Date.parse(value.length === 10 ? `${value}T00:00` : value) : NaN;
-  if (Number.isNaN(at))
-    throw new InvalidArgumentError(`it must be ${DURATION_FORM}, or a date such as 2026-03-01`);
-  return () => at;
-}
-
-/** An `argParser` for a duration, which it returns in milliseconds. */
-export function duration(value: string): number {
-  try {
-    return parseTimeout(value, 'it');
-  } catch (error) {
-    throw isSkeinError(error) ? new InvalidArgumentError(error.message) : error;
-  }
 }

@@ -84,3 +84,6 @@ const codeOf: { readonly [code in ErrorCode]?: ExitCode } = {
 export function exitCodeOf(error: unknown): ExitCode {
   return isSkeinError(error) ? (codeOf[error.code] ?? internal) : internal;
 }
+
+/** The exit code of `skein exec` if Skein itself failed, as with `env`, `timeout` and `docker run`. */
+export const EXEC_FAILED = 125;

@@ -5,9 +5,9 @@ import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
 import { commandGroups } from './command-groups.ts';
 import { withDefaultCommand } from './default-command.ts';
-import type { UpContext } from './commands/up.ts';
+import { addCommand, type CommandContext } from './command.ts';
 import { printError } from './errors.ts';
-import { exitCodeOf, exitCodes, type ExitCode } from './exit-codes.ts';
+import { exitCodeOf, exitCodes, EXEC_FAILED, type ExitCode } from './exit-codes.ts';
 import { COMPLETE_COMMAND, completionReply } from './help/completions.ts';
 import { DocumentedCommand } from './help/documented-command.ts';
 import { helpPageOf } from './help/help-page.ts';
@@ -18,7 +18,6 @@ import { hasUnknownWord, refuseUnknownCommand } from './help/unknown-command.ts'
 import type { CliIo } from './io.ts';
 import { configuredLocations } from '../options/config-file.ts';
 import { normaliseEnvironment, expandPath } from '../options/normalise.ts';
-import { EXEC_FAILED } from './commands/exec/flags.ts';
 
 export interface MainInit {
   /** The arguments after the program name. */
@@ -27,7 +26,7 @@ export interface MainInit {
   /**
    * Imports the function that starts a node, so that other commands do not load the node's code.
    */
-  readonly startNode: UpContext['startNode'];
+  readonly startNode: CommandContext['startNode'];
 }
 
 /**
@@ -50,7 +49,7 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
   try {
     const env = { ...normaliseEnvironment(given.env) };
     io = { ...given, env, givenEnv: { ...env } };
-    const context: UpContext = { io, startNode, exitCode: exitCodes.ok };
+    const context: CommandContext = { io, startNode, exitCode: exitCodes.ok };
     const program = await programFor(context, argv);
     if (argv[0] === COMPLETE_COMMAND) {
       io.stdout.write(completionReply(program, argv.slice(1)));
@@ -77,7 +76,10 @@ export async function main({ argv, io: given, startNode }: MainInit): Promise<nu
 }
 
 /** Declares only the command that the arguments name, unless a suggestion may need the others. */
-async function programFor(context: UpContext, argv: readonly string[]): Promise<DocumentedCommand> {
+async function programFor(
+  context: CommandContext,
+  argv: readonly string[],
+): Promise<DocumentedCommand> {
   const program = await buildProgram(context, withDefaultCommand(argv)[0]);
   return hasUnknownWord(program, argv, context.io.cwd) ? buildProgram(context) : program;
 }
@@ -87,7 +89,7 @@ async function programFor(context: UpContext, argv: readonly string[]): Promise<
  * @param only The name of the only command that is needed. If no command has this name, all are
  * declared.
  */
-export async function buildProgram(context: UpContext, only = ''): Promise<DocumentedCommand> {
+export async function buildProgram(context: CommandContext, only = ''): Promise<DocumentedCommand> {
   const { io } = context;
   const program = new DocumentedCommand('skein')
     .document({
@@ -117,12 +119,15 @@ export async function buildProgram(context: UpContext, only = ''): Promise<Docum
       formatHelp: (command, { helpWidth = io.stdout.columns }) =>
         helpText(helpPageOf(command as DocumentedCommand), helpWidth),
     });
-  const all = Object.values(commandGroups).flat();
-  const named = all.find(({ names }) => names.includes(only));
+  const all = Object.values(commandGroups).flatMap((group) => Object.keys(group));
+  const named = all.find((names) => names.split('|').includes(only));
   for (const [heading, group] of Object.entries(commandGroups)) {
     program.commandsGroup(heading);
-    const needed = group.filter((entry) => named === undefined || entry === named);
-    for (const add of await Promise.all(needed.map(({ load }) => load()))) add(program, context);
+    const needed = Object.entries(group).filter(
+      ([names]) => named === undefined || names === named,
+    );
+    for (const row of await Promise.all(needed.map(([, load]) => load())))
+      addCommand(program, row, context);
   }
   for (const command of program.tree()) readPaths(command, io);
   return program;

@@ -4,25 +4,16 @@
  */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { Option } from 'commander';
 import type { Json } from '../core/cell/spec/types.ts';
 import { SkeinError } from '../errors.ts';
 import type { CliIo } from './io.ts';
 import { PARAMS_FILE_BYTES_MAX } from './limits.ts';
 import { readAll, textOf } from './read-text.ts';
-import { collect } from './command.ts';
 
 export interface ParamFlags {
   readonly param?: readonly string[];
   readonly paramsFile?: string;
   readonly only?: readonly string[];
-}
-
-export function onlyOption(): Option {
-  return new Option(
-    '--only <module>',
-    'Include only this module, or this `foreach` or matrix item, and its dependencies (repeatable)',
-  ).argParser(collect);
 }
 
 /**

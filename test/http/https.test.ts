@@ -211,7 +211,7 @@ test('the client sends nothing to a server that it does not trust', async (t) =>
   ];
   for (const [client, message] of cases) {
     const error = { code: 'API_UNREACHABLE', message: new RegExp(message) };
-    await assert.rejects(client.post('/api/v1/runs', { body: {} }), error);
+    await assert.rejects(client.request('POST', '/api/v1/runs', { body: {} }), error);
     await assert.rejects(client.upload('/api/v1/blobs', Readable.from(['data'])), error);
   }
   await once(server.close(), 'close');
@@ -220,7 +220,7 @@ test('the client sends nothing to a server that it does not trust', async (t) =>
 
 test('HTTPS to a node without a certificate is explained', async (t) => {
   const { url } = await listen(t, { certificate: undefined });
-  await assert.rejects(clientOf([url]).get(STATUS), /does not accept HTTPS/);
+  await assert.rejects(clientOf([url]).request('GET', STATUS), /does not accept HTTPS/);
 });
 
 test('fingerprints come from the flag or else the variable, and a malformed one is an error', () => {
@@ -235,10 +235,10 @@ test('fingerprints come from the flag or else the variable, and a malformed one 
 test('renewed files are used, but not before both have been replaced', async (t) => {
   const [{ url, cert, key, pin, notes }, renewed] = [await listen(t), certificateIn(t)];
   copyFileSync(renewed.cert, cert);
-  await clientOf([url], pin).get(STATUS);
-  await clientOf([url], pin).get(STATUS);
+  await clientOf([url], pin).request('GET', STATUS);
+  await clientOf([url], pin).request('GET', STATUS);
   copyFileSync(renewed.key, key);
-  await clientOf([url], renewed.pin).get(STATUS);
+  await clientOf([url], renewed.pin).request('GET', STATUS);
   assert.deepEqual(
     notes.map(({ event }) => event),
     ['tls-certificate', 'tls-reloaded'],

@@ -102,7 +102,7 @@ test('notifications, traces, WebSockets and the CLI use the proxy', async (t) =>
   assert.equal(await errorOf('http://far.test/hook?a=1'), 'delivered');
   assert.equal(await trace('http://far.test:4318/v1/traces'), undefined);
   assert.equal(await knockWebSocket('ws://far.test:9000'), undefined);
-  assert.deepEqual(await clientOf(['http://far.test:8080']).get('/'), {});
+  assert.deepEqual(await clientOf(['http://far.test:8080']).request('GET', '/'), {});
   assert.deepEqual(proxied, [
     'http://far.test/hook?a=1',
     'http://far.test:4318/v1/traces',
@@ -114,8 +114,11 @@ test('notifications, traces, WebSockets and the CLI use the proxy', async (t) =>
 test('certificates and pins are verified inside a tunnel', async (t) => {
   useProxy(t);
   assert.match(await errorOf('https://far.test/'), /not trusted.*through the proxy/);
-  await assert.rejects(clientOf(['https://far.test']).get('/'), /not trusted/);
-  await clientOf(['https://far.test'], [new X509Certificate(cert).fingerprint256]).get('/');
+  await assert.rejects(clientOf(['https://far.test']).request('GET', '/'), /not trusted/);
+  await clientOf(['https://far.test'], [new X509Certificate(cert).fingerprint256]).request(
+    'GET',
+    '/',
+  );
   const dir = mkdtempSync(join(tmpdir(), 'skein-proxy-'));
   t.after(() => rmSync(dir, { recursive: true }));
   writeFileSync((process.env['OTEL_EXPORTER_OTLP_CERTIFICATE'] = join(dir, 'ca.pem')), cert);
@@ -129,7 +132,7 @@ test('servers on loopback and the LAN are reached directly', async (t) => {
     const url = `http://${host}:${portOf(plain)}`;
     assert.equal(await errorOf(url), 'delivered');
     assert.equal(await trace(url), undefined);
-    await clientOf([url]).get('/');
+    await clientOf([url]).request('GET', '/');
   }
   assert.deepEqual(proxied, []);
 });
@@ -145,12 +148,12 @@ test('errors name the proxy but not its password, and are not final', async (t) 
     await errorOf('http://far.test/hush'),
     await errorOf('https://far.test/hush'),
     String(await knockWebSocket('wss://far.test')),
-    await clientOf(['http://far.test']).get<string>('/').catch(String),
+    await clientOf(['http://far.test']).request('GET', '/').catch(String),
   ]) {
     assert.match(error, /^(?=.*\b407\b).*the proxy http:\/\/127\.0\.0\.1:\d+ /);
     assert.doesNotMatch(error, /hush/);
   }
-  await clientOf(['http://far.test', `http://lan.test:${portOf(plain)}`]).get('/');
+  await clientOf(['http://far.test', `http://lan.test:${portOf(plain)}`]).request('GET', '/');
   setProxy('12/hush');
   assert.match(await errorOf('https://far.test/'), /the proxy in https_proxy is not of the form/);
 });

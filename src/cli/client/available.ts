@@ -2,18 +2,36 @@
 import { isSkeinError } from '../../errors.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { line, type CliIo } from '../io.ts';
-import type { Call, Client } from './client.ts';
+import type { Client, CallInput } from './client.ts';
 import { unavailableText, type ValuesOwner } from '../../core/cell/state/packs/unavailable.ts';
+import type { Answer } from '../../http/operations.ts';
+
+type RunRead = `GET /api/v1/runs/{run}${'' | '/modules' | '/modules/{module}' | '/results'}`;
 
 /** Gets a run, its modules or its results, without the values that are unavailable. */
-export async function getAvailable<T>(client: Client, path: string, call?: Call): Promise<T> {
+export async function getAvailable<N extends RunRead>(
+  client: Client,
+  name: N,
+  input: CallInput<N>,
+): Promise<Answer<N>> {
+  const get = (given: CallInput<RunRead>) =>
+    client.call<RunRead>(name, given) as Promise<Answer<N>>;
+  const given = input as CallInput<RunRead>;
   try {
-    return await client.get<T>(path, call);
+    return await get(given);
   } catch (error) {
     // Older nodes reject the parameter, but they never return this error.
     if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
-    return await client.get<T>(`${path}${path.includes('?') ? '&' : '?'}partial=true`, call);
+    return await get({ ...given, query: { ...given.query, partial: 'true' } });
   }
+}
+
+export function availableRun(
+  client: Client,
+  run: string,
+  input: Omit<CallInput<'GET /api/v1/runs/{run}'>, 'run'> = {},
+): Promise<RunJson> {
+  return getAvailable(client, 'GET /api/v1/runs/{run}', { run, ...input });
 }
 
 /** Reports the missing values of a run that was printed for a program, and returns whether it did. */

@@ -20,6 +20,8 @@ import { RESPONSE_BYTES_MAX } from '../limits.ts';
 import { SseParser, type SseEvent } from './sse-parser.ts';
 import { TlsRefusal, connectTls } from './tls.ts';
 import { routedSocket } from './routed-socket.ts';
+import type { Answer, Input, OperationName, WriteName } from '../../http/operations.ts';
+import { targetOf, type PathParams } from '../../api/target.ts';
 
 // An `import` evaluates every getter of node:http, and those load Node.js's whole `fetch` library.
 const { request: httpRequest } = createRequire(import.meta.url)('node:http') as typeof Http;
@@ -65,13 +67,25 @@ export interface ClientInit {
   readonly warn?: (warning: string) => void;
 }
 
-interface UploadState<T> {
-  readonly received: number;
-  readonly finishing: boolean;
-  readonly stored: T | null;
-}
+type UploadPath = '/api/v1/blobs' | '/api/v1/blobs:pack';
+type Stored<P extends UploadPath> = Answer<`POST ${P}`>;
+type UploadState = Pick<
+  Answer<'GET /api/v1/uploads/{upload}'>,
+  'received' | 'finishing' | 'stored'
+>;
 
-export interface Call {
+/** The last parameter of a function, which may be omitted if none of its fields is required. */
+export type LastParameter<T> = {} extends T ? [input?: T] : [input: T];
+
+/** The path parameters of an operation by name, beside its `query` and `body`. */
+export type OperationInput<N extends OperationName> = PathParams<N> & Omit<Input<N>, 'params'>;
+
+/** A replicated write must carry a request key, because it is retried. */
+export type CallInput<N extends OperationName> = OperationInput<N> &
+  Pick<Call, 'signal' | 'oneNode'> &
+  (N extends WriteName ? { readonly requestKey: string } : unknown);
+
+interface Call {
   readonly body?: unknown;
   /**
    * Opens a file to send instead of `body`. It is called once for each node that accepts the
@@ -116,39 +130,35 @@ export class Client {
     this.#fallback = new Fallback(init.warn);
   }
 
-  get<T>(path: string, call: Call = {}): Promise<T> {
-    return this.#patiently<T>('GET', path, call);
-  }
-
-  post<T>(path: string, call: Call = {}): Promise<T> {
-    return this.#patiently<T>('POST', path, call);
-  }
-
-  put<T>(path: string, call: Call = {}): Promise<T> {
-    return this.#patiently<T>('PUT', path, call);
+  /** Calls an operation of the HTTP API, such as `GET /api/v1/runs/{run}`. */
+  call<N extends OperationName>(name: N, ...input: LastParameter<CallInput<N>>): Promise<Answer<N>>;
+  call(name: string, input: Call & { query?: object; requestKey?: string } = {}): Promise<unknown> {
+    const { method, path } = targetOf(name, { params: input, query: input.query });
+    const headers = input.requestKey === undefined ? {} : { 'idempotency-key': input.requestKey };
+    return this.request(method, path, { ...input, headers });
   }
 
   /**
    * Uploads a stream that can be read only once to the first node that accepts the connection.
    * @throws SkeinError API_UNREACHABLE if the connection breaks
    */
-  async upload<T>(path: string, bytes: Readable): Promise<T> {
-    return this.#sent<T>(path, () => bytes);
+  async upload<P extends UploadPath>(path: P, bytes: Readable): Promise<Stored<P>> {
+    return this.#sent(path, () => bytes);
   }
 
   /**
    * Uploads a buffer, and retries from the start if the connection breaks.
    * @param wrap Wraps the stream of each attempt, for example to measure progress.
    */
-  async uploadBytes<T>(
-    path: string,
+  async uploadBytes<P extends UploadPath>(
+    path: P,
     bytes: Uint8Array,
     wrap: (content: Readable) => Readable = (content) => content,
-  ): Promise<T> {
+  ): Promise<Stored<P>> {
     const end = Date.now() + this.#reconnectMs;
     for (let reached = false; ;) {
       try {
-        return await this.#sent<T>(path, () => wrap(Readable.from([bytes])));
+        return await this.#sent(path, () => wrap(Readable.from([bytes])));
       } catch (error) {
         reached ||= !isUnreached(error);
         if (!isTransient(error) || !reached || Date.now() > end) throw error;
@@ -162,25 +172,25 @@ export class Client {
    * @param open Opens the file at a byte offset. It must report read errors as a SkeinError.
    * @param resumed Called with the offset at which the upload resumes.
    */
-  async uploadFile<T>(
-    path: string,
+  async uploadFile(
+    path: '/api/v1/blobs',
     open: (offset: number) => Readable,
     resumed: (offset: number) => void = () => undefined,
-  ): Promise<T> {
+  ): Promise<Stored<typeof path>> {
     const key = randomUUID();
     let end = Date.now() + this.#reconnectMs;
     let most = 0;
     let reached = false;
     for (let offset = 0; ;) {
       try {
-        return await this.#sent<T>(`${path}?upload=${key}&offset=${offset}`, () => open(offset));
+        return await this.#sent(`${path}?upload=${key}&offset=${offset}`, () => open(offset));
       } catch (error) {
         const broke = !isUnreached(error);
         reached ||= broke;
         if (!isTransient(error) || !reached) throw error;
         for (;;) {
           await pause(RETRY_MS);
-          const state = await this.#uploadState<T>(key);
+          const state = await this.#uploadState(key);
           if (state !== undefined && state.stored !== null) return state.stored;
           // Extend the deadline as long as each attempt makes progress.
           if (state !== undefined && (state.received > most || state.finishing))
@@ -201,9 +211,9 @@ export class Client {
   }
 
   /** Returns the progress of a resumable upload, or undefined if no node is reachable. */
-  async #uploadState<T>(key: string): Promise<UploadState<T> | undefined> {
+  async #uploadState(key: string): Promise<UploadState | undefined> {
     try {
-      return await this.get<UploadState<T>>(`/api/v1/uploads/${key}`);
+      return await this.call('GET /api/v1/uploads/{upload}', { upload: key });
     } catch (error) {
       // The responding node has no record of the upload, because it is a different node or has
       // restarted. Start again from byte 0.
@@ -289,10 +299,6 @@ export class Client {
     }
   }
 
-  delete<T>(path: string, call: Call = {}): Promise<T> {
-    return this.#patiently<T>('DELETE', path, call);
-  }
-
   async remove(path: string): Promise<void> {
     const response = await this.#anyEndpoint('DELETE', path, { oneNode: true });
     if ((response.statusCode ?? 0) >= 300) throw await failure(response);
@@ -331,6 +337,11 @@ export class Client {
     }
   }
 
+  /** Yields the events of a run from its start. */
+  runEvents(run: string, signal: AbortSignal): AsyncGenerator<SseEvent, void, void> {
+    return this.events(`/api/v1/runs/${encodeURIComponent(run)}/events`, 0, signal);
+  }
+
   async *#stream(
     path: string,
     after: string,
@@ -355,7 +366,8 @@ export class Client {
     }
   }
 
-  async #patiently<T>(method: string, path: string, call: Call): Promise<T> {
+  /** Sends a request with retries, and returns its JSON. Commands use `call`, which is typed. */
+  async request(method: string, path: string, call: Call = {}): Promise<unknown> {
     const end = Date.now() + (this.#init.retryForMs ?? PATIENCE_MS);
     const busyEnd = Date.now() + BUSY_PATIENCE_MS;
     let mayBeDelivered = false;
@@ -364,7 +376,7 @@ export class Client {
       try {
         const response = await this.#anyEndpoint(method, path, call, unanswered);
         if ((response.statusCode ?? 0) >= 300) throw await failure(response);
-        return (await readJson(response)) as T;
+        return await readJson(response);
       } catch (error) {
         mayBeDelivered ||= isOutcomeUnknown(error);
         const isBusy =

@@ -2,8 +2,7 @@
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { unreachable } from '../../core/lib/assert.ts';
 import { SkeinError } from '../../errors.ts';
-import type { StatusJson } from '../../http/views/cluster.ts';
-import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
+import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { printedIncomplete } from './available.ts';
 import type { Client } from './client.ts';
@@ -25,8 +24,10 @@ import {
   type StallReason,
 } from './stall-reason.ts';
 import { RunTracker } from './tracker.ts';
-import { sendWrite } from './write.ts';
 import { warningLines } from '../output/module-warnings.ts';
+import type { FlagsOf } from '../flags.ts';
+import { logsOption, outputOption, timeoutOptions } from '../options.ts';
+import { writer } from './write.ts';
 
 export interface FollowOptions {
   readonly format: Format;
@@ -51,6 +52,13 @@ export interface FollowOptions {
    * cancels it, and no later commands are suggested.
    */
   readonly isLocal?: boolean;
+}
+
+export function followOptionsOf(
+  flags: FlagsOf<typeof outputOption & typeof logsOption & typeof timeoutOptions>,
+): FollowOptions {
+  const { output, timeout, placeTimeout, logs } = flags;
+  return { format: output, timeoutMs: timeout, placeTimeoutMs: placeTimeout, logs };
 }
 
 /**
@@ -94,15 +102,8 @@ export async function followRun(
   run: string,
   options: FollowOptions,
 ): Promise<ExitCode> {
-  const path = `/api/v1/runs/${encodeURIComponent(run)}`;
-  const view = await client.get<RunJson>(path);
-  const follower = new Follower(
-    client,
-    io,
-    `/api/v1/runs/${encodeURIComponent(view.runId)}`,
-    view,
-    options,
-  );
+  const view = await client.call('GET /api/v1/runs/{run}', { run });
+  const follower = new Follower(client, io, view, options);
   return follower.follow(printsLines(io, options) ? await loopsOf(client, view, options.spec) : []);
 }
 
@@ -116,10 +117,11 @@ function printsLines(io: CliIo, { format, logs = false }: FollowOptions): boolea
  * have been expanded, so it is used only if the run has finished or its specification is unavailable.
  */
 async function loopsOf(client: Client, view: RunJson, known?: RunSpec): Promise<string[]> {
-  const path = `/api/v1/runs/${encodeURIComponent(view.runId)}/spec`;
   const spec =
     known ??
-    (view.finishedAt === null ? await client.get<RunSpec>(path).catch(() => undefined) : undefined);
+    (view.finishedAt === null
+      ? await client.call('GET /api/v1/runs/{run}/spec', { run: view.runId }).catch(() => undefined)
+      : undefined);
   const loops =
     spec?.modules.filter(({ foreach }) => foreach !== undefined) ??
     view.moduleList.filter(({ items }) => items !== null);
@@ -129,7 +131,6 @@ async function loopsOf(client: Client, view: RunJson, known?: RunSpec): Promise<
 class Follower {
   readonly #client: Client;
   readonly #io: CliIo;
-  readonly #path: string;
   readonly #view: RunJson;
   readonly #options: FollowOptions;
   readonly #tracker: RunTracker;
@@ -152,10 +153,9 @@ class Follower {
   #idleChecks = 0;
   #isCancelled = false;
 
-  constructor(client: Client, io: CliIo, path: string, view: RunJson, options: FollowOptions) {
+  constructor(client: Client, io: CliIo, view: RunJson, options: FollowOptions) {
     this.#client = client;
     this.#io = io;
-    this.#path = path;
     this.#view = view;
     this.#options = options;
     this.#tracker = new RunTracker(view);
@@ -236,11 +236,14 @@ class Follower {
     line(this.#io.stderr, 'Cancelling the run. Press Ctrl-C again to skip its cleanup.');
     const body = { reason: 'cancelled by Ctrl-C' };
     // The request fails only if the run has finished or its node has stopped.
-    sendWrite(this.#io, this.#client, `${this.#path}:cancel`, { body }).catch(() => undefined);
+    writer(this.#io, this.#client)('POST /api/v1/runs/{run}:cancel', {
+      run: this.#view.runId,
+      body,
+    }).catch(() => undefined);
   }
 
   async #consume(): Promise<void> {
-    for await (const event of this.#client.events(`${this.#path}/events`, 0, this.#over.signal)) {
+    for await (const event of this.#client.runEvents(this.#view.runId, this.#over.signal)) {
       this.#outages.heard();
       if (event.event === 'final') this.#final = JSON.parse(event.data) as RunJson;
       else this.#take(JSON.parse(event.data) as RunEventJson);
@@ -289,7 +292,8 @@ class Follower {
     this.#asking = true;
     try {
       this.#tracker.setProgress(
-        await this.#client.get<RunProgressJson>(`${this.#path}/progress`, {
+        await this.#client.call('GET /api/v1/runs/{run}/progress', {
+          run: this.#view.runId,
           signal: this.#over.signal,
         }),
       );
@@ -312,7 +316,7 @@ class Follower {
     this.#idleChecks += 1;
     if (!isCheckDue(this.#idleChecks) && Date.now() - this.#idleSince < placeTimeoutMs) return;
     this.#checking = true;
-    const why = await stallReason(this.#client, this.#path, this.#over.signal).then(
+    const why = await stallReason(this.#client, this.#view.runId, this.#over.signal).then(
       (reason) => this.#withSkipAdvice(reason),
       () => nothing,
     );
@@ -329,7 +333,7 @@ class Follower {
   async #withSkipAdvice(why: StallReason): Promise<StallReason> {
     if (why.hasUnfit !== true) return why;
     const { spec } = this.#options;
-    this.#canSkip ??= canSkipUnplaceable(this.#client, this.#path, spec).catch(() => false);
+    this.#canSkip ??= canSkipUnplaceable(this.#client, this.#view.runId, spec).catch(() => false);
     if (!(await this.#canSkip)) return why;
     return {
       ...why,
@@ -388,7 +392,8 @@ class Follower {
     const cancel = await this.#again.promise;
     clearTimeout(timer);
     if (!cancel) return exitCodes.interrupted;
-    await sendWrite(this.#io, this.#client, `${this.#path}:cancel`, {
+    await writer(this.#io, this.#client)('POST /api/v1/runs/{run}:cancel', {
+      run: this.#view.runId,
       body: { reason: 'cancelled by Ctrl-C' },
       command: `\`skein cancel ${this.#view.shortId}\``,
     });
@@ -425,7 +430,7 @@ class Follower {
     line(io.stdout, `\n${summaryBlock(final, io.now(), paint, file, isLocal)}`);
     if (isLocal) return;
     const { httpUrl } = await this.#client
-      .get<StatusJson>('/api/v1/status')
+      .call('GET /api/v1/status')
       .catch(() => ({ httpUrl: '' }));
     line(
       io.stdout,

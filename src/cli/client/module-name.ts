@@ -1,5 +1,4 @@
 /** Resolves the module names that only a node knows. */
-import type { ModuleJson } from '../../http/views/runs.ts';
 import type { Client } from './client.ts';
 import { getAvailable } from './available.ts';
 
@@ -10,6 +9,7 @@ import { getAvailable } from './available.ts';
  */
 export async function listedName(client: Client, run: string, name: string): Promise<string> {
   if (!name.includes(' (')) return name;
-  const path = `/api/v1/runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(name)}`;
-  return (await getAvailable<ModuleJson>(client, path)).name;
+  return (
+    await getAvailable(client, 'GET /api/v1/runs/{run}/modules/{module}', { run, module: name })
+  ).name;
 }

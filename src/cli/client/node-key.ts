@@ -19,7 +19,7 @@ export async function runningNodeKey(
   );
   if (sockets.length === 0) return undefined;
   try {
-    return await new Client({ endpoints: () => sockets }).get<KeyJson>('/api/v1/key');
+    return await new Client({ endpoints: () => sockets }).call('GET /api/v1/key');
   } catch (error) {
     if (isSkeinError(error, 'API_UNREACHABLE') || isSkeinError(error, 'REQUEST_INVALID'))
       return undefined;

@@ -20,7 +20,7 @@ const DISCONNECTED = 'Lost the connection to the node. Retrying; the run may con
 type Listener = (notice: string, isNews: boolean) => void;
 
 export class OutageWatch {
-  readonly #client: Pick<Client, 'get'>;
+  readonly #client: Pick<Client, 'call'>;
   readonly #listener: Listener;
   readonly #stopped = new AbortController();
   #timer: NodeJS.Timeout | undefined;
@@ -28,7 +28,7 @@ export class OutageWatch {
   #heard = false;
   #notice = '';
 
-  constructor(client: Pick<Client, 'get'>, listener: Listener) {
+  constructor(client: Pick<Client, 'call'>, listener: Listener) {
     this.#client = client;
     this.#listener = listener;
   }
@@ -61,7 +61,7 @@ export class OutageWatch {
     const timeout = AbortSignal.timeout(ANSWER_MS);
     const signal = AbortSignal.any([this.#stopped.signal, timeout]);
     try {
-      return noticeOf(await this.#client.get<StatusJson>('/api/v1/status', { signal }));
+      return noticeOf(await this.#client.call('GET /api/v1/status', { signal }));
     } catch (error) {
       return timeout.aborted || isSkeinError(error, 'API_UNREACHABLE') ? DISCONNECTED : '';
     }

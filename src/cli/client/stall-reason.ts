@@ -1,8 +1,6 @@
 /** Asks why a run is stalled, which means that it has ready modules but no running ones. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { firstLines } from '../../core/text/list.ts';
-import type { NodeListJson } from '../../http/views/cluster.ts';
-import type { RunExplanationJson } from '../../http/views/queue.ts';
 import { oneLine } from '../output/format.ts';
 import { groupNames } from '../output/render.ts';
 import type { Client } from './client.ts';
@@ -29,13 +27,12 @@ export function isCheckDue(check: number): boolean {
   return check <= 2 || check % 4 === 0;
 }
 
-/** @param path The API path of the run. */
 export async function stallReason(
   client: Client,
-  path: string,
+  run: string,
   signal: AbortSignal,
 ): Promise<StallReason> {
-  const { groups } = await client.get<RunExplanationJson>(`${path}/explain`, { signal });
+  const { groups } = await client.call('GET /api/v1/runs/{run}/explain', { run, signal });
   if (groups.length === 0) return { text: 'no module has been scheduled yet', key: '' };
   const reasons = groups.map((group) => `${groupNames(group)}: ${oneLine(group.summary)}`);
   const shown = firstLines(reasons, REASONS_SHOWN_MAX);
@@ -56,11 +53,11 @@ export async function stallReason(
  */
 export async function canSkipUnplaceable(
   client: Client,
-  path: string,
+  run: string,
   known: RunSpec | undefined,
 ): Promise<boolean> {
   const { skipUnplaceable } = await import('../../pipeline/compile/skip-unplaceable.ts');
-  const spec = known ?? (await client.get<RunSpec>(`${path}/spec`));
-  const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+  const spec = known ?? (await client.call('GET /api/v1/runs/{run}/spec', { run }));
+  const { nodes } = await client.call('GET /api/v1/nodes');
   return skipUnplaceable(spec, nodes) !== spec;
 }

@@ -17,11 +17,10 @@ export async function waitForDrain(
   nodeId: string,
   deadlineMs: number,
 ): Promise<DrainProgress> {
-  const path = `/api/v1/nodes/${encodeURIComponent(nodeId)}`;
   const endsAt = performance.now() + deadlineMs;
   for (;;) {
-    const node = await client.get<NodeJson>(path);
-    const work = await client.get<NodeWorkJson>(`${path}/modules`);
+    const node = await client.call('GET /api/v1/nodes/{node}', { node: nodeId });
+    const work = await client.call('GET /api/v1/nodes/{node}/modules', { node: nodeId });
     // A node that was undrained meanwhile may be idle now, but can get a module at any moment.
     // Cancelled modules keep their slots during their grace period.
     const isIdle = node.state === 'dead' || (node.state === 'draining' && node.slotsUsed === 0);

@@ -1,24 +1,22 @@
 /** Sends a write under one request key, so that retries and failover apply it only once. */
-import { Option, type Command } from 'commander';
 import { hintOf, unknownOutcomeHint } from '../../error-hints.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WarningJson } from '../../http/views/common.ts';
-import { isOutcomeUnknown, type Client } from './client.ts';
-import type { EndpointFlags } from './endpoints.ts';
+import {
+  isOutcomeUnknown,
+  type Client,
+  type OperationInput,
+  type LastParameter,
+} from './client.ts';
 import { oneLine, painter } from '../output/format.ts';
 import { hasColour, line, type CliIo } from '../io.ts';
 import { newRequestKey } from './request-key.ts';
-import { withNode } from '../command.ts';
+import type { Answer, WriteName } from '../../http/operations.ts';
 
-export interface WriteFlags extends EndpointFlags {
-  readonly requestKey?: string;
-}
-
-interface Write {
-  readonly body?: unknown;
+interface WriteOptions {
   /**
    * The idempotency key of the write.
-   * @default a newly generated key
+   * @default the value of `--request-key`, or a newly generated key
    */
   readonly requestKey?: string | undefined;
   /**
@@ -26,36 +24,33 @@ interface Write {
    * @default 'the command'
    */
   readonly command?: string;
-}
-
-/** Adds the options that every command using `sendWrite` needs. */
-export function withWrite(command: Command): Command {
-  return withNode(
-    command.addOption(
-      new Option(
-        '--request-key <key>',
-        'Use this idempotency key, so that a repeated request is applied only once',
-      ),
-    ),
-  );
+  /** Replaces the advice to repeat the command with its request key. */
+  readonly advice?: string;
 }
 
 /** Sends a write, and prints the node's partition warning on stderr if there is one. */
-export async function sendWrite<T>(
-  io: CliIo,
-  client: Client,
-  path: string,
-  { body, requestKey = newRequestKey(io.now()), command }: Write,
-): Promise<T> {
-  const call = { body, headers: { 'idempotency-key': requestKey } };
-  const answer = await client.post<T & WarningJson>(path, call).catch((error: unknown) => {
-    throw withAdvice(error, repeatAdvice(requestKey, command));
-  });
-  if (answer.warning !== undefined) {
-    const paint = painter(hasColour(io, io.stderr));
-    line(io.stderr, `${paint('yellow', 'warning')}: ${oneLine(answer.warning.message)}`);
-  }
-  return answer;
+export type Write = <N extends WriteName>(
+  name: N,
+  ...input: LastParameter<OperationInput<N> & WriteOptions>
+) => Promise<Answer<N>>;
+
+/** @param givenKey The value of `--request-key`. */
+export function writer(io: CliIo, client: Client, givenKey?: string): Write {
+  const write = async (name: WriteName, input: WriteOptions = {}): Promise<unknown> => {
+    const requestKey = input.requestKey ?? givenKey ?? newRequestKey(io.now());
+    const answer = await client
+      .call(name, { ...input, requestKey } as never)
+      .catch((error: unknown) => {
+        throw withAdvice(error, input.advice ?? repeatAdvice(requestKey, input.command));
+      });
+    const { warning } = answer as WarningJson;
+    if (warning !== undefined) {
+      const paint = painter(hasColour(io, io.stderr));
+      line(io.stderr, `${paint('yellow', 'warning')}: ${oneLine(warning.message)}`);
+    }
+    return answer;
+  };
+  return write as Write;
 }
 
 export function repeatAdvice(requestKey: string, command = 'the command'): string {

@@ -5,18 +5,15 @@ import { formatCount } from '../../core/text/count.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import { SkeinError } from '../../errors.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
-import type { RotationJson } from '../../http/views/key.ts';
 import { acceptKey, clearAcceptedKey, hasAcceptedKey } from '../../io/key/accepted-key.ts';
 import { defaultKeyFile, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
 import type { Keyring } from '../../io/key/keyring.ts';
 import { programName } from '../../io/program-name.ts';
 import { runningNodeKey } from '../client/node-key.ts';
-import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { outputOption, printOne, type Format } from '../output/output.ts';
-import { action, clientFor, type AddCommand } from '../command.ts';
+import { defineCommand } from '../command.ts';
+import { writeOptions } from '../options.ts';
 
 const ADDRESSES_SHOWN_MAX = 3;
 
@@ -25,69 +22,119 @@ interface KeyFlags {
   readonly dataDir?: string;
 }
 
-interface RotateFlags extends WriteFlags {
-  readonly force?: boolean;
-  readonly output: Format;
-}
+const show = defineCommand({
+  usage: 'show',
+  summary: 'Print a command that starts a node with the cluster key',
+  details: [
+    'The command has the key and the addresses of the node that is running on this host. If none is running, it has only the key that a node would start with.',
+    'Anyone who has the key can join the cluster and run commands on its nodes, so keep it secret.',
+  ],
+  examples: [['Print the command to run on a new node', 'skein key show']],
+  options: {
+    '--key-file <file>': 'Print the key in this file instead',
+    '--data-dir <dir>': 'Print the key of the node that uses this data directory',
+  },
+  async run({ io, flags }) {
+    const running = flags.keyFile === undefined ? await runningNodeKey(io, flags) : undefined;
+    const key = running?.key ?? (await recordedKey(io, flags)) ?? givenKey(io, flags);
+    const { addresses = [], clusterName = 'skein' } = running ?? {};
+    const options = [
+      ...addresses.slice(0, ADDRESSES_SHOWN_MAX).flatMap((address) => ['--bootstrap', address]),
+      ...(clusterName === 'skein' ? [] : ['--cluster-name', clusterName]),
+    ];
+    line(io.stdout, [`SKEIN_KEY=${key}`, programName(), ...options.map(shellQuote)].join(' '));
+  },
+});
 
-export const addKey: AddCommand = (program, context) => {
-  const key = program.command('key').document({ summary: 'Show or change the cluster key' });
-  key
-    .command('show')
-    .document({
-      summary: 'Print a command that starts a node with the cluster key',
-      details: [
-        'The command has the key and the addresses of the node that is running on this host. If none is running, it has only the key that a node would start with.',
-        'Anyone who has the key can join the cluster and run commands on its nodes, so keep it secret.',
-      ],
-      examples: [['Print the command to run on a new node', 'skein key show']],
-    })
-    .option('--key-file <file>', 'Print the key in this file instead')
-    .option('--data-dir <dir>', 'Print the key of the node that uses this data directory')
-    .action(action(context, (flags: KeyFlags) => show(context.io, flags)));
-  withWrite(
-    key
-      .command('rotate')
-      .document({
-        summary: 'Set a new cluster key without stopping the cluster',
-        details: [
-          'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
-          'The secrets in earlier backups still need the old key, so it is kept in a file that the command names.',
-        ],
-        examples: [
-          ['Change the key on all nodes', 'skein key rotate'],
-          ['Lock out a node that was lost', 'skein key rotate --force'],
-        ],
-      })
-      .option('--force', 'Skip the unreachable nodes, which must then join again')
-      .addOption(outputOption()),
-  ).action(action(context, (flags: RotateFlags) => rotate(context.io, flags)));
-  key
-    .command('accept')
-    .document({
-      summary: 'Allow a data directory to switch to another cluster key',
-      details: [
-        'A node that is started with another key than its cluster had waits until it meets a member with that key. This command ends the wait, whether the node is running or not. It can also allow the key in `SKEIN_KEY` or in the key file before the node starts with it.',
-        'The node may then lead or take over on its own. Its runs are kept, and are merged into the cluster that has that key.',
-      ],
-      examples: [['Accept a key file that was replaced', 'skein key accept']],
-    })
-    .option('--key-file <file>', 'Read the key from this file instead of the default location')
-    .option('--data-dir <dir>', 'Use this data directory instead of the default one')
-    .action(action(context, (flags: KeyFlags) => accept(context.io, flags)));
-};
+const rotate = defineCommand({
+  usage: 'rotate',
+  summary: 'Set a new cluster key without stopping the cluster',
+  details: [
+    'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
+    'The secrets in earlier backups still need the old key, so it is kept in a file that the command names.',
+  ],
+  examples: [
+    ['Change the key on all nodes', 'skein key rotate'],
+    ['Lock out a node that was lost', 'skein key rotate --force'],
+  ],
+  options: { '--force': 'Skip the unreachable nodes, which must then join again', ...writeOptions },
+  async run({ write, flags, print }) {
+    const result = await write('POST /api/v1/key:rotate', {
+      body: { force: flags.force === true },
+    });
+    const { nodeCount, leftOut, unconfirmed, staleSources, oldKey } = result;
+    const kept =
+      oldKey === undefined
+        ? 'keyring.json in the data directory'
+        : `${oldKey.file} on ${oldKey.node}`;
+    print(result, result.fingerprint, () =>
+      [
+        `Rotated the cluster key on ${formatCount(nodeCount, 'node')}. \`${programName()} key show\` prints the new key.`,
+        `The secrets in earlier backups need the old key. It is kept in ${kept}; save that file for as long as you keep them.`,
+        ...leftOut.map(
+          (node) => `${node} did not get the new key, and must join again (\`skein invite\`).`,
+        ),
+        ...unconfirmed.map(
+          (node) => `${node} has the new key, but accepts the old one too until it reconnects.`,
+        ),
+        ...staleSources.map(
+          ({ node, source }) =>
+            `${node} still has the old key in ${source}. It ignores that key, also after a restart.`,
+        ),
+      ].join('\n'),
+    );
+  },
+});
 
-async function show(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
-  const running = flags.keyFile === undefined ? await runningNodeKey(io, flags) : undefined;
-  const key = running?.key ?? (await recordedKey(io, flags)) ?? givenKey(io, flags);
-  const { addresses = [], clusterName = 'skein' } = running ?? {};
-  const options = [
-    ...addresses.slice(0, ADDRESSES_SHOWN_MAX).flatMap((address) => ['--bootstrap', address]),
-    ...(clusterName === 'skein' ? [] : ['--cluster-name', clusterName]),
-  ];
-  line(io.stdout, [`SKEIN_KEY=${key}`, programName(), ...options.map(shellQuote)].join(' '));
-  return exitCodes.ok;
-}
+const accept = defineCommand({
+  usage: 'accept',
+  summary: 'Allow a data directory to switch to another cluster key',
+  details: [
+    'A node that is started with another key than its cluster had waits until it meets a member with that key. This command ends the wait, whether the node is running or not. It can also allow the key in `SKEIN_KEY` or in the key file before the node starts with it.',
+    'The node may then lead or take over on its own. Its runs are kept, and are merged into the cluster that has that key.',
+  ],
+  examples: [['Accept a key file that was replaced', 'skein key accept']],
+  options: {
+    '--key-file <file>': 'Read the key from this file instead of the default location',
+    '--data-dir <dir>': 'Use this data directory instead of the default one',
+  },
+  async run({ io, flags }) {
+    const waiting = await waitingKeyring(io, flags);
+    const dataDir = waiting?.dataDir ?? namedDataDir(io, flags) ?? firstDataDir(io.env);
+    checkExists(dataDir);
+    const key = keyToAccept(io, flags, waiting);
+    const recorded = await readKeyring(dataDir).catch(() => undefined);
+    const isInUse = recorded?.isConfirmed === true && recorded.key === key;
+    try {
+      // An unused acceptance would let the node return to this key after a rotation.
+      if (isInUse) clearAcceptedKey(dataDir);
+      else acceptKey(dataDir, key);
+    } catch (cause) {
+      const message = `The data directory ${dataDir} cannot be changed: ${(cause as Error).message}`;
+      throw new SkeinError('OPTION_INVALID', message, { option: 'data-dir' }, { cause });
+    }
+    if (isInUse) {
+      line(io.stdout, `The node in ${dataDir} already uses this key, and is not waiting.`);
+      return;
+    }
+    if (waiting?.key === key) {
+      line(io.stdout, `The node in ${dataDir} keeps its key, and no longer waits for a member.`);
+      return;
+    }
+    line(io.stdout, `The node in ${dataDir} switches to this key when it is next started with it.`);
+    if (waiting !== undefined)
+      line(
+        io.stderr,
+        'warning: the node is still waiting, because it was started with another key; to accept that one, give it in SKEIN_KEY or with --key-file',
+      );
+  },
+});
+
+export const keyCommand = defineCommand({
+  usage: 'key',
+  summary: 'Show or change the cluster key',
+  subcommands: [show, rotate, accept],
+});
 
 /** Returns the key in a stopped node's data directory, unless the user has named another valid key. */
 async function recordedKey(io: CliIo, flags: KeyFlags): Promise<string | undefined> {
@@ -168,65 +215,4 @@ function keyToAccept(io: CliIo, flags: KeyFlags, waiting: Keyring | undefined): 
   const saved = givenKey(io, flags);
   const isLeftOver = waiting.keyFile !== keyFile && waiting.earlierKeys.includes(saved);
   return isLeftOver ? waiting.key : saved;
-}
-
-async function accept(io: CliIo, flags: KeyFlags): Promise<ExitCode> {
-  const waiting = await waitingKeyring(io, flags);
-  const dataDir = waiting?.dataDir ?? namedDataDir(io, flags) ?? firstDataDir(io.env);
-  checkExists(dataDir);
-  const key = keyToAccept(io, flags, waiting);
-  const recorded = await readKeyring(dataDir).catch(() => undefined);
-  const isInUse = recorded?.isConfirmed === true && recorded.key === key;
-  try {
-    // An unused acceptance would let the node return to this key after a rotation.
-    if (isInUse) clearAcceptedKey(dataDir);
-    else acceptKey(dataDir, key);
-  } catch (cause) {
-    const message = `The data directory ${dataDir} cannot be changed: ${(cause as Error).message}`;
-    throw new SkeinError('OPTION_INVALID', message, { option: 'data-dir' }, { cause });
-  }
-  if (isInUse) {
-    line(io.stdout, `The node in ${dataDir} already uses this key, and is not waiting.`);
-    return exitCodes.ok;
-  }
-  if (waiting?.key === key) {
-    line(io.stdout, `The node in ${dataDir} keeps its key, and no longer waits for a member.`);
-    return exitCodes.ok;
-  }
-  line(io.stdout, `The node in ${dataDir} switches to this key when it is next started with it.`);
-  if (waiting !== undefined)
-    line(
-      io.stderr,
-      'warning: the node is still waiting, because it was started with another key; to accept that one, give it in SKEIN_KEY or with --key-file',
-    );
-  return exitCodes.ok;
-}
-
-async function rotate(io: CliIo, flags: RotateFlags): Promise<ExitCode> {
-  const result = await sendWrite<RotationJson>(io, clientFor(io, flags), '/api/v1/key:rotate', {
-    body: { force: flags.force === true },
-    requestKey: flags.requestKey,
-  });
-  const { nodeCount, leftOut, unconfirmed, staleSources, oldKey } = result;
-  const kept =
-    oldKey === undefined
-      ? 'keyring.json in the data directory'
-      : `${oldKey.file} on ${oldKey.node}`;
-  printOne(io, flags.output, result, result.fingerprint, () =>
-    [
-      `Rotated the cluster key on ${formatCount(nodeCount, 'node')}. \`${programName()} key show\` prints the new key.`,
-      `The secrets in earlier backups need the old key. It is kept in ${kept}; save that file for as long as you keep them.`,
-      ...leftOut.map(
-        (node) => `${node} did not get the new key, and must join again (\`skein invite\`).`,
-      ),
-      ...unconfirmed.map(
-        (node) => `${node} has the new key, but accepts the old one too until it reconnects.`,
-      ),
-      ...staleSources.map(
-        ({ node, source }) =>
-          `${node} still has the old key in ${source}. It ignores that key, also after a restart.`,
-      ),
-    ].join('\n'),
-  );
-  return exitCodes.ok;
 }

@@ -17,11 +17,11 @@ import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
 import { printData, type Format } from '../output/output.ts';
 
-export interface CheckFlags {
+interface CheckFlags {
   readonly output: Format;
 }
 
-export interface RecoverFlags {
+interface RecoverFlags {
   readonly yes?: boolean;
   readonly force?: boolean;
 }

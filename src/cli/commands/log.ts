@@ -2,61 +2,54 @@
  * `skein log check|recover`: inspects and repairs the Raft log of a stopped node. The
  * implementation is imported on demand, because it depends on much of the node's code.
  */
-import type { CheckFlags, RecoverFlags } from './log-recovery.ts';
-import { outputOption } from '../output/output.ts';
-import { action, type AddCommand } from '../command.ts';
+import { outputOption } from '../options.ts';
+import { defineCommand } from '../command.ts';
 
 const DIR_ARGUMENT =
   "The node's data directory (default: `SKEIN_DATA_DIR`, or the user's only data directory)";
 
-export const addLog: AddCommand = (program, context) => {
-  const log = program.command('log').document({
-    summary: "Check and recover a node's Raft log",
-    details: [
-      'The Raft log holds the state of the cluster. For the output of modules, use `skein logs`.',
+const actions = () => import('./log-recovery.ts');
+
+const check = defineCommand({
+  usage: 'check [dir]',
+  summary: 'Check a Raft log for damage',
+  details: [
+    'The report shows how many runs and results are readable, what is lost, and which other nodes have copies. Logs that were set aside are checked too. Nothing is changed. The exit code is 1 if the log is damaged.',
+  ],
+  arguments: { dir: DIR_ARGUMENT },
+  examples: [['Check the log in a data directory', 'skein log check /var/lib/skein']],
+  options: outputOption,
+  run: async ({ io, flags }, dir) => (await actions()).check(io, dir, flags),
+});
+
+const recover = defineCommand({
+  usage: 'recover [dir]',
+  summary: 'Rebuild a damaged Raft log from its readable entries',
+  details: [
+    'The node must be stopped. The command shows what is readable and asks for confirmation. The damaged log is kept. To restore a log that was set aside, pass its `log-set-aside-TIME` directory.',
+    'If other nodes may have a copy of the log, the command exits with code 6: start those nodes and then this one, and they repair it.',
+  ],
+  arguments: { dir: DIR_ARGUMENT },
+  examples: [
+    ['Recover the log of a single node', 'skein log recover /var/lib/skein'],
+    [
+      'Recover after all other nodes were permanently lost',
+      'skein log recover /var/lib/skein --force --yes',
     ],
-  });
-  log
-    .command('check [dir]')
-    .document({
-      summary: 'Check a Raft log for damage',
-      details: [
-        'The report shows how many runs and results are readable, what is lost, and which other nodes have copies. Logs that were set aside are checked too. Nothing is changed. The exit code is 1 if the log is damaged.',
-      ],
-      arguments: { dir: DIR_ARGUMENT },
-      examples: [['Check the log in a data directory', 'skein log check /var/lib/skein']],
-    })
-    .addOption(outputOption())
-    .action(
-      action(context, async (dir: string | undefined, flags: CheckFlags) =>
-        (await import('./log-recovery.ts')).check(context.io, dir, flags),
-      ),
-    );
-  log
-    .command('recover [dir]')
-    .document({
-      summary: 'Rebuild a damaged Raft log from its readable entries',
-      details: [
-        'The node must be stopped. The command shows what is readable and asks for confirmation. The damaged log is kept. To restore a log that was set aside, pass its `log-set-aside-TIME` directory.',
-        'If other nodes may have a copy of the log, the command exits with code 6: start those nodes and then this one, and they repair it.',
-      ],
-      arguments: { dir: DIR_ARGUMENT },
-      examples: [
-        ['Recover the log of a single node', 'skein log recover /var/lib/skein'],
-        [
-          'Recover after all other nodes were permanently lost',
-          'skein log recover /var/lib/skein --force --yes',
-        ],
-      ],
-    })
-    .option('--yes', 'Skip the confirmation; required without a terminal')
-    .option(
-      '--force',
+  ],
+  options: {
+    '--yes': 'Skip the confirmation; required without a terminal',
+    '--force':
       'Recover even if other nodes may have copies; the node becomes a separate cluster and its runs get new IDs',
-    )
-    .action(
-      action(context, async (dir: string | undefined, flags: RecoverFlags) =>
-        (await import('./log-recovery.ts')).recover(context.io, dir, flags),
-      ),
-    );
-};
+  },
+  run: async ({ io, flags }, dir) => (await actions()).recover(io, dir, flags),
+});
+
+export const logCommand = defineCommand({
+  usage: 'log',
+  summary: "Check and recover a node's Raft log",
+  details: [
+    'The Raft log holds the state of the cluster. For the output of modules, use `skein logs`.',
+  ],
+  subcommands: [check, recover],
+});

@@ -1,12 +1,10 @@
 /** `skein logs` and `skein module logs`: print or follow the output of modules. */
-import { Option, type Command } from 'commander';
 import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
 import { SkeinError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import { LOG_TAIL_LINES_MAX } from '../../http/limits.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
 import { listedName } from '../client/module-name.ts';
 import { exitCodeOf, exitCodes, type ExitCode } from '../exit-codes.ts';
 import { printError } from '../errors.ts';
@@ -23,98 +21,71 @@ import {
   type Print,
 } from '../client/run-logs.ts';
 import { finalPhases } from '../client/tracker.ts';
-import {
-  action,
-  clientFor,
-  pointInTime,
-  wholeNumber,
-  withNode,
-  type AddCommand,
-  type CommandContext,
-} from '../command.ts';
+import { clientFor } from '../client/connect.ts';
+import { connectionOptions, outputAs, pointInTime, wholeNumber } from '../options.ts';
 import { GREP_MATCHES_DEFAULT, GREP_MATCHES_MAX } from '../limits.ts';
-import { LogSearch, type SearchFlags } from './logs/grep.ts';
-import { compileSearch, type PatternFlags } from './logs/line-matcher.ts';
-import { getAvailable } from '../client/available.ts';
+import { LogSearch } from './logs/grep.ts';
+import { compileSearch } from './logs/line-matcher.ts';
+import { defineCommand } from '../command.ts';
+import type { FlagsOf } from '../flags.ts';
+import { availableRun } from '../client/available.ts';
 
-interface LogsFlags extends EndpointFlags, PatternFlags, SearchFlags {
-  readonly follow?: boolean;
-  readonly tail?: number;
-  readonly timestamps?: boolean;
-  readonly grep?: string;
-  readonly since?: (now: number) => number;
-  readonly name?: string;
-}
+export const moduleLogOptions = {
+  ...connectionOptions,
+  '-f, --follow': 'Stream new output until the module or run finishes',
+  '-t, --timestamps': 'Prefix each line with the time at which it was printed, in UTC',
+  '--tail <n>': {
+    help: 'Show only the last n lines of the existing output of each module',
+    parse: wholeNumber(0, LOG_TAIL_LINES_MAX),
+  },
+  '--attempt <n>': {
+    help: 'Show only the output of this attempt',
+    parse: wholeNumber(1, RETRY_ATTEMPTS_MAX),
+  },
+  '--service <name>': "Show the log of one of the module's services",
+  '--grep <pattern>': {
+    help: 'Print only the lines that match this RE2 regular expression',
+    conflicts: ['follow', 'tail', 'timestamps'],
+  },
+  '-i, --ignore-case': 'Make --grep match both upper and lower case',
+  '-F, --fixed-strings': 'Make --grep match plain text instead of a pattern',
+  '--limit <n>': {
+    help: `Print at most this many lines with --grep (default: ${GREP_MATCHES_DEFAULT})`,
+    parse: wholeNumber(1, GREP_MATCHES_MAX),
+  },
+  ...outputAs('text', ['text', 'jsonl']),
+} as const;
 
-export const addLogs: AddCommand = (program, context) => {
-  const command = program.command('logs [run] [module]').document({
-    summary: 'Print or search the output of a run or module',
-    details: [
-      'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` and `--- step build` go to stderr. For a `foreach` module, the output of its items is printed.',
-      "For a whole run, each line is prefixed with its module's name, and a line of a service also with `[NAME]`. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
-      'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
-      '`--grep` prints the matching lines of one run, or with `--since` of all runs, newest first. As with grep, the exit code is 0 if a line matches, 1 if none does, and 2 if some logs could not be searched.',
-    ],
-    examples: [
-      ['Follow all modules of the most recent run', 'skein logs latest -f'],
-      ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
-      ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
-      ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
-      ['Search the logs of the last two days', "skein logs --grep 'out of memory' -i --since 2d"],
-    ],
-  });
-  defineLogsCommand(command, context);
-  command
-    .option(
-      '--since <time>',
-      'Make --grep search all runs submitted since then: a duration such as 2d, or a date such as 2026-03-01',
-      pointInTime,
-    )
-    .option(
-      '--name <name>',
-      'Filter the runs of --since by pipeline name; `*` matches any characters',
-    );
-};
+const options = {
+  ...moduleLogOptions,
+  '--since <time>': {
+    help: 'Make --grep search all runs submitted since then: a duration such as 2d, or a date such as 2026-03-01',
+    parse: pointInTime,
+  },
+  '--name <name>': 'Filter the runs of --since by pipeline name; `*` matches any characters',
+} as const;
 
-export function defineLogsCommand(command: Command, context: CommandContext): void {
-  withNode(command)
-    .option('-f, --follow', 'Stream new output until the module or run finishes')
-    .option('-t, --timestamps', 'Prefix each line with the time at which it was printed, in UTC')
-    .option(
-      '--tail <n>',
-      'Show only the last n lines of the existing output of each module',
-      wholeNumber(0, LOG_TAIL_LINES_MAX),
-    )
-    .option(
-      '--attempt <n>',
-      'Show only the output of this attempt',
-      wholeNumber(1, RETRY_ATTEMPTS_MAX),
-    )
-    .option('--service <name>', "Show the log of one of the module's services")
-    .addOption(
-      new Option(
-        '--grep <pattern>',
-        'Print only the lines that match this RE2 regular expression',
-      ).conflicts(['follow', 'tail', 'timestamps']),
-    )
-    .option('-i, --ignore-case', 'Make --grep match both upper and lower case')
-    .option('-F, --fixed-strings', 'Make --grep match plain text instead of a pattern')
-    .option(
-      '--limit <n>',
-      `Print at most this many lines with --grep (default: ${GREP_MATCHES_DEFAULT})`,
-      wholeNumber(1, GREP_MATCHES_MAX),
-    )
-    .addOption(
-      new Option('-o, --output <format>', 'Set the output format')
-        .choices(['text', 'jsonl'])
-        .default('text'),
-    )
-    .action(
-      action(context, (run: string | undefined, module: string | undefined, flags: LogsFlags) =>
-        logs(context.io, run, module, flags),
-      ),
-    );
-}
+type LogsFlags = FlagsOf<typeof options>;
+
+export const logsCommand = defineCommand({
+  usage: 'logs [run] [module]',
+  summary: 'Print or search the output of a run or module',
+  details: [
+    'For one module, the output is printed as it was written, oldest execution first. Notes such as `--- attempt 2 on node3` and `--- step build` go to stderr. For a `foreach` module, the output of its items is printed.',
+    "For a whole run, each line is prefixed with its module's name, and a line of a service also with `[NAME]`. A line that is redrawn, such as a progress bar, is shown after 1 second, then at doubling intervals of up to 30 seconds, and once more when it ends. `-o jsonl` prints the log events of the HTTP API with a `module` field, in which an item is named like `test[1]`.",
+    'With `--follow`, the exit code is 0 if the module or run succeeded, and 1 otherwise.',
+    '`--grep` prints the matching lines of one run, or with `--since` of all runs, newest first. As with grep, the exit code is 0 if a line matches, 1 if none does, and 2 if some logs could not be searched.',
+  ],
+  examples: [
+    ['Follow all modules of the most recent run', 'skein logs latest -f'],
+    ['Show when each line was printed', 'skein logs 7f01 build --timestamps'],
+    ['Print the last 50 lines of one module', 'skein logs 7f01 build --tail 50'],
+    ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
+    ['Search the logs of the last two days', "skein logs --grep 'out of memory' -i --since 2d"],
+  ],
+  options,
+  run: ({ io, flags }, run, module) => printLogs(io, run, module, flags),
+});
 
 /** @throws SkeinError OPTION_INVALID if the arguments and options do not fit together. */
 function checkUsage(run: string | undefined, module: string | undefined, flags: LogsFlags): void {
@@ -133,7 +104,7 @@ function checkUsage(run: string | undefined, module: string | undefined, flags: 
     refuse('--service requires a module', `${run ?? 'RUN'} MODULE --service ${service}`);
 }
 
-async function logs(
+export async function printLogs(
   io: CliIo,
   run: string | undefined,
   module: string | undefined,
@@ -151,8 +122,7 @@ async function logs(
       await search.searchRuns(flags.since(io.now()), flags.name);
       return search.finish();
     }
-    const path = `/api/v1/runs/${encodeURIComponent(run!)}`;
-    const view = await getAvailable<RunJson>(client, path, { signal });
+    const view = await availableRun(client, run!, { signal });
     const listed = module && (await listedName(client, view.runId, module));
     if (search !== undefined) {
       await search.searchRun(view, listed === undefined ? undefined : selectModules(view, listed));
@@ -279,11 +249,7 @@ async function followRun(
   signal: AbortSignal,
 ): Promise<ExitCode> {
   let final: RunJson | undefined;
-  for await (const { event, data } of client.events(
-    `/api/v1/runs/${encodeURIComponent(runId)}/events`,
-    0,
-    signal,
-  )) {
+  for await (const { event, data } of client.runEvents(runId, signal)) {
     if (event === 'final') final = JSON.parse(data) as RunJson;
     else if (event === 'module') crowd.onModuleEvent(JSON.parse(data) as RunEventJson);
   }
@@ -311,8 +277,7 @@ async function followItems({
   crowd,
   signal,
 }: FollowedItems): Promise<ExitCode> {
-  const path = `/api/v1/runs/${encodeURIComponent(runId)}`;
-  for await (const { event, data } of client.events(`${path}/events`, 0, signal)) {
+  for await (const { event, data } of client.runEvents(runId, signal)) {
     if (event === 'final') break;
     if (event !== 'module') continue;
     const change = JSON.parse(data) as RunEventJson;
@@ -320,7 +285,7 @@ async function followItems({
     else if (change.module === loop && finalPhases.includes(change.phase)) break;
   }
   if (signal.aborted) return exitCodes.interrupted;
-  const view = await getAvailable<RunJson>(client, path, { signal });
+  const view = await availableRun(client, runId, { signal });
   await crowd.ended(itemsOf(view, loop));
   const phase = view.moduleList.find(({ name }) => name === loop)?.phase;
   return phase === 'succeeded' || phase === 'cached' ? exitCodes.ok : exitCodes.runFailed;

@@ -4,16 +4,12 @@
  */
 import { memoryCell } from '../../core/lib/memory-text.ts';
 import { clockDuration, wholeDuration } from '../../core/text/duration.ts';
-import type { ModuleExplanationJson, RunExplanationJson } from '../../http/views/queue.ts';
+import type { ModuleExplanationJson } from '../../http/views/queue.ts';
 import type { RunProgressJson } from '../../http/views/events.ts';
-import type { ModuleJson, ModuleListJson } from '../../http/views/runs.ts';
+import type { ModuleJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { exitCodes } from '../exit-codes.ts';
 import { nodeLabel, oneLine, timeOf, titleOf } from '../output/format.ts';
-import type { CliIo } from '../io.ts';
-import { defineLogsCommand } from './logs.ts';
-import { outputOption, printList, printOne, type Format } from '../output/output.ts';
 import {
   explainedBlocks,
   explainedLines,
@@ -21,60 +17,67 @@ import {
   moduleProgressText,
 } from '../output/render.ts';
 import type { Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand } from '../command.ts';
 import { getAvailable, reportUnavailable } from '../client/available.ts';
+import { defineCommand, type Session } from '../command.ts';
+import { readOptions } from '../options.ts';
+import { moduleLogOptions, printLogs } from './logs.ts';
 
-interface ModuleFlags extends EndpointFlags {
-  readonly output: Format;
-}
+const list = defineCommand({
+  usage: 'list <run>',
+  alias: 'ls',
+  summary: 'List the modules of a run',
+  examples: [
+    ['List the modules of the most recent run', 'skein module list latest'],
+    ['Include artifacts, limits and dependencies', 'skein module list 7f01 -o wide'],
+  ],
+  options: readOptions,
+  async run({ io, client, flags, printList }, run) {
+    const whole = await getAvailable(client, 'GET /api/v1/runs/{run}/modules', { run });
+    const progress =
+      flags.output === 'name'
+        ? noProgress
+        : await progressOfRun(client, run, whole.modules.some(isExecuted));
+    const rows = withProgress(whole.modules, progress);
+    printList({
+      whole: { ...whole, modules: rows },
+      rows,
+      columns: moduleColumns(progress, rows, io.now()),
+      name: (module) => module.name,
+      empty: 'No modules.',
+    });
+    return reportUnavailable(io, whole.modules) ? exitCodes.runFailed : exitCodes.ok;
+  },
+});
 
-export const addModule: AddCommand = (program, context) => {
-  const module = program.command('module').document({
-    summary: 'Inspect the modules of a run',
-  });
-  withNode(
-    module
-      .command('list <run>')
-      .alias('ls')
-      .document({
-        summary: 'List the modules of a run',
-        examples: [
-          ['List the modules of the most recent run', 'skein module list latest'],
-          ['Include artifacts, limits and dependencies', 'skein module list 7f01 -o wide'],
-        ],
-      })
-      .addOption(outputOption()),
-  ).action(action(context, (run: string, flags: ModuleFlags) => list(context.io, run, flags)));
-  defineLogsCommand(
-    module.command('logs <run> <module>').document({
-      summary: 'Print the output of a module',
-      details: ['This is the same as `skein logs` with a module name.'],
-      examples: [["Follow a module's output", 'skein module logs 7f01 build -f']],
-    }),
-    context,
-  );
-  withNode(
-    module
-      .command('explain <run> [module]')
-      .document({
-        summary: 'Explain why a module is not running, or was not cached',
-        details: [
-          'The first line gives the reason, and one line for each node follows. For a module with `cache: true`, it also lists what changed since its latest cached result. Without a module name, all ready modules of the run are explained.',
-        ],
-        examples: [
-          ['Explain one module', 'skein module explain 7f01 deploy'],
-          ['Explain all ready modules of the most recent run', 'skein module explain latest'],
-        ],
-      })
-      .addOption(outputOption()),
-  ).action(
-    action(context, (run: string, name: string | undefined, flags: ModuleFlags) =>
-      name === undefined
-        ? explainRun(context.io, run, flags)
-        : explain(context.io, run, name, flags),
-    ),
-  );
-};
+const logs = defineCommand({
+  usage: 'logs <run> <module>',
+  summary: 'Print the output of a module',
+  details: ['This is the same as `skein logs` with a module name.'],
+  examples: [["Follow a module's output", 'skein module logs 7f01 build -f']],
+  options: moduleLogOptions,
+  run: ({ io, flags }, run, module) => printLogs(io, run, module, flags),
+});
+
+const explain = defineCommand({
+  usage: 'explain <run> [module]',
+  summary: 'Explain why a module is not running, or was not cached',
+  details: [
+    'The first line gives the reason, and one line for each node follows. For a module with `cache: true`, it also lists what changed since its latest cached result. Without a module name, all ready modules of the run are explained.',
+  ],
+  examples: [
+    ['Explain one module', 'skein module explain 7f01 deploy'],
+    ['Explain all ready modules of the most recent run', 'skein module explain latest'],
+  ],
+  options: readOptions,
+  run: (session, run, name) =>
+    name === undefined ? explainRun(session, run) : explainModule(session, run, name),
+});
+
+export const moduleCommand = defineCommand({
+  usage: 'module',
+  summary: 'Inspect the modules of a run',
+  subcommands: [list, logs, explain],
+});
 
 /** The progress that a running module reports, and its estimated remaining time. */
 type ModuleProgress = Omit<RunProgressJson['modules'][number], 'module'>;
@@ -138,9 +141,7 @@ export async function progressOfRun(
   running: boolean,
 ): Promise<ShownProgress> {
   const told = running
-    ? await client
-        .get<RunProgressJson>(`/api/v1/runs/${encodeURIComponent(runId)}/progress`)
-        .catch(() => undefined)
+    ? await client.call('GET /api/v1/runs/{run}/progress', { run: runId }).catch(() => undefined)
     : undefined;
   if (told === undefined) return noProgress;
   const known = told.modules.filter(
@@ -208,39 +209,18 @@ function holders({ files, holders: nodes }: ModuleJson): string {
   );
 }
 
-async function list(io: CliIo, run: string, flags: ModuleFlags): Promise<ExitCode> {
-  const client = clientFor(io, flags);
-  const whole = await getAvailable<ModuleListJson>(
-    client,
-    `/api/v1/runs/${encodeURIComponent(run)}/modules`,
-  );
-  const progress =
-    flags.output === 'name'
-      ? noProgress
-      : await progressOfRun(client, run, whole.modules.some(isExecuted));
-  const rows = withProgress(whole.modules, progress);
-  printList(io, flags.output, {
-    whole: { ...whole, modules: rows },
-    rows,
-    columns: moduleColumns(progress, rows, io.now()),
-    name: (module) => module.name,
-    empty: 'No modules.',
-  });
-  return reportUnavailable(io, whole.modules) ? exitCodes.runFailed : exitCodes.ok;
-}
-
 function isExecuted({ phase }: Pick<ModuleJson, 'phase'>): boolean {
   return phase === 'running' || phase === 'claimed';
 }
 
-async function explainRun(io: CliIo, run: string, flags: ModuleFlags): Promise<ExitCode> {
-  const found = await clientFor(io, flags).get<RunExplanationJson>(
-    `/api/v1/runs/${encodeURIComponent(run)}/explain`,
-  );
-  printOne(io, flags.output, found, found.runId, () =>
+async function explainRun(
+  { client, print }: Session<typeof readOptions>,
+  run: string,
+): Promise<void> {
+  const found = await client.call('GET /api/v1/runs/{run}/explain', { run });
+  print(found, found.runId, () =>
     [`run ${found.shortId}: ${oneLine(found.summary)}`, ...explainedBlocks(found)].join('\n\n'),
   );
-  return exitCodes.ok;
 }
 
 /** Returns the verdict of the result cache, then one line for each change and changed file. */
@@ -254,21 +234,20 @@ function cacheLines(cache: ModuleExplanationJson['cache']): string[] {
   return [`  cache: ${oneLine(cache.text)}`, ...changes];
 }
 
-async function explain(
-  io: CliIo,
+async function explainModule(
+  { client, flags, print }: Session<typeof readOptions>,
   run: string,
   name: string,
-  flags: ModuleFlags,
-): Promise<ExitCode> {
-  const client = clientFor(io, flags);
-  const found = await client.get<ModuleExplanationJson>(
-    `/api/v1/runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(name)}/explain`,
-  );
+): Promise<void> {
+  const found = await client.call('GET /api/v1/runs/{run}/modules/{module}/explain', {
+    run,
+    module: name,
+  });
   const progress =
     flags.output === 'name'
       ? undefined
       : (await progressOfRun(client, found.runId, isExecuted(found))).modules.get(found.module);
-  printOne(io, flags.output, { ...found, progress: progress ?? null }, found.module, () => {
+  print({ ...found, progress: progress ?? null }, found.module, () => {
     const far = progress === undefined ? [] : [`  progress: ${shownProgress(progress)}`];
     return [
       `${oneLine(found.title ?? found.module)} (${found.phase}): ${oneLine(found.summary)}`,
@@ -278,5 +257,4 @@ async function explain(
       ...placementLines(found.placement),
     ].join('\n');
   });
-  return exitCodes.ok;
 }

@@ -8,72 +8,63 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { cacheRoot } from '../../io/paths.ts';
 import { SkeinError } from '../../errors.ts';
-import type { LoginLinkJson } from '../../http/routes/session.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
-import { action, clientFor, withNode, type AddCommand } from '../command.ts';
-
-interface OpenFlags extends EndpointFlags {
-  readonly print?: boolean;
-}
+import { defineCommand } from '../command.ts';
+import { connectionOptions } from '../options.ts';
 
 const ANSWER_MS = 2000;
 
-export const addOpen: AddCommand = (program, context) => {
-  withNode(
-    program
-      .command('open')
-      .document({
-        summary: 'Open the web UI in a browser',
-        details: [
-          'If no browser is available, as over SSH, a login link is printed instead. Set `BROWSER` to choose the browser.',
-        ],
-        examples: [
-          ['Open the web UI', 'skein open'],
-          ['Print a login link for another user or browser', 'skein open --print'],
-        ],
-      })
-      .option('--print', 'Print a single-use login link that is valid for one minute'),
-  ).action(action(context, (flags: OpenFlags) => open(context.io, flags)));
-};
-
-async function open(io: CliIo, flags: OpenFlags): Promise<ExitCode> {
-  const link = await clientFor(io, flags).post<LoginLinkJson>('/api/v1/session:link');
-  // Prefer the address given with `--api`, because the node's own URLs may not work from this host.
-  const urls = flags.api?.[0] === undefined ? link.urls : [new URL(flags.api[0]).origin];
-  const [url] = urls;
-  if (url === undefined)
-    throw new SkeinError(
-      'API_UNREACHABLE',
-      'This node has no web UI, because it does not listen on an HTTP port',
-    );
-  const browser = flags.print === true ? undefined : browserOf(io);
-  if (browser === undefined) {
-    for (const one of urls) line(io.stdout, `${one}/#login=${link.login}`);
-    const where = new URL(url);
-    if (urls.length === 1 && /^(?:127\.|localhost$|\[::1\])/.test(where.hostname))
-      line(
-        io.stderr,
-        `The link works once and expires in a minute. To use it from another host, first run: ssh -L ${where.port}:${where.host} ${hostname()}`,
+export const openCommand = defineCommand({
+  usage: 'open',
+  summary: 'Open the web UI in a browser',
+  details: [
+    'If no browser is available, as over SSH, a login link is printed instead. Set `BROWSER` to choose the browser.',
+  ],
+  examples: [
+    ['Open the web UI', 'skein open'],
+    ['Print a login link for another user or browser', 'skein open --print'],
+  ],
+  options: {
+    '--print': 'Print a single-use login link that is valid for one minute',
+    ...connectionOptions,
+  },
+  async run({ io, client, flags }) {
+    const link = await client.call('POST /api/v1/session:link');
+    // Prefer the address given with `--api`, because the node's own URLs may not work from this host.
+    const urls = flags.api?.[0] === undefined ? link.urls : [new URL(flags.api[0]).origin];
+    const [url] = urls;
+    if (url === undefined)
+      throw new SkeinError(
+        'API_UNREACHABLE',
+        'This node has no web UI, because it does not listen on an HTTP port',
       );
-    else line(io.stderr, 'The link works once and expires in a minute.');
-    return exitCodes.ok;
-  }
-  line(io.stdout, `Opening ${url}`);
-  const target = (await isOpenToUs(url)) ? url : pointerTo(`${url}/#login=${link.login}`, io);
-  const [program = '', ...args] = browser;
-  const child = spawn(program, [...args, target], { stdio: 'ignore', detached: true });
-  child.unref();
-  const [failed] = await Promise.race([
-    new Promise<[Error]>((resolve) => child.once('error', (error) => resolve([error]))),
-    new Promise<[]>((resolve) => child.once('spawn', () => resolve([]))),
-  ]);
-  if (failed === undefined) return exitCodes.ok;
-  throw new SkeinError('OPTION_INVALID', `Cannot start a browser: ${failed.message}`, {
-    hint: 'Run `skein open --print` to get a link instead.',
-  });
-}
+    const browser = flags.print === true ? undefined : browserOf(io);
+    if (browser === undefined) {
+      for (const one of urls) line(io.stdout, `${one}/#login=${link.login}`);
+      const where = new URL(url);
+      if (urls.length === 1 && /^(?:127\.|localhost$|\[::1\])/.test(where.hostname))
+        line(
+          io.stderr,
+          `The link works once and expires in a minute. To use it from another host, first run: ssh -L ${where.port}:${where.host} ${hostname()}`,
+        );
+      else line(io.stderr, 'The link works once and expires in a minute.');
+      return;
+    }
+    line(io.stdout, `Opening ${url}`);
+    const target = (await isOpenToUs(url)) ? url : pointerTo(`${url}/#login=${link.login}`, io);
+    const [program = '', ...args] = browser;
+    const child = spawn(program, [...args, target], { stdio: 'ignore', detached: true });
+    child.unref();
+    const [failed] = await Promise.race([
+      new Promise<[Error]>((resolve) => child.once('error', (error) => resolve([error]))),
+      new Promise<[]>((resolve) => child.once('spawn', () => resolve([]))),
+    ]);
+    if (failed === undefined) return;
+    throw new SkeinError('OPTION_INVALID', `Cannot start a browser: ${failed.message}`, {
+      hint: 'Run `skein open --print` to get a link instead.',
+    });
+  },
+});
 
 /**
  * Returns the command that opens a URL, or undefined if the user could not see a browser, as over

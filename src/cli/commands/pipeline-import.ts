@@ -10,52 +10,45 @@ import { formatCount } from '../../core/text/count.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { ImportedFile } from '../../import/import-definition.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import type { DocumentedCommand } from '../help/documented-command.ts';
 import { line, type CliIo } from '../io.ts';
 import { readAll, textOf } from '../read-text.ts';
-import { action, type CommandContext } from '../command.ts';
+import { defineCommand } from '../command.ts';
+import type { FlagsOf } from '../flags.ts';
+import { targetOf } from '../../api/target.ts';
 
-interface ImportFlags {
-  readonly scale?: number;
-  readonly burn?: boolean;
-  readonly out?: string;
-  readonly force?: boolean;
-  readonly strict?: boolean;
-}
+const options = {
+  '--scale <factor>': {
+    help: 'Multiply the run times of a recorded workflow by this factor',
+    parse: positive,
+  },
+  '--burn': 'Make the modules of a recorded workflow use the CPU instead of sleeping',
+  '--out <file>': 'Write to this file instead of standard output (`-`)',
+  '--force': 'Overwrite the output file if it exists',
+  '--strict': 'Exit with 1 if anything needs your attention',
+} as const;
 
-export function addImport(pipeline: DocumentedCommand, context: CommandContext): void {
-  pipeline
-    .command('import <file>')
-    .document({
-      summary: 'Convert a GitHub Actions, GitLab CI or Argo workflow',
-      details: [
-        'The format is detected automatically. Recorded workflows in WfFormat are also accepted; their modules sleep for the recorded run times. Anything that is not translated exactly is listed on stderr with its line number. If it could change what runs, its module gets a `todo` and fails until you edit it.',
-      ],
-      arguments: { file: 'A workflow file, or `-` for standard input' },
-      examples: [
-        [
-          'Convert a GitHub Actions workflow',
-          'skein pipeline import .github/workflows/ci.yml --out ci.yaml',
-        ],
-        [
-          'Convert a recorded workflow with a tenth of its run times',
-          'skein pipeline import montage.json --scale 0.1',
-        ],
-      ],
-    })
-    .option(
-      '--scale <factor>',
-      'Multiply the run times of a recorded workflow by this factor',
-      positive,
-    )
-    .option('--burn', 'Make the modules of a recorded workflow use the CPU instead of sleeping')
-    .option('--out <file>', 'Write to this file instead of standard output (`-`)')
-    .option('--force', 'Overwrite the output file if it exists')
-    .option('--strict', 'Exit with 1 if anything needs your attention')
-    .action(
-      action(context, (file: string, flags: ImportFlags) => importFile(context.io, file, flags)),
-    );
-}
+type ImportFlags = FlagsOf<typeof options>;
+
+export const importCommand = defineCommand({
+  usage: 'import <file>',
+  summary: 'Convert a GitHub Actions, GitLab CI or Argo workflow',
+  details: [
+    'The format is detected automatically. Recorded workflows in WfFormat are also accepted; their modules sleep for the recorded run times. Anything that is not translated exactly is listed on stderr with its line number. If it could change what runs, its module gets a `todo` and fails until you edit it.',
+  ],
+  arguments: { file: 'A workflow file, or `-` for standard input' },
+  examples: [
+    [
+      'Convert a GitHub Actions workflow',
+      'skein pipeline import .github/workflows/ci.yml --out ci.yaml',
+    ],
+    [
+      'Convert a recorded workflow with a tenth of its run times',
+      'skein pipeline import montage.json --scale 0.1',
+    ],
+  ],
+  options,
+  run: ({ io, flags }, file) => importFile(io, file, flags),
+});
 
 async function importFile(
   io: CliIo,

@@ -6,9 +6,7 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { secondsText } from '../../core/text/duration.ts';
 import { sizeText } from '../../core/text/size.ts';
-import type { NodeListJson } from '../../http/views/cluster.ts';
 import type { RunJson } from '../../http/views/runs.ts';
-import type { RunListJson } from '../../http/views/run-lists.ts';
 import {
   planOnCluster,
   type ClusterPlan,
@@ -18,11 +16,11 @@ import type { Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { PLAN_ROWS_MAX, PLAN_RUNS_SEARCHED_MAX } from '../limits.ts';
 import { table, type Column } from '../output/table.ts';
-import { getAvailable } from '../client/available.ts';
+import { availableRun } from '../client/available.ts';
 
 export async function clusterPlan(client: Client, spec: RunSpec): Promise<ClusterPlan> {
   const [{ nodes }, earlier] = await Promise.all([
-    client.get<NodeListJson>('/api/v1/nodes'),
+    client.call('GET /api/v1/nodes'),
     lastRun(client, spec.name),
   ]);
   return planOnCluster(spec, nodes, earlier);
@@ -30,11 +28,11 @@ export async function clusterPlan(client: Client, spec: RunSpec): Promise<Cluste
 
 /** Returns the most recent successful run with this name. */
 async function lastRun(client: Client, name: string): Promise<RunJson | undefined> {
-  const { runs } = await client.get<RunListJson>(
-    `/api/v1/runs?phase=succeeded&limit=${PLAN_RUNS_SEARCHED_MAX}`,
-  );
+  const { runs } = await client.call('GET /api/v1/runs', {
+    query: { phase: 'succeeded', limit: PLAN_RUNS_SEARCHED_MAX },
+  });
   const found = runs.find((run) => run.name === name);
-  return found && getAvailable<RunJson>(client, `/api/v1/runs/${encodeURIComponent(found.runId)}`);
+  return found && availableRun(client, found.runId);
 }
 
 const columns: Column<PlannedModule>[] = [

@@ -3,67 +3,75 @@ import type { Command } from 'commander';
 import { shortSpan } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
-import type { QueueJson, QueuePausedJson } from '../../http/views/queue.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import type { QueueJson } from '../../http/views/queue.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
-import { hasColour, line, type CliIo } from '../io.ts';
-import { outputOption, printOne, type Format } from '../output/output.ts';
+import { hasColour, line } from '../io.ts';
 import type { Paint } from '../output/render.ts';
 import { table, type Column } from '../output/table.ts';
-import { action, clientFor, withNode, type AddCommand, type CommandContext } from '../command.ts';
-import { sendWrite, withWrite, type WriteFlags } from '../client/write.ts';
+import { defineCommand } from '../command.ts';
+import { readOptions, writeOptions } from '../options.ts';
+import { isHumanReadable } from '../output/output.ts';
 
-interface QueueFlags extends WriteFlags {
-  readonly output: Format;
-  readonly reason?: string;
-}
-
-export const addQueue: AddCommand = (program, context) => {
-  const queue = program.command('queue').document({
-    summary: 'Inspect, pause and resume the cluster-wide queue',
-    details: ['Without a subcommand, this runs `skein queue stats`.'],
-  });
-  withNode(
-    queue
-      .command('stats', { isDefault: true })
-      .document({
-        summary: 'Show queued work, free slots and held limits',
-        details: [
-          'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Completed and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, and the runs that are waiting in a `concurrency` group. `-o name` prints `running` or `paused`.',
-        ],
-        examples: [['Show the queue', 'skein queue stats']],
-      })
-      .addOption(outputOption()),
-  )
-    .allowExcessArguments()
-    .action(
-      action(context, (flags: QueueFlags, command: Command) =>
-        command.args.length === 0 ? stats(context.io, flags) : refuseWords(queue, command.args),
-      ),
+const stats = defineCommand({
+  usage: 'stats',
+  isDefault: true,
+  summary: 'Show queued work, free slots and held limits',
+  details: [
+    'Running, ready and waiting modules are counted by priority. A delayed module is ready, but waits for its next attempt. Completed and failed modules are counted in all retained runs. The output also lists the holders of each `mutex` and `limit`, and the runs that are waiting in a `concurrency` group. `-o name` prints `running` or `paused`.',
+  ],
+  examples: [['Show the queue', 'skein queue stats']],
+  options: readOptions,
+  async run({ io, client, flags, print, command }) {
+    if (command.args.length > 0) await refuseWords(command.parent!, command.args);
+    const queue = await client.call('GET /api/v1/queue');
+    print(queue, stateOf(queue), () =>
+      describe(queue, io.now(), painter(hasColour(io, io.stdout))),
     );
-  addPause(
-    queue
-      .command('pause')
-      .document({
-        summary: 'Pause scheduling in the whole cluster',
-        details: [
-          'No new modules are started. Modules that are already running continue, and their results count.',
-        ],
-        examples: [['Pause the cluster for maintenance', 'skein queue pause --reason maintenance']],
-      })
-      .option('--reason <text>', 'Record a reason for the pause'),
-    context,
-    'pause',
-  );
-  addPause(
-    queue.command('resume').document({
-      summary: 'Resume scheduling',
-      examples: [['Resume after a pause', 'skein queue resume']],
-    }),
-    context,
-    'resume',
-  );
-};
+    if (queue.limitsCount > queue.limits.length && isHumanReadable(flags.output))
+      line(io.stderr, `${queue.limitsCount} limits are held in total.`);
+  },
+});
+
+const pause = defineCommand({
+  usage: 'pause',
+  summary: 'Pause scheduling in the whole cluster',
+  details: [
+    'No new modules are started. Modules that are already running continue, and their results count.',
+  ],
+  examples: [['Pause the cluster for maintenance', 'skein queue pause --reason maintenance']],
+  options: { '--reason <text>': 'Record a reason for the pause', ...writeOptions },
+  async run({ io, write, flags, print }) {
+    const queue = await write('POST /api/v1/queue:pause', { body: { reason: flags.reason } });
+    const before =
+      queue.changed || queue.paused === null
+        ? ''
+        : ` already, ${pausedText(queue.paused, io.now())}`;
+    const text = `the queue is paused${before}: running modules continue, but no new ones start`;
+    print(queue, stateOf(queue), text);
+  },
+});
+
+const resume = defineCommand({
+  usage: 'resume',
+  summary: 'Resume scheduling',
+  examples: [['Resume after a pause', 'skein queue resume']],
+  options: writeOptions,
+  async run({ write, print }) {
+    const queue = await write('POST /api/v1/queue:resume', { body: {} });
+    print(queue, stateOf(queue), `the queue was ${queue.changed ? 'resumed' : 'not paused'}`);
+  },
+});
+
+export const queueCommand = defineCommand({
+  usage: 'queue',
+  summary: 'Inspect, pause and resume the cluster-wide queue',
+  details: ['Without a subcommand, this runs `skein queue stats`.'],
+  subcommands: [stats, pause, resume],
+});
+
+function stateOf({ paused }: Pick<QueueJson, 'paused'>): string {
+  return paused === null ? 'running' : 'paused';
+}
 
 /**
  * Reports an unknown subcommand of `queue`, which commander passes as an argument to the default
@@ -84,45 +92,6 @@ async function refuseWords(queue: Command, words: readonly string[]): Promise<ne
     `error: unknown command '${word}'${meant === undefined ? '' : `\n(Did you mean ${meant}?)`}`,
     { code: 'commander.unknownCommand' },
   );
-}
-
-function addPause(command: Command, context: CommandContext, verb: 'pause' | 'resume'): void {
-  withWrite(command.addOption(outputOption())).action(
-    action(context, (flags: QueueFlags) => pause(context.io, verb, flags)),
-  );
-}
-
-async function pause(io: CliIo, verb: 'pause' | 'resume', flags: QueueFlags): Promise<ExitCode> {
-  const body = flags.reason === undefined ? {} : { reason: flags.reason };
-  const queue = await sendWrite<QueuePausedJson>(
-    io,
-    clientFor(io, flags),
-    `/api/v1/queue:${verb}`,
-    { body, requestKey: flags.requestKey },
-  );
-  printOne(io, flags.output, queue, queue.paused === null ? 'running' : 'paused', () => {
-    if (verb === 'resume')
-      return queue.changed ? 'the queue was resumed' : 'the queue was not paused';
-    const before =
-      queue.changed || queue.paused === null
-        ? ''
-        : ` already, ${pausedText(queue.paused, io.now())}`;
-    return `the queue is paused${before}: running modules continue, but no new ones start`;
-  });
-  return exitCodes.ok;
-}
-
-async function stats(io: CliIo, flags: QueueFlags): Promise<ExitCode> {
-  const queue = await clientFor(io, flags).get<QueueJson>('/api/v1/queue');
-  printOne(io, flags.output, queue, queue.paused === null ? 'running' : 'paused', () =>
-    describe(queue, io.now(), painter(hasColour(io, io.stdout))),
-  );
-  if (
-    queue.limitsCount > queue.limits.length &&
-    (flags.output === 'table' || flags.output === 'wide')
-  )
-    line(io.stderr, `${queue.limitsCount} limits are held in total.`);
-  return exitCodes.ok;
 }
 
 const priorityColumns: Column<QueueJson['priorities'][number]>[] = [

@@ -1,6 +1,5 @@
 /** `skein run FILE`: submits a pipeline and follows the run until it finishes. */
 import { join, resolve } from 'node:path';
-import { Option } from 'commander';
 import { PARALLEL_MAX } from '../../core/cell/spec/limits.ts';
 import { PRIORITY_MAX, PRIORITY_MIN } from '../../core/cell/spec/policy.ts';
 import { submittedBlobs } from '../../core/cell/spec/files.ts';
@@ -9,48 +8,44 @@ import { needsNewer, reducedTo, unknownAt } from '../../core/cell/spec/versioned
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { DryRunUploads, Uploads } from '../../io/blobs/uploads.ts';
-import type { AcceptedJson, RunJson } from '../../http/views/runs.ts';
-import type { NodeListJson } from '../../http/views/cluster.ts';
+import type { AcceptedJson } from '../../http/views/runs.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
-import { remoteBlobStore } from './blob.ts';
+import { remoteBlobStore } from '../client/remote-blobs.ts';
 import type { Client } from '../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { checkLogs, followRun } from '../client/follow.ts';
+import { checkLogs, followOptionsOf, followRun } from '../client/follow.ts';
 import { withoutNumberTypesTool } from '../../core/cell/spec/python/number-types.ts';
 import { line, type CliIo } from '../io.ts';
 import { oneLine } from '../output/format.ts';
-import { outputOption, printData, type Format } from '../output/output.ts';
-import { givenParams, onlyOption, type ParamFlags } from '../params.ts';
+import {
+  compileOptions,
+  followOptions,
+  outOption,
+  outputOption,
+  repeatable,
+  submitOptions,
+  timeoutOptions,
+  wholeNumber,
+} from '../options.ts';
+import { printData, isHumanReadable, type Format } from '../output/output.ts';
+import { givenParams, type ParamFlags } from '../params.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { newRequestKey } from '../client/request-key.ts';
 import { downloadAfter, outputDirectory } from '../download/results.ts';
-import { withOverrides, type PolicyOverrides } from '../../pipeline/compile/policy.ts';
+import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
 import { downloadedInto } from '../download/download-record.ts';
 import { UploadMeter } from '../output/upload-meter.ts';
-import { action, collect, duration, wholeNumber, withNode, type AddCommand } from '../command.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
-import { localOption, prepareLocalRun, withClient, type LocalFlags } from '../local/local-node.ts';
+import { localOption, prepareLocalRun, withClient } from '../local/local-node.ts';
 import { repeatAdvice, withAdvice } from '../client/write.ts';
-import type { ResumeFlags, Resumption } from './resume/resume.ts';
+import type { Resumption } from './resume/resume.ts';
 import { HashedFiles } from '../../io/blobs/hashed-files.ts';
 import { sendWithFallback } from '../../pipeline/compile/fallback.ts';
-
-interface RunFlags extends ParamFlags, LocalFlags, PolicyOverrides, ResumeFlags {
-  /** It is false with `--no-cache`. */
-  readonly cache?: boolean;
-  readonly dryRun?: boolean;
-  readonly detach?: boolean;
-  readonly logs?: boolean;
-  readonly out?: string;
-  readonly output: Format;
-  readonly timeout?: number;
-  readonly placeTimeout?: number;
-  readonly requestKey?: string;
-  readonly skipUnplaceable?: boolean;
-}
+import { defineCommand } from '../command.ts';
+import type { FlagsOf } from '../flags.ts';
 
 export const PIPELINE_ARGUMENT =
   'A pipeline file, a directory that contains one, or `-` for standard input';
@@ -60,116 +55,81 @@ export const KEEP_FAILED_HELP =
 
 export const NO_CACHE_HELP = 'Run cached modules too, and replace their cached results';
 
-export const addRun: AddCommand = (program, context) => {
-  const command = program
-    .command('run <file>')
-    .document({
-      summary: 'Submit a pipeline and follow the run',
-      details: [
-        'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
-        'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
-        '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number, and a warning is printed. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
-        '`--local` needs no cluster. The run and its logs end with the command, so Ctrl-C cancels it, and without `--out` its final artifacts are downloaded to `skein-RUN`.',
-        '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
-      ],
-      arguments: { file: PIPELINE_ARGUMENT },
-      examples: [
-        ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
-        [
-          'Set a parameter and download the results',
-          'skein run transcode.yaml -p crf=23 --out results',
-        ],
-        ['Run a pipeline on this host, without a cluster', 'skein run pipeline.yaml --local'],
-        ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
-        ['Run what failed again after fixing a file', 'skein run pipeline.yaml --resume 7f01'],
-        ['See what a change would run again', 'skein run pipeline.yaml --dry-run'],
-        ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
-      ],
-    })
-    .addOption(
-      new Option('-p, --param <name=value>', 'Set a pipeline parameter (repeatable)').argParser(
-        collect,
-      ),
-    )
-    .option(
-      '--params-file <file>',
-      'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
-    )
-    .addOption(onlyOption())
-    .option(
-      '--skip-unplaceable',
-      'Skip the modules and matrix items that no node of the cluster can run, instead of waiting',
-    )
-    .option('--resume <run>', 'Use the parameters and the successful results of a finished run')
-    .option(
-      '--rerun <module>',
-      'Run this module even if it has a result, and replace its cached result (repeatable)',
-      collect,
-    )
-    .option('--no-cache', NO_CACHE_HELP)
-    .option(
-      '--reuse <module>',
-      'Keep the results of this module with `--resume`, even if it has changed (repeatable)',
-      collect,
-    )
-    .addOption(
-      new Option(
-        '--dry-run',
-        'List what would run and what would be reused, and start nothing',
-      ).conflicts('local'),
-    )
-    .addOption(localOption(['detach', 'resume', 'keepFailed', 'requestKey']))
-    .option('-d, --detach', 'Print the run ID and exit without following the run')
-    .option('--logs', 'Stream the output of the modules')
-    .option('--keep-failed', KEEP_FAILED_HELP)
-    .option('--out <dir>', 'Download the final artifacts to this directory')
-    .addOption(outputOption())
-    .addOption(
-      new Option(
-        '--timeout <duration>',
-        'Exit with code 124 after this long; the run continues',
-      ).argParser(duration),
-    )
-    .addOption(
-      new Option(
-        '--place-timeout <duration>',
-        'Exit with code 5 if no module can be scheduled for this long; the run stays queued',
-      ).argParser(duration),
-    )
-    .option(
-      '--priority <n>',
-      `Override the pipeline's priority, from ${PRIORITY_MIN} (lowest) to ${PRIORITY_MAX} (highest)`,
-      wholeNumber(PRIORITY_MIN, PRIORITY_MAX),
-    )
-    .option(
-      '--max-parallel <n>',
-      'Override how many modules may run at once; 0 means no limit',
-      wholeNumber(0, PARALLEL_MAX),
-    )
-    .option(
-      '--request-key <key>',
-      'Deduplicate submissions: the same key returns the same run, except across a partition',
-    );
-  withNode(command).action(
-    action(context, (file: string, flags: RunFlags) => run(context.io, file, flags)),
-  );
-};
+const runOptions = {
+  ...compileOptions,
+  '--skip-unplaceable':
+    'Skip the modules and matrix items that no node of the cluster can run, instead of waiting',
+  '--resume <run>': 'Use the parameters and the successful results of a finished run',
+  '--rerun <module>': repeatable(
+    'Run this module even if it has a result, and replace its cached result (repeatable)',
+  ),
+  '--no-cache': NO_CACHE_HELP,
+  '--reuse <module>': repeatable(
+    'Keep the results of this module with `--resume`, even if it has changed (repeatable)',
+  ),
+  '--dry-run': {
+    help: 'List what would run and what would be reused, and start nothing',
+    conflicts: ['local'],
+  },
+  ...localOption('detach', 'resume', 'keepFailed', 'requestKey'),
+  ...followOptions,
+  '--keep-failed': KEEP_FAILED_HELP,
+  ...outOption,
+  ...outputOption,
+  ...timeoutOptions,
+  '--priority <n>': {
+    help: `Override the pipeline's priority, from ${PRIORITY_MIN} (lowest) to ${PRIORITY_MAX} (highest)`,
+    parse: wholeNumber(PRIORITY_MIN, PRIORITY_MAX),
+  },
+  '--max-parallel <n>': {
+    help: 'Override how many modules may run at once; 0 means no limit',
+    parse: wholeNumber(0, PARALLEL_MAX),
+  },
+  ...submitOptions,
+} as const;
+
+type RunFlags = FlagsOf<typeof runOptions>;
+
+export const runCommand = defineCommand({
+  usage: 'run <file>',
+  summary: 'Submit a pipeline and follow the run',
+  details: [
+    'On a terminal, the running modules are shown in a live view. Otherwise, one line is printed for each change, and a progress line every 30 seconds. If modules are ready but none is running, the reason is shown.',
+    'Ctrl-C detaches and leaves the run in progress. A second Ctrl-C within 2 seconds cancels the run. The exit code is 0 if the run succeeds, and 1 if it fails or is cancelled.',
+    '`--out` downloads the outputs that no other module takes as an input, even if part of the run failed. Paths are relative to the literal prefix of the output pattern, so `out/*.jpg` yields `beach.jpg`. If names collide, they are prefixed with the module name and item number, and a warning is printed. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.',
+    '`--local` needs no cluster. The run and its logs end with the command, so Ctrl-C cancels it, and without `--out` its final artifacts are downloaded to `skein-RUN`.',
+    '`--resume` starts a new run with the current pipeline and files and the parameters of an earlier run, and reuses the modules and items that succeeded in it. A module runs again if its definition, parameters or inputs have changed, but not if only its source files have. An effectful module is repeated only if it is named in `--rerun`.',
+  ],
+  arguments: { file: PIPELINE_ARGUMENT },
+  examples: [
+    ['Run a pipeline and stream its output', 'skein run pipeline.yaml --logs'],
+    [
+      'Set a parameter and download the results',
+      'skein run transcode.yaml -p crf=23 --out results',
+    ],
+    ['Run a pipeline on this host, without a cluster', 'skein run pipeline.yaml --local'],
+    ['Run one module and its dependencies', 'skein run pipeline.yaml --only test'],
+    ['Run what failed again after fixing a file', 'skein run pipeline.yaml --resume 7f01'],
+    ['See what a change would run again', 'skein run pipeline.yaml --dry-run'],
+    ['Submit without waiting, and print the run ID', 'skein run pipeline.yaml --detach'],
+  ],
+  options: runOptions,
+  async run({ io, flags }, file) {
+    checkLogs(flags);
+    if (flags.resume === undefined && flags.reuse !== undefined)
+      throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');
+    if (flags.dryRun === true)
+      return withClient(io, flags, (client) => dryRun(client, io, file, flags));
+    const folder = await outputDirectory(io, flags);
+    return withClient(io, flags, (client) => submitAndFollow(client, io, file, flags, folder));
+  },
+});
 
 /**
  * The maximum number of attempts to upload and submit a run. The node that received the files may
  * fail before the submission.
  */
 const SUBMITS_MAX = 3;
-
-async function run(io: CliIo, file: string, flags: RunFlags): Promise<ExitCode> {
-  checkLogs(flags);
-  if (flags.resume === undefined && flags.reuse !== undefined)
-    throw new SkeinError('OPTION_INVALID', '--reuse can only be used with --resume');
-  if (flags.dryRun === true)
-    return withClient(io, flags, (client) => dryRun(client, io, file, flags));
-  const folder = await outputDirectory(io, flags);
-  return withClient(io, flags, (client) => submitAndFollow(client, io, file, flags, folder));
-}
 
 /** @param folder The absolute path of `--out`. */
 async function submitAndFollow(
@@ -188,10 +148,7 @@ async function submitAndFollow(
     return printDetached(io, accepted, flags.output, waits);
   }
   const ending = await followRun(client, io, accepted.runId, {
-    format: flags.output,
-    timeoutMs: flags.timeout,
-    placeTimeoutMs: flags.placeTimeout,
-    logs: flags.logs,
+    ...followOptionsOf(flags),
     spec,
     file: file === '-' ? undefined : file,
     isLocal,
@@ -207,13 +164,12 @@ async function submit(
   flags: RunFlags,
 ): Promise<{ readonly accepted: AcceptedJson; readonly spec: RunSpec }> {
   const requestKey = flags.requestKey ?? newRequestKey(io.now());
-  const headers = { 'idempotency-key': requestKey };
   const prepare = await preparer(client, io, file, flags);
   for (let left = SUBMITS_MAX - 1; ; left--) {
     const spec = await prepare();
     if (flags.local === true) await prepareLocalRun(io, client, spec);
     try {
-      const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, headers);
+      const send = (known: RunSpec): Promise<AcceptedJson> => postRun(client, known, requestKey);
       const warn = warnerOf(io);
       const { warnings = [], ...accepted } = await sendWithFallback(spec, send, warn);
       for (const warning of warnings) warn(warning);
@@ -281,22 +237,15 @@ async function preparer(
 async function placeableOf(client: Client, spec: RunSpec): Promise<RunSpec> {
   const { assertSomethingRuns, skipUnplaceable } =
     await import('../../pipeline/compile/skip-unplaceable.ts');
-  const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+  const { nodes } = await client.call('GET /api/v1/nodes');
   const placeable = skipUnplaceable(spec, nodes);
   assertSomethingRuns(placeable);
   return placeable;
 }
 
-export function postRun(
-  client: Client,
-  spec: RunSpec,
-  headers: Readonly<Record<string, string>>,
-): Promise<AcceptedJson> {
+export function postRun(client: Client, spec: RunSpec, requestKey: string): Promise<AcceptedJson> {
   return sendSpec(spec, async (known) => {
-    const accepted = await client.post<AcceptedJson>('/api/v1/runs', {
-      body: { spec: known },
-      headers,
-    });
+    const accepted = await client.call('POST /api/v1/runs', { body: { spec: known }, requestKey });
     if (known.keepsTypes === true || withoutNumberTypesTool(spec) === spec) return accepted;
     const warning =
       'this node gives Python functions 1 for 1.0, and no exact large integers; upgrade Skein on all nodes';
@@ -416,7 +365,7 @@ async function compileSource(
  * Returns a description of the other run that this run is waiting for, or '' if it is not waiting.
  */
 async function waitOf(client: Client, run: string): Promise<string> {
-  const { concurrency, reason } = await client.get<RunJson>(`/api/v1/runs/${run}`);
+  const { concurrency, reason } = await client.call('GET /api/v1/runs/{run}', { run });
   return (concurrency?.waitsFor ?? '') === '' ? '' : reason;
 }
 
@@ -432,7 +381,7 @@ export function printDetached(
 ): ExitCode {
   if (format === 'json' || format === 'yaml' || format === 'jsonl') printData(io, format, accepted);
   else line(io.stdout, accepted.runId);
-  if (format === 'table' || format === 'wide')
+  if (isHumanReadable(format))
     line(
       io.stderr,
       `${accepted.duplicate ? 'Already submitted' : 'Submitted'}${waits === '' ? '' : `; it ${oneLine(waits)}`}. Watch it: skein runs watch ${accepted.runId.split('-')[0]}`,

@@ -3,55 +3,39 @@ import { formatCount } from '../../core/text/count.ts';
 import { shortSpan } from '../../core/text/duration.ts';
 import { shortSize, sizeText } from '../../core/text/size.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
-import type { WorkerJson, WorkerListJson } from '../../http/workers/schemas.ts';
+import type { WorkerJson } from '../../http/workers/schemas.ts';
 import type { Client } from '../client/client.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
-import { exitCodes, type ExitCode } from '../exit-codes.ts';
+import { exitCodes } from '../exit-codes.ts';
 import { nodeLabel, oneLine, painter, pausedText, nodeConditionText } from '../output/format.ts';
-import { hasColour, type CliIo } from '../io.ts';
-import { isHumanReadable, outputOption, printOne, type Format } from '../output/output.ts';
+import { hasColour } from '../io.ts';
+import { isHumanReadable } from '../output/output.ts';
 import type { Paint } from '../output/render.ts';
-import { action, clientFor, withNode, type AddCommand } from '../command.ts';
+import { defineCommand } from '../command.ts';
+import { readOptions } from '../options.ts';
 
-interface StatusFlags extends EndpointFlags {
-  readonly output: Format;
-  readonly check?: boolean;
-}
-
-export const addStatus: AddCommand = (program, context) => {
-  withNode(
-    program
-      .command('status')
-      .document({
-        summary: 'Show cluster health and how many nodes can fail',
-        details: [
-          'The output begins with what is wrong, what still works and what to do. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
-          'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition or unavailable files.',
-        ],
-        examples: [
-          ['Show the status through a local node', 'skein status'],
-          ['Check the cluster from a script or a monitoring system', 'skein status --check'],
-          [
-            'Get the status from a remote node as JSON',
-            'skein status --api http://anser:8080 -o json',
-          ],
-        ],
-      })
-      .option('--check', 'Exit with code 1 if something is wrong')
-      .addOption(outputOption()),
-  ).action(action(context, (flags: StatusFlags) => status(context.io, flags)));
-};
-
-async function status(io: CliIo, flags: StatusFlags): Promise<ExitCode> {
-  const client = clientFor(io, flags);
-  const found = await client.get<StatusJson>('/api/v1/status');
-  const workers = found.quorum && isHumanReadable(flags.output) ? await workersOf(client) : [];
-  printOne(io, flags.output, found, found.node.name, () =>
-    describeStatus(found, workers, io.now(), painter(hasColour(io, io.stdout))),
-  );
-  if (flags.check === true) return isHealthy(found) ? exitCodes.ok : exitCodes.runFailed;
-  return found.quorum ? exitCodes.ok : exitCodes.unreachable;
-}
+export const statusCommand = defineCommand({
+  usage: 'status',
+  summary: 'Show cluster health and how many nodes can fail',
+  details: [
+    'The output begins with what is wrong, what still works and what to do. A node that has joined is reported as offline until it returns or is removed with `skein node remove`.',
+    'The exit code is 3 if the cluster has no quorum. With `--check`, it is 1 if anything is wrong: an offline node, no quorum, a partition, a blocked merge, a node condition or unavailable files.',
+  ],
+  examples: [
+    ['Show the status through a local node', 'skein status'],
+    ['Check the cluster from a script or a monitoring system', 'skein status --check'],
+    ['Get the status from a remote node as JSON', 'skein status --api http://anser:8080 -o json'],
+  ],
+  options: { '--check': 'Exit with code 1 if something is wrong', ...readOptions },
+  async run({ io, client, flags, print }) {
+    const found = await client.call('GET /api/v1/status');
+    const workers = found.quorum && isHumanReadable(flags.output) ? await workersOf(client) : [];
+    print(found, found.node.name, () =>
+      describeStatus(found, workers, io.now(), painter(hasColour(io, io.stdout))),
+    );
+    if (flags.check === true) return isHealthy(found) ? exitCodes.ok : exitCodes.runFailed;
+    return found.quorum ? exitCodes.ok : exitCodes.unreachable;
+  },
+});
 
 /** The status must not wait long for the list of HTTP workers, which needs the leader. */
 const WORKERS_WAIT_MS = 1000;
@@ -59,7 +43,7 @@ const WORKERS_WAIT_MS = 1000;
 /** Returns no workers if the node is too old to have any, or does not respond in time. */
 function workersOf(client: Client): Promise<readonly WorkerJson[]> {
   const signal = AbortSignal.timeout(WORKERS_WAIT_MS);
-  return client.get<WorkerListJson>('/api/v1/workers', { signal }).then(
+  return client.call('GET /api/v1/workers', { signal }).then(
     ({ workers }) => workers,
     () => [],
   );

@@ -1,6 +1,5 @@
 /** `skein up`, the default command: starts a node and waits until it stops. */
-import { Option } from 'commander';
-import type { RunningNode, StartNode, StopMode } from '../../io/running-node.ts';
+import type { RunningNode, StopMode } from '../../io/running-node.ts';
 import { eventCounts, tee } from '../../io/metrics/observers.ts';
 import { logObserver } from '../../io/metrics/log-observer.ts';
 import { notifyReady } from '../../io/service/notify.ts';
@@ -17,64 +16,52 @@ import { VERSION } from '../../version.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { painter } from '../output/format.ts';
 import { hasColour, line, type CliIo, type StopSignal } from '../io.ts';
-import type { DocumentedCommand } from '../help/documented-command.ts';
 import { startBlock, startData } from '../output/banner.ts';
 import { logFaultTolerance } from '../output/fault-tolerance-notice.ts';
-import { action, collect, type CommandContext } from '../command.ts';
+import { collect } from '../options.ts';
+import { defineCommand, type Session } from '../command.ts';
+import type { OptionRow } from '../flags.ts';
 
-export interface UpContext extends CommandContext {
-  readonly startNode: () => Promise<StartNode>;
-}
+export const upCommand = defineCommand({
+  usage: 'up',
+  summary: 'Start a node (the default command)',
+  details: [
+    'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
+    'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
+    'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
+  ],
+  sections: [
+    {
+      heading: 'Environment variables for secrets',
+      rows: definitions.filter(({ flag }) => flag === '').map(({ env, meaning }) => [env, meaning]),
+    },
+  ],
+  examples: [
+    ['Start a node with 4 slots and a label', 'skein up --name anser --slots 4 --label gpu'],
+    [
+      'Join a cluster through one of its nodes',
+      'skein up --key-file cluster.key --bootstrap 192.168.1.5:9000',
+    ],
+  ],
+  options: {
+    ...Object.fromEntries(definitions.filter(({ flag }) => flag !== '').map(optionOf)),
+    '--first-node': {
+      help: "Exit if this host's first default data directory is in use, instead of taking the next",
+      group: 'Storage options',
+    },
+  },
+  run: (session) => up(session, flagValues(session.flags), session.flags.firstNode === true),
+});
 
-export function addUp(program: DocumentedCommand, context: UpContext): void {
-  const command = program.command('up').document({
-    summary: 'Start a node (the default command)',
-    details: [
-      'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
-      'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second signal stops it immediately.',
-      'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
-    ],
-    sections: [
-      {
-        heading: 'Environment variables for secrets',
-        rows: definitions
-          .filter(({ flag }) => flag === '')
-          .map(({ env, meaning }) => [env, meaning]),
-      },
-    ],
-    examples: [
-      ['Start a node with 4 slots and a label', 'skein up --name anser --slots 4 --label gpu'],
-      [
-        'Join a cluster through one of its nodes',
-        'skein up --key-file cluster.key --bootstrap 192.168.1.5:9000',
-      ],
-    ],
-  });
-  for (const definition of definitions)
-    if (definition.flag !== '') command.addOption(optionOf(definition));
-  command.addOption(
-    new Option(
-      '--first-node',
-      "Exit if this host's first default data directory is in use, instead of taking the next",
-    ).helpGroup('Storage options'),
-  );
-  command.action(
-    action(context, (flags: Readonly<Record<string, unknown>>) =>
-      up(context, flagValues(flags), flags['firstNode'] === true),
-    ),
-  );
-}
-
-function optionOf({ flag, value, repeatable, group, meaning, fallback }: OptionDefinition): Option {
+function optionOf(definition: OptionDefinition): [string, OptionRow] {
+  const { flag, value, repeatable, group, meaning, fallback } = definition;
   const notes = [
     ...(repeatable === true ? ['repeatable'] : []),
     ...(value === undefined || fallback === 'none' ? [] : [`default: ${fallback}`]),
   ];
-  const option = new Option(
-    `--${flag}${value === undefined ? '' : ` <${value.toLowerCase()}>`}`,
-    `${meaning.replace(/\.$/, '')}${notes.length === 0 ? '' : ` (${notes.join('; ')})`}`,
-  ).helpGroup(`${group} options`);
-  return repeatable === true ? option.argParser(collect) : option;
+  const syntax = `--${flag}${value === undefined ? '' : ` <${value.toLowerCase()}>`}`;
+  const help = `${meaning.replace(/\.$/, '')}${notes.length === 0 ? '' : ` (${notes.join('; ')})`}`;
+  return [syntax, { help, group: `${group} options`, ...(repeatable && { parse: collect }) }];
 }
 
 /**
@@ -97,7 +84,7 @@ function camel(flag: string): string {
 }
 
 async function up(
-  { io, startNode }: UpContext,
+  { io, startNode }: Session<unknown>,
   flags: FlagValues,
   isFirstNode: boolean,
 ): Promise<ExitCode> {

@@ -1,5 +1,4 @@
 /** `skein runs wait`: waits for a run to finish without showing its progress. */
-import type { StatusJson } from '../../http/views/cluster.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
@@ -26,8 +25,7 @@ export async function waitForRun(
   run: string,
   options: WaitOptions,
 ): Promise<{ readonly ending: ExitCode; readonly view: RunJson }> {
-  const path = `/api/v1/runs/${encodeURIComponent(run)}`;
-  const first = await client.get<RunJson>(path);
+  const first = await client.call('GET /api/v1/runs/{run}', { run });
   if (first.finishedAt !== null) return { ending: endingOf(first), view: first };
   if (!options.wait) return { ending: exitCodes.pending, view: first };
   const over = new AbortController();
@@ -44,11 +42,7 @@ export async function waitForRun(
   const pauses = new PauseNotice(io, `run ${first.shortId}`);
   if (first.paused !== null) pauses.paused(first.paused);
   try {
-    for await (const event of client.events(
-      `/api/v1/runs/${encodeURIComponent(first.runId)}/events`,
-      0,
-      over.signal,
-    )) {
+    for await (const event of client.runEvents(first.runId, over.signal)) {
       if (event.event === 'run') {
         const { phase, note, at } = JSON.parse(event.data) as RunEventJson;
         if (phase === 'paused') pauses.paused({ at, reason: note });
@@ -111,7 +105,7 @@ class PauseNotice {
 function watchQueue(client: Client, io: CliIo, signal: AbortSignal): NodeJS.Timeout {
   const words = new PauseNotice(io, 'the queue');
   const look = async (): Promise<void> => {
-    const { queuePaused } = await client.get<StatusJson>('/api/v1/status', { signal });
+    const { queuePaused } = await client.call('GET /api/v1/status', { signal });
     if (signal.aborted) return;
     if (queuePaused === null) words.resumed(false);
     else words.paused(queuePaused);

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isSkeinError } from '../../errors.ts';
 import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
-import type { NodeListJson, StatusJson } from '../../http/views/cluster.ts';
+import type { StatusJson } from '../../http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
 import { dialOrder, hostPort, isProxied, joinAddresses } from '../../io/libp2p/addresses.ts';
 import { firstDataDir } from '../../io/data-dir/host-dirs.ts';
@@ -124,8 +124,8 @@ async function findNode(io: CliIo, named: string | undefined): Promise<[Check, L
     });
     const askedAt = performance.now();
     try {
-      const status = await client.get<StatusJson>('/api/v1/status');
-      const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+      const status = await client.call('GET /api/v1/status');
+      const { nodes } = await client.call('GET /api/v1/nodes');
       const shown = await runningNodeKey(io, { dataDir });
       const addresses =
         shown?.addresses.map((address) => parseAddress(address, 'address')) ??

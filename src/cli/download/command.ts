@@ -15,22 +15,17 @@ import {
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
 import type { Client } from '../client/client.ts';
-import type { EndpointFlags } from '../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
-import { line, type CliIo } from '../io.ts';
+import { line } from '../io.ts';
 import { backUpExisting } from './backup-file.ts';
 import { distinctNames } from './distinct-names.ts';
 import { saveAll, treeOf } from './download.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, savingFiles, type FileSaver } from './save-file.ts';
-import { action, clientFor, withNode, type AddCommand } from '../command.ts';
-import { getAvailable, reportUnavailable } from '../client/available.ts';
-
-interface DownloadFlags extends EndpointFlags {
-  readonly out?: string;
-  readonly module?: string;
-  readonly final?: boolean;
-}
+import { availableRun, getAvailable, reportUnavailable } from '../client/available.ts';
+import { defineCommand, type Session } from '../command.ts';
+import type { FlagsOf } from '../flags.ts';
+import { connectionOptions } from '../options.ts';
 
 /** The files and directories to create in the download directory. */
 interface DownloadTree {
@@ -38,43 +33,40 @@ interface DownloadTree {
   readonly folders: BlobFolder[];
 }
 
-export const addDownload: AddCommand = (runs, context) => {
-  withNode(
-    runs.command('download <run>').document({
-      summary: "Download a run's artifacts",
-      details: [
-        "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.",
-        'With `--final`, only the final artifacts are saved, in the same layout as with `skein run --out`.',
-      ],
-      examples: [
-        [
-          'Download all artifacts of the most recent run',
-          'skein runs download latest --out artifacts',
-        ],
-        ['Download what `skein run --out` would', 'skein runs download 7f01 --final --out results'],
-        ['Download the artifacts of one module', 'skein runs download 7f01 --module build'],
-      ],
-    }),
-  )
-    .option('--out <dir>', 'Download to this directory (default: the short ID of the run)')
-    .option('--module <name>', 'Download only the artifacts of this module')
-    .option('--final', 'Download only the final artifacts, in the layout of `skein run --out`')
-    .action(
-      action(context, (run: string, flags: DownloadFlags) =>
-        flags.final === true
-          ? downloadFinal(context.io, run, flags)
-          : savingFiles(
-              context.io,
-              (saver) => download(context.io, saver, run, flags),
-              async (from, to) =>
-                (await isOlderView(from, to)) || backUpExisting(context.io, from, to),
-            ),
-      ),
-    );
-};
+const options = {
+  ...connectionOptions,
+  '--out <dir>': 'Download to this directory (default: the short ID of the run)',
+  '--module <name>': 'Download only the artifacts of this module',
+  '--final': 'Download only the final artifacts, in the layout of `skein run --out`',
+} as const;
 
-async function downloadFinal(io: CliIo, run: string, flags: DownloadFlags): Promise<ExitCode> {
-  const client = clientFor(io, flags);
+export const download = defineCommand({
+  usage: 'download <run>',
+  summary: "Download a run's artifacts",
+  details: [
+    "The artifacts of all modules are saved as `MODULE/OUTPUT/…`, and the run's metadata as `run.json`. Permissions, timestamps, symlinks and empty directories are preserved. An existing file with different content is renamed to `NAME.~1~`.",
+    'With `--final`, only the final artifacts are saved, in the same layout as with `skein run --out`.',
+  ],
+  examples: [
+    ['Download all artifacts of the most recent run', 'skein runs download latest --out artifacts'],
+    ['Download what `skein run --out` would', 'skein runs download 7f01 --final --out results'],
+    ['Download the artifacts of one module', 'skein runs download 7f01 --module build'],
+  ],
+  options,
+  run(session, run) {
+    if (session.flags.final === true) return downloadFinal(session, run);
+    return savingFiles(
+      session.io,
+      (saver) => downloadAll(session, saver, run),
+      async (from, to) => (await isOlderView(from, to)) || backUpExisting(session.io, from, to),
+    );
+  },
+});
+
+async function downloadFinal(
+  { io, client, flags }: Session<typeof options>,
+  run: string,
+): Promise<ExitCode> {
   const { found, modules } = await findModules(client, run, flags);
   if (found.finishedAt === null)
     line(io.stderr, `warning: run ${found.shortId} has not finished, so artifacts may be missing`);
@@ -91,28 +83,24 @@ async function downloadFinal(io: CliIo, run: string, flags: DownloadFlags): Prom
 async function findModules(
   client: Client,
   run: string,
-  flags: DownloadFlags,
+  flags: FlagsOf<typeof options>,
 ): Promise<{ readonly found: RunJson; readonly modules: readonly ModuleJson[] }> {
-  const found = await getAvailable<RunJson>(
-    client,
-    `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
-  );
+  const found = await availableRun(client, run, { query: { consistency: 'strong' } });
   const modules = await selectModules(found, flags.module, async (name) =>
-    getAvailable<ModuleJson>(
-      client,
-      `/api/v1/runs/${found.runId}/modules/${encodeURIComponent(name)}?consistency=strong`,
-    ),
+    getAvailable(client, 'GET /api/v1/runs/{run}/modules/{module}', {
+      run: found.runId,
+      module: name,
+      query: { consistency: 'strong' },
+    }),
   );
   return { found, modules };
 }
 
-async function download(
-  io: CliIo,
+async function downloadAll(
+  { io, client, flags }: Session<typeof options>,
   saver: FileSaver,
   run: string,
-  flags: DownloadFlags,
 ): Promise<ExitCode> {
-  const client = clientFor(io, flags);
   const { found, modules } = await findModules(client, run, flags);
   const folder = path.resolve(io.cwd, flags.out ?? found.shortId);
   const wanted: DownloadFile[] = [];

@@ -8,7 +8,7 @@ import { inParallel } from '../../io/in-parallel.ts';
 import type { BlobFilesJson } from '../../http/views/blobs.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
 import type { DownloadFile } from '../../io/results/result-tree.ts';
-import { waitForBlob } from '../commands/blob.ts';
+import { waitForBlob } from '../client/remote-blobs.ts';
 import { isTransient, type Client } from '../client/client.ts';
 import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
@@ -32,13 +32,13 @@ export async function treeOf(
     return { files: [marks === undefined ? file : { ...file, marks }] };
   }
   await waitForBlobQuietly(client, cid);
-  if (details === undefined) return client.get<BlobFilesJson>(`/api/v1/blobs/${cid}/files`);
-  await waitForBlobQuietly(client, details.cid);
-  return client.get<BlobFilesJson>(`/api/v1/blobs/${cid}/files?details=${details.cid}`);
+  if (details !== undefined) await waitForBlobQuietly(client, details.cid);
+  const query = { details: details?.cid };
+  return client.call('GET /api/v1/blobs/{cid}/files', { cid, query });
 }
 
 export async function waitForBlobQuietly(client: Client, cid: string): Promise<void> {
-  await waitForBlob(() => undefined, client, `/api/v1/blobs/${cid}`);
+  await waitForBlob(() => undefined, client, cid);
 }
 
 /**
@@ -166,10 +166,9 @@ async function save(
   { io, client, saver, folder }: DownloadContext,
   file: DownloadFile,
 ): Promise<void> {
-  const api = `/api/v1/blobs/${file.cid}`;
-  await waitForBlob((text) => line(io.stderr, `${oneLine(file.path)}: ${text}`), client, api);
+  await waitForBlob((text) => line(io.stderr, `${oneLine(file.path)}: ${text}`), client, file.cid);
   await saver.saveStream(
-    await client.download(`${api}/content`, saver),
+    await client.download(`/api/v1/blobs/${file.cid}/content`, saver),
     targetOf(folder, file),
     marksOf(file),
   );

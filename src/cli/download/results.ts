@@ -25,7 +25,7 @@ import { collisionWarning } from './collisions.ts';
 import { distinctNames } from './distinct-names.ts';
 import { recordDownloads } from './download-record.ts';
 import { ensureDirectory, savingFiles } from './save-file.ts';
-import { getAvailable } from '../client/available.ts';
+import { availableRun } from '../client/available.ts';
 
 /**
  * Returns the absolute path of `--out`, if it is given. The directory is checked before the run
@@ -89,10 +89,7 @@ export async function downloadResults(
   client: Client,
   { run, folder, only, ...known }: WantedResults,
 ): Promise<ExitCode> {
-  const view = await getAvailable<RunJson>(
-    client,
-    `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
-  );
+  const view = await availableRun(client, run, { query: { consistency: 'strong' } });
   const spec = known.spec ?? (await specOf(client, view));
   let code: ExitCode = exitCodes.ok;
   const lacking = (module: ModuleJson, error: unknown): void => {
@@ -181,7 +178,7 @@ async function makeFolders(
 }
 
 async function specOf(client: Client, { runId, shortId }: RunJson): Promise<RunSpec> {
-  return client.get<RunSpec>(`/api/v1/runs/${runId}/spec`).catch((error: unknown) => {
+  return client.call('GET /api/v1/runs/{run}/spec', { run: runId }).catch((error: unknown) => {
     if (!isSkeinError(error, 'RUN_SPEC_GONE')) throw error;
     throw new SkeinError(
       'RUN_SPEC_GONE',

@@ -1,7 +1,6 @@
 /** Saves the final artifacts of `skein run --local`, which would be deleted with the private node. */
 import path from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import type { RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
 import { downloadResults } from '../download/results.ts';
@@ -25,7 +24,7 @@ export async function downloadBeforeExit(
   ending: ExitCode,
   { run, spec, folder }: LocalRun,
 ): Promise<ExitCode> {
-  const { shortId, moduleList } = await client.get<RunJson>(`/api/v1/runs/${run}`);
+  const { shortId, moduleList } = await client.call('GET /api/v1/runs/{run}', { run });
   if (folder === undefined && finalArtifacts(spec, moduleList).every(({ ref }) => ref.count === 0))
     return ending;
   const target = folder ?? path.join(io.cwd, `skein-${shortId}`);

@@ -1,6 +1,5 @@
 /** `--local`: runs a command against a private node that exists only for that command. */
 import { spawn } from 'node:child_process';
-import { Option } from 'commander';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { hintOf } from '../../error-hints.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -8,20 +7,20 @@ import { programPath } from '../../programs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
 import { newRequestKey } from '../client/request-key.ts';
-import { clientFor } from '../command.ts';
+import { clientFor } from '../client/connect.ts';
 import type { CliIo } from '../io.ts';
 import type { StartReport } from './node-process.ts';
+import type { OptionRow } from '../flags.ts';
 
 export interface LocalFlags extends EndpointFlags {
   readonly local?: boolean;
 }
 
 /** @param conflicts The command's options that need a node which outlives the command. */
-export function localOption(conflicts: readonly string[] = []): Option {
-  return new Option(
-    '--local',
-    'Start a private node on this host for this command only, instead of using a cluster',
-  ).conflicts(['api', 'dataDir', 'tlsFingerprint', ...conflicts]);
+export function localOption(...conflicts: string[]): Record<'--local', OptionRow> {
+  const help =
+    'Start a private node on this host for this command only, instead of using a cluster';
+  return { '--local': { help, conflicts: ['api', 'dataDir', 'tlsFingerprint', ...conflicts] } };
 }
 
 /** Calls `work` with a client of the private node, or without `--local` of the cluster. */
@@ -101,9 +100,10 @@ export async function prepareLocalRun(io: CliIo, client: Client, spec: RunSpec):
       throw new SkeinError('SECRET_UNAVAILABLE', `The secret ${name} is not set`, {
         hint: `With --local, secrets come from the environment: export ${name}.`,
       });
-    await client.put(`/api/v1/secrets/${name}`, {
+    await client.call('PUT /api/v1/secrets/{secret}', {
+      secret: name,
       body: { value },
-      headers: { 'idempotency-key': newRequestKey(io.now()) },
+      requestKey: newRequestKey(io.now()),
     });
   }
 }

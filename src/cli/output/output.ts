@@ -1,18 +1,11 @@
 /** The output formats of `-o`: tables for people, and JSON, YAML or names for programs. */
-import { Option } from 'commander';
 import { yaml } from '../../options/yaml-library.ts';
 import { hasControls } from '../../terminal/sanitize.ts';
 import { line, type CliIo } from '../io.ts';
 import { table, type Column } from './table.ts';
 
-const formats = ['table', 'wide', 'json', 'yaml', 'name', 'jsonl'] as const;
+export const formats = ['table', 'wide', 'json', 'yaml', 'name', 'jsonl'] as const;
 export type Format = (typeof formats)[number];
-
-export function outputOption(fallback: Format = 'table'): Option {
-  return new Option('-o, --output <format>', 'Set the output format')
-    .choices(formats)
-    .default(fallback);
-}
 
 export function isHumanReadable(format: Format): boolean {
   return format === 'table' || format === 'wide';

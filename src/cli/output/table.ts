@@ -2,6 +2,7 @@
  * Formats tables as kubectl does: upper-case headings, three spaces between columns, and no
  * borders.
  */
+import { shortSpan } from '../../core/text/duration.ts';
 import { widthOf } from '../../terminal/layout-libraries.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
 
@@ -35,4 +36,9 @@ export function table<T>(rows: readonly T[], columns: readonly Column<T>[], wide
         .trimEnd(),
     )
     .join('\n');
+}
+
+/** Formats how long ago a time of the API was, or returns '' if it is unknown. */
+export function ageCell(time: string | null, now: number): string {
+  return time === null ? '' : shortSpan(now - Date.parse(time));
 }

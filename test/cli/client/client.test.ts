@@ -40,8 +40,8 @@ test('the next endpoint is asked when one is dead, and the one that answered is 
   });
   const fine = await serve(t, ok);
   const client = new Client({ endpoints: () => [dead, broken, fine], retryForMs: 0 });
-  assert.deepEqual(await client.get('/x'), { fine: true });
-  assert.deepEqual(await client.post('/x', { body: { a: 1 } }), { fine: true });
+  assert.deepEqual(await client.request('GET', '/x'), { fine: true });
+  assert.deepEqual(await client.request('POST', '/x', { body: { a: 1 } }), { fine: true });
   assert.equal(asked, 1);
 });
 
@@ -50,10 +50,12 @@ test('a node that takes the connection and drops it is starting: it is asked aga
   const starting = await serve(t, (request, response) =>
     left-- > 0 ? void request.socket.destroy() : ok(request, response),
   );
-  assert.deepEqual(await new Client({ endpoints: () => [starting] }).get('/x'), { fine: true });
+  assert.deepEqual(await new Client({ endpoints: () => [starting] }).request('GET', '/x'), {
+    fine: true,
+  });
   left = Infinity;
   await assert.rejects(
-    new Client({ endpoints: () => [starting], retryForMs: 10 }).get('/x'),
+    new Client({ endpoints: () => [starting], retryForMs: 10 }).request('GET', '/x'),
     /connection closed, the node may be starting or stopping/,
   );
 });
@@ -63,10 +65,12 @@ test('"no leader now" is asked again until there is one, or patience ends', asyn
   const electing = await serve(t, (request, response) =>
     left-- > 0 ? problem('NO_LEADER', 503)(request, response) : ok(request, response),
   );
-  assert.deepEqual(await new Client({ endpoints: () => [electing] }).get('/x'), { fine: true });
+  assert.deepEqual(await new Client({ endpoints: () => [electing] }).request('GET', '/x'), {
+    fine: true,
+  });
   const never = await serve(t, problem('NO_QUORUM', 503));
   await assert.rejects(
-    new Client({ endpoints: () => [never], retryForMs: 10 }).get('/x'),
+    new Client({ endpoints: () => [never], retryForMs: 10 }).request('GET', '/x'),
     (error) => isSkeinError(error, 'NO_QUORUM') && error.message === 'NO_QUORUM here',
   );
 });
@@ -77,8 +81,10 @@ test('a write waits for the word of a node that looks for a leader, longer than 
     (request, response) => void setTimeout(() => problem('NO_QUORUM', 503)(request, response), 100),
   );
   const client = new Client({ endpoints: () => [slow], requestMs: 20, retryForMs: 0 });
-  await assert.rejects(client.get('/x'), (error) => isSkeinError(error, 'API_UNREACHABLE'));
-  await assert.rejects(client.post('/x'), (error) => isSkeinError(error, 'NO_QUORUM'));
+  await assert.rejects(client.request('GET', '/x'), (error) =>
+    isSkeinError(error, 'API_UNREACHABLE'),
+  );
+  await assert.rejects(client.request('POST', '/x'), (error) => isSkeinError(error, 'NO_QUORUM'));
 });
 
 test('refusals are final: asked once', async (t) => {
@@ -87,7 +93,7 @@ test('refusals are final: asked once', async (t) => {
     asked++;
     problem('RUN_FINAL', 409)(request, response);
   });
-  await assert.rejects(new Client({ endpoints: () => [refusing] }).post('/x'), (error) =>
+  await assert.rejects(new Client({ endpoints: () => [refusing] }).request('POST', '/x'), (error) =>
     isSkeinError(error, 'RUN_FINAL'),
   );
   assert.equal(asked, 1);
@@ -110,7 +116,7 @@ test('what is no node is said to be none', async (t) => {
   for (const [listener, message] of answers) {
     const endpoint = await serve(t, listener);
     await assert.rejects(
-      new Client({ endpoints: () => [endpoint] }).get('/x'),
+      new Client({ endpoints: () => [endpoint] }).request('GET', '/x'),
       (error) => isSkeinError(error, 'API_UNREACHABLE') && message.test(error.message),
     );
   }
@@ -120,11 +126,11 @@ test('a node that does not answer in time is passed over', async (t) => {
   const hanging = await serve(t, () => undefined);
   const fine = await serve(t, ok);
   assert.deepEqual(
-    await new Client({ endpoints: () => [hanging, fine], requestMs: 30 }).get('/x'),
+    await new Client({ endpoints: () => [hanging, fine], requestMs: 30 }).request('GET', '/x'),
     { fine: true },
   );
   await assert.rejects(
-    new Client({ endpoints: () => [hanging], requestMs: 30 }).get('/x'),
+    new Client({ endpoints: () => [hanging], requestMs: 30 }).request('GET', '/x'),
     /the request timed out/,
   );
 });
@@ -135,8 +141,8 @@ test('a token goes to TCP endpoints', async (t) => {
     seen.push(request.headers.authorization);
     ok(request, response);
   });
-  await new Client({ endpoints: () => [{ ...endpoint, token: 'abc' }] }).get('/x');
-  await new Client({ endpoints: () => [endpoint] }).get('/x');
+  await new Client({ endpoints: () => [{ ...endpoint, token: 'abc' }] }).request('GET', '/x');
+  await new Client({ endpoints: () => [endpoint] }).request('GET', '/x');
   assert.deepEqual(seen, ['Bearer abc', undefined]);
 });
 
@@ -265,7 +271,10 @@ test('a request is repeated after a 429 only if the node marks it as retryable',
       .writeHead(429)
       .end(JSON.stringify({ code: 'LIMIT_EXCEEDED', detail, ...refusals.shift() }));
   });
-  await assert.rejects(new Client({ endpoints: () => [busy], retryForMs: 0 }).post('/x'), /1 left/);
+  await assert.rejects(
+    new Client({ endpoints: () => [busy], retryForMs: 0 }).request('POST', '/x'),
+    /1 left/,
+  );
 });
 
 test('a blob is not removed from a second node when the answer of the first is lost', async (t) => {
@@ -290,14 +299,17 @@ test('a write goes to the fallback only if the command has reached no other node
   let named = await serve(t, (request) => void request.socket.destroy());
   const newClient = (): Client =>
     new Client({ endpoints: () => [named, { ...local, isFallback: true }], retryForMs: 0 });
-  await assert.rejects(newClient().post('/maybe-delivered'), /may be in another cluster/);
+  await assert.rejects(
+    newClient().request('POST', '/maybe-delivered'),
+    /may be in another cluster/,
+  );
   named = await serve(t, problem('UNAUTHORIZED', 401));
   const begun = newClient();
-  await assert.rejects(begun.get('/refused'), /UNAUTHORIZED here/);
+  await assert.rejects(begun.request('GET', '/refused'), /UNAUTHORIZED here/);
   named = dead;
-  await begun.get('/read');
-  await assert.rejects(begun.post('/later'), /may be in another cluster/);
-  await newClient().post('/first');
+  await begun.request('GET', '/read');
+  await assert.rejects(begun.request('POST', '/later'), /may be in another cluster/);
+  await newClient().request('POST', '/first');
   assert.deepEqual(received, ['/read', '/first']);
 });
 
@@ -306,7 +318,9 @@ test('a write that a node did not record is in doubt only if another node may ha
   const waiting = await serve(t, (_request, response) => void response.writeHead(503).end(body));
   const broken = await serve(t, (request) => void request.socket.destroy());
   const isInDoubt = (...endpoints: Endpoint[]): Promise<unknown> =>
-    new Client({ endpoints: () => endpoints, retryForMs: 0 }).post('/x').catch(isOutcomeUnknown);
+    new Client({ endpoints: () => endpoints, retryForMs: 0 })
+      .request('POST', '/x')
+      .catch(isOutcomeUnknown);
   assert.equal(await isInDoubt(dead, waiting), false);
   assert.equal(await isInDoubt(broken, waiting), true);
   assert.equal(await isInDoubt(await serve(t, problem('NO_QUORUM', 503))), true);

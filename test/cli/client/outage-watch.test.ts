@@ -17,12 +17,12 @@ test('a followed run reports a countdown, a lost connection and the recovery', a
     new SkeinError('API_UNREACHABLE', 'no node answers'),
     { quorum: true, health: { code: 'taken-over' } },
   ];
-  const get = <T>(): Promise<T> => {
+  const call = <T>(): Promise<T> => {
     const answer = answers.shift();
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer as T);
   };
   const notices: string[] = [];
-  const watch = new OutageWatch({ get }, (notice, isNews) => notices.push(`${isNews} ${notice}`));
+  const watch = new OutageWatch({ call }, (notice, isNews) => notices.push(`${isNews} ${notice}`));
   const second = async (): Promise<void> => {
     t.mock.timers.tick(1000);
     await settled();

@@ -1,11 +1,13 @@
 /** The command line keeps one request key for the retries of a write, and prints partition warnings. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { Client } from '../../../src/cli/client/client.ts';
 import { withAdvice } from '../../../src/cli/client/write.ts';
 import { unknownOutcomeHint } from '../../../src/error-hints.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import type { WriteOptions } from '../../../src/runtime/api.ts';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
+import { startNode } from '../../docs/support/cluster-of-one.ts';
 import { TestBed } from '../harness.ts';
 
 const commands = [
@@ -72,4 +74,54 @@ test("a node's own remedy for a missing quorum replaces the usual one", () => {
     shown(unknownOutcomeHint('NO_QUORUM', 'Send the header.')),
     unknownOutcomeHint('NO_QUORUM', 'Repeat.'),
   );
+});
+
+test('writes of secrets, tokens, receivers, triggers and workers send --request-key', async (t) => {
+  const bed = new TestBed(t);
+  const request = t.mock.method(Client.prototype, 'request', () =>
+    Promise.reject(new SkeinError('NO_LEADER', 'no leader')),
+  );
+  for (const command of [
+    'secret set A',
+    'secret rm A',
+    'token create a --role viewer',
+    'token revoke a',
+    'notify add a',
+    'notify rm a',
+    'trigger rm a',
+    'worker remove a',
+  ]) {
+    request.mock.resetCalls();
+    const { stderr } = await bed.run([...command.split(' '), '--request-key', 'k1'], {
+      stdin: 'value',
+    });
+    assert.match(stderr, /Repeat the command with --request-key k1 /, command);
+    const sent = request.mock.calls.map((call) => call.arguments[2]?.headers);
+    assert.deepEqual(sent, [{ 'idempotency-key': 'k1' }], command);
+  }
+});
+
+test('repeating exec, runs rm or secret rm with its request key changes nothing [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const skein = async (command: string): Promise<string[]> => {
+    const { code, stdout, stderr } = await bed.run(command.split(' '), {
+      now: Date.now,
+      stdin: 'a value',
+    });
+    assert.equal(code, 0, `${command}: ${stderr}`);
+    return stdout.split('\n').filter((text) => text !== '');
+  };
+  for (const key of ['a', 'a', 'b']) await skein(`exec --request-key ${key} true`);
+  const runs = await skein('runs list -o name');
+  assert.equal(runs.length, 2);
+  const remove = `runs rm ${runs.join(' ')} --request-key c -o name`;
+  assert.deepEqual([await skein(remove), await skein(remove)], [runs, runs]);
+  assert.deepEqual(await skein('runs list -o name'), []);
+
+  for (let round = 0; round < 2; round++) {
+    await skein('secret set A');
+    await skein('secret rm A --request-key d');
+  }
+  assert.deepEqual(await skein('secret list -o name'), ['A']);
 });

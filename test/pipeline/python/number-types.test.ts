@@ -116,14 +116,14 @@ test('an older node is avoided, and an older cell runs the module with a warning
 
 test('the command line warns if an older node drops types that matter', async (t) => {
   const compile = await compiler(t);
-  const post = (_path: string, { body }: { body: { spec: RunSpec } }): Promise<object> =>
+  const call = (_name: string, { body }: { body: { spec: RunSpec } }): Promise<object> =>
     body.spec.keepsTypes === true
       ? Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "keepsTypes"'))
       : Promise.resolve({});
-  const client = { post } as unknown as Client;
-  const { warnings } = await postRun(client, await compile(over('[1.0]')), {});
+  const client = { call } as unknown as Client;
+  const { warnings } = await postRun(client, await compile(over('[1.0]')), 'key');
   assert.match(String(warnings), /1 for 1\.0/);
-  assert.deepEqual(await postRun(client, await compile(over('[0.5]')), {}), {});
+  assert.deepEqual(await postRun(client, await compile(over('[0.5]')), 'key'), {});
 });
 
 test('a result is neither cached nor resumed for another type', async (t) => {

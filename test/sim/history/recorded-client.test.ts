@@ -127,7 +127,7 @@ test('through the client of the command line: any node may answer, so stale read
     return next instanceof Error ? Promise.reject(next) : Promise.resolve(next);
   };
   const { client, recorder } = recorded([]);
-  const node = nodeOfClient({ get: answer, post: answer } as unknown as Client);
+  const node = nodeOfClient({ request: answer } as unknown as Client);
   await client.read(node, RUN, 'local');
   assert.equal((await client.cancel(node, RUN)).status, 409);
   await client.read(node, RUN, 'local');

@@ -1,114 +1,99 @@
 /** `skein secret set|list|rm`: manages the secrets of the cluster. */
-import { randomUUID } from 'node:crypto';
-import type { Command } from 'commander';
-import { shortSpan } from '../../../core/text/duration.ts';
-import type { SecretChangedJson, SecretListJson } from '../../../http/automation/secrets.ts';
+import type { SecretListJson } from '../../../http/automation/secrets.ts';
 import { checkSecretName, checkSecretValue } from '../../../io/key/secret-checks.ts';
-import type { EndpointFlags } from '../../client/endpoints.ts';
-import { action, clientFor, withNode, type AddCommand } from '../../command.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
-import { line, type CliIo } from '../../io.ts';
-import { timeOf } from '../../output/format.ts';
-import {
-  isHumanReadable,
-  outputOption,
-  printList,
-  printOne,
-  type Format,
-} from '../../output/output.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { line } from '../../io.ts';
+import { isHumanReadable } from '../../output/output.ts';
 import { readSecretValue } from './read-secret.ts';
+import { ageCell } from '../../output/table.ts';
+import { defineCommand } from '../../command.ts';
+import { readOptions, writeOptions } from '../../options.ts';
 
 /** Values below this size are reported as too short to mask. */
 const SHORT_BYTES = 6;
 
-interface SecretFlags extends EndpointFlags {
-  readonly output: Format;
-}
+const set = defineCommand({
+  usage: 'set <name>',
+  summary: 'Create a secret or replace its value',
+  details: [
+    'The value is read from standard input, as in `skein secret set NAME < FILE`, without its final newline. On a terminal, the command prompts for it and does not show it.',
+  ],
+  arguments: { name: 'Letters, digits and underscores' },
+  examples: [['Type the value at a prompt', 'skein secret set DEPLOY_TOKEN']],
+  options: writeOptions,
+  async run({ io, write, print }, name) {
+    checkSecretName(name);
+    const value = await readSecretValue(io, name);
+    if (value === undefined) return exitCodes.interrupted;
+    checkSecretValue(value);
+    const changed = await write('PUT /api/v1/secrets/{secret}', { secret: name, body: { value } });
+    print(changed, name, `Set the secret ${name}`);
+    if (Buffer.byteLength(value) < SHORT_BYTES)
+      line(io.stderr, `The value is shorter than ${SHORT_BYTES} bytes, so logs may reveal it.`);
+    return exitCodes.ok;
+  },
+});
 
-interface RemoveFlags extends SecretFlags {
-  readonly id?: string;
-}
-
-export const addSecret: AddCommand = (program, context) => {
-  const secret = program.command('secret').document({
-    summary: 'Set, list and remove secrets',
-    details: [
-      'A secret is a value that is stored encrypted, masked in logs, and given only to the modules that read `${{ secrets.NAME }}`. Anyone who may submit a run can read any secret.',
-    ],
-  });
-  const verb = (command: Command): Command => withNode(command.addOption(outputOption()));
-  verb(
-    secret.command('set <name>').document({
-      summary: 'Create a secret or replace its value',
-      details: [
-        'The value is read from standard input, as in `skein secret set NAME < FILE`, without its final newline. On a terminal, the command prompts for it and does not show it.',
+const list = defineCommand({
+  usage: 'list',
+  alias: 'ls',
+  summary: 'List the secrets, without their values',
+  examples: [['List the secrets', 'skein secret list']],
+  options: readOptions,
+  async run({ io, client, flags, printList }) {
+    const whole = await client.call('GET /api/v1/secrets');
+    printList({
+      whole,
+      rows: whole.secrets,
+      columns: [
+        { head: 'NAME', cell: ({ name }) => name },
+        { head: 'STATE', cell: ({ state }) => state },
+        { head: 'AGE', cell: ({ updatedAt }) => ageCell(updatedAt, io.now()) },
+        { head: 'SET BY', cell: ({ updatedBy }) => updatedBy },
+        { head: 'ID', cell: ({ id }) => id },
       ],
-      arguments: { name: 'Letters, digits and underscores' },
-      examples: [['Type the value at a prompt', 'skein secret set DEPLOY_TOKEN']],
-    }),
-  ).action(action(context, (name: string, flags: SecretFlags) => set(context.io, name, flags)));
-  verb(
-    secret
-      .command('list')
-      .alias('ls')
-      .document({
-        summary: 'List the secrets, without their values',
-        examples: [['List the secrets', 'skein secret list']],
-      }),
-  ).action(action(context, (flags: SecretFlags) => list(context.io, flags)));
-  verb(
-    secret
-      .command('rm <name>')
-      .alias('remove')
-      .document({
-        summary: 'Remove a secret',
-        details: ['Modules that name the secret and have not started yet will fail.'],
-        arguments: { name: 'The name of a secret, as shown by `skein secret list`' },
-        examples: [['Remove a secret', 'skein secret rm DEPLOY_TOKEN']],
-      })
-      .option('--id <id>', 'Remove only this secret, if a merge left several with the same name'),
-  ).action(action(context, (name: string, flags: RemoveFlags) => remove(context.io, name, flags)));
-};
+      name: ({ name }) => name,
+      empty: 'No secrets. Create one with `skein secret set NAME`.',
+    });
+    if (isHumanReadable(flags.output))
+      for (const advice of new Set(whole.secrets.flatMap(adviceOn))) line(io.stderr, advice);
+  },
+});
 
-async function set(io: CliIo, name: string, flags: SecretFlags): Promise<ExitCode> {
-  checkSecretName(name);
-  const value = await readSecretValue(io, name);
-  if (value === undefined) return exitCodes.interrupted;
-  checkSecretValue(value);
-  const changed = await clientFor(io, flags).put<SecretChangedJson>(`/api/v1/secrets/${name}`, {
-    body: { value },
-    headers: { 'idempotency-key': randomUUID() },
-  });
-  printOne(io, flags.output, changed, name, () => `Set the secret ${name}`);
-  if (Buffer.byteLength(value) < SHORT_BYTES)
-    line(io.stderr, `The value is shorter than ${SHORT_BYTES} bytes, so logs may reveal it.`);
-  if (changed.warning !== undefined) line(io.stderr, changed.warning.message);
-  return exitCodes.ok;
-}
+const remove = defineCommand({
+  usage: 'rm <name>',
+  alias: 'remove',
+  summary: 'Remove a secret',
+  details: ['Modules that name the secret and have not started yet will fail.'],
+  arguments: { name: 'The name of a secret, as shown by `skein secret list`' },
+  examples: [['Remove a secret', 'skein secret rm DEPLOY_TOKEN']],
+  options: {
+    '--id <id>': 'Remove only this secret, if a merge left several with the same name',
+    ...writeOptions,
+  },
+  async run({ io, write, flags, print }, name) {
+    checkSecretName(name);
+    const changed = await write('DELETE /api/v1/secrets/{secret}', {
+      secret: name,
+      query: { id: flags.id },
+    });
+    print(changed, name, `Removed the secret ${name}`);
+    if (changed.usedBy !== undefined)
+      line(
+        io.stderr,
+        `These triggers use ${name}, and cannot start runs until you set it again: ${changed.usedBy.join(', ')}`,
+      );
+  },
+});
 
-async function list(io: CliIo, flags: SecretFlags): Promise<ExitCode> {
-  const whole = await clientFor(io, flags).get<SecretListJson>('/api/v1/secrets');
-  printList(io, flags.output, {
-    whole,
-    rows: whole.secrets,
-    columns: [
-      { head: 'NAME', cell: ({ name }) => name },
-      { head: 'STATE', cell: ({ state }) => state },
-      {
-        head: 'AGE',
-        cell: ({ updatedAt }) =>
-          updatedAt === null ? '' : shortSpan(io.now() - timeOf(updatedAt)),
-      },
-      { head: 'SET BY', cell: ({ updatedBy }) => updatedBy },
-      { head: 'ID', cell: ({ id }) => id },
-    ],
-    name: ({ name }) => name,
-    empty: 'No secrets. Create one with `skein secret set NAME`.',
-  });
-  if (isHumanReadable(flags.output))
-    for (const advice of new Set(whole.secrets.flatMap(adviceOn))) line(io.stderr, advice);
-  return exitCodes.ok;
-}
+export const secretCommand = defineCommand({
+  usage: 'secret',
+  summary: 'Set, list and remove secrets',
+  details: [
+    'A secret is a value that is stored encrypted, masked in logs, and given only to the modules that read `${{ secrets.NAME }}`. Anyone who may submit a run can read any secret.',
+  ],
+  subcommands: [set, list, remove],
+});
 
 function adviceOn({ name, state, key, conflicts }: SecretListJson['secrets'][number]): string[] {
   const again = `\`skein secret set ${name}\``;
@@ -130,21 +115,4 @@ function adviceOn({ name, state, key, conflicts }: SecretListJson['secrets'][num
         `${name} is encrypted with the cluster key ${key}, which this node does not have. Start a node that had that key, or run ${again}.`,
       ];
   }
-}
-
-async function remove(io: CliIo, name: string, flags: RemoveFlags): Promise<ExitCode> {
-  checkSecretName(name);
-  const query = flags.id === undefined ? '' : `?id=${encodeURIComponent(flags.id)}`;
-  const changed = await clientFor(io, flags).delete<SecretChangedJson>(
-    `/api/v1/secrets/${name}${query}`,
-    { headers: { 'idempotency-key': randomUUID() } },
-  );
-  printOne(io, flags.output, changed, name, () => `Removed the secret ${name}`);
-  if (changed.usedBy !== undefined)
-    line(
-      io.stderr,
-      `These triggers use ${name}, and cannot start runs until you set it again: ${changed.usedBy.join(', ')}`,
-    );
-  if (changed.warning !== undefined) line(io.stderr, changed.warning.message);
-  return exitCodes.ok;
 }

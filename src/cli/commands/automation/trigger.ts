@@ -1,144 +1,215 @@
-/** `skein trigger`: declares the commands that manage schedules and other triggers. */
-import { Option, type Command } from 'commander';
-import { withWrite } from '../../client/write.ts';
-import { action, collect, withNode, type AddCommand, type CommandContext } from '../../command.ts';
-import type { DocumentedCommand } from '../../help/documented-command.ts';
-import { outputOption } from '../../output/output.ts';
-import { PIPELINE_ARGUMENT } from '../run.ts';
-import * as actions from './trigger-actions.ts';
+/** `skein trigger`: manages schedules and other triggers. The compiler is imported on demand. */
+import { PIPELINE_ARGUMENT, loadSource, pipelineSource, printDetached, sendSpec } from '../run.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
+import { SkeinError } from '../../../errors.ts';
+import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
+import type { Client } from '../../client/client.ts';
+import { checkLogs, followOptionsOf, followRun } from '../../client/follow.ts';
+import { line, type CliIo } from '../../io.ts';
+import { oneLine } from '../../output/format.ts';
+import { isHumanReadable } from '../../output/output.ts';
+import { givenParams } from '../../params.ts';
+import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts';
+import { defineCommand } from '../../command.ts';
+import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
+import { uploading } from '../../client/remote-blobs.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 
-export const addTrigger: AddCommand = (program, context) => {
-  const trigger = program
-    .command('trigger')
-    .alias('schedule')
-    .document({
-      summary: 'Start runs on a schedule, from webhooks or for new files',
-      details: [
-        "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
-      ],
-    });
-  addRegistering(trigger, context);
-  addReading(trigger, context);
-  addControlling(trigger, context);
-};
-
-function writing(command: Command): Command {
-  return withWrite(command.addOption(outputOption()));
-}
-
-function withParams(command: Command): Command {
-  return command
-    .addOption(
-      new Option('-p, --param <name=value>', 'Set a pipeline parameter (repeatable)').argParser(
-        collect,
-      ),
-    )
-    .option(
-      '--params-file <file>',
-      'Read parameters from a YAML or JSON file, or `-` for standard input; `-p` overrides them',
-    );
-}
-
-function addRegistering(trigger: DocumentedCommand, context: CommandContext): void {
-  const { io } = context;
-  const add = trigger
-    .command('add <file>')
-    .document({
-      summary: 'Add a pipeline as a trigger, or update the one with the same name',
-      details: [
-        'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again. No time of the past fires.',
-      ],
-      arguments: { file: PIPELINE_ARGUMENT },
-      examples: [
-        ['Register a pipeline', 'skein trigger add backup.yaml'],
-        ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
-      ],
-    })
-    .option('--name <name>', "Set the trigger's name; the default is the pipeline's name")
-    .option(
-      '--id <id>',
-      'Select the trigger to update, if a merge left several with the same name',
-    );
-  writing(withParams(add)).action(
-    action(context, (file: string, flags: actions.AddFlags) => actions.add(io, file, flags)),
-  );
-  writing(
-    trigger
-      .command('rm <trigger>')
-      .alias('remove')
-      .document({
-        summary: 'Remove a trigger; its runs continue',
-        arguments: TRIGGER_ARGUMENT,
-        examples: [['Remove a trigger', 'skein trigger rm backup']],
+const add = defineCommand({
+  usage: 'add <file>',
+  summary: 'Add a pipeline as a trigger, or update the one with the same name',
+  details: [
+    'The cluster stores the pipeline with its parameters, source files and bundles as they are now. After changing any of them, add the pipeline again. No time of the past fires.',
+  ],
+  arguments: { file: PIPELINE_ARGUMENT },
+  examples: [
+    ['Register a pipeline', 'skein trigger add backup.yaml'],
+    ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
+  ],
+  options: {
+    '--name <name>': "Set the trigger's name; the default is the pipeline's name",
+    '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
+    ...paramOptions,
+    ...writeOptions,
+  },
+  async run({ io, client, write, flags, print }, file) {
+    const pipeline = await loadSource(io, await pipelineSource(io, file, flags));
+    const { name = pipeline.name, id } = flags;
+    checkTriggerName(name);
+    const given = await givenParams(flags, io);
+    const [{ compileRegistration }, { runWarnings }] = await Promise.all([
+      import('../../../pipeline/compile/registration.ts'),
+      import('../../../pipeline/check/warnings.ts'),
+    ]);
+    const { triggers } = await client.call('GET /api/v1/triggers');
+    const doubts: string[] = [];
+    const registration = await uploading(io, client, (place, meter) =>
+      compileRegistration(pipeline, given, {
+        place,
+        directory: io.cwd,
+        onSource: (progress) => meter.source(progress),
+        onDoubt: (doubt) => void doubts.push(doubt),
       }),
-  ).action(
-    action(context, (name: string, flags: actions.Flags) => actions.remove(io, name, flags)),
-  );
+    );
+    for (const doubt of runWarnings(registration.spec, doubts))
+      line(io.stderr, `warning: ${doubt}`);
+    const added = await sendSpec(registration.spec, (spec) => {
+      const body = { name, id, ...registration, spec };
+      return write('POST /api/v1/triggers', { body });
+    });
+    const before = triggers.find((trigger) => trigger.id === added.id);
+    const outcome =
+      before === undefined
+        ? `Added the trigger ${name}`
+        : before.version === added.version
+          ? `The trigger ${name} is unchanged`
+          : `Updated the trigger ${name}`;
+    print(added, name, `${outcome}. ${nextSentence(added)}`);
+  },
+});
+
+const remove = defineCommand({
+  usage: 'rm <trigger>',
+  alias: 'remove',
+  summary: 'Remove a trigger; its runs continue',
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Remove a trigger', 'skein trigger rm backup']],
+  options: writeOptions,
+  async run({ write, print }, trigger) {
+    const removed = await write('DELETE /api/v1/triggers/{trigger}', { trigger });
+    print(removed, trigger, `Removed the trigger ${oneLine(trigger)}`);
+  },
+});
+
+const list = defineCommand({
+  usage: 'list',
+  alias: 'ls',
+  summary: 'List the triggers with their last and next times',
+  examples: [['List the triggers', 'skein trigger list']],
+  options: readOptions,
+  async run({ client, printList }) {
+    const whole = await client.call('GET /api/v1/triggers');
+    printList({
+      whole,
+      rows: whole.triggers,
+      columns: triggerColumns(whole.triggers),
+      name: ({ name, id, sameName }) => (sameName.length === 0 ? name : id),
+      empty: 'No triggers. Add one with `skein trigger add FILE`.',
+    });
+  },
+});
+
+const view = defineCommand({
+  usage: 'view <trigger>',
+  summary: "Show a trigger's next times, its recent runs and why times were skipped",
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Show a trigger', 'skein trigger view backup']],
+  options: { '--pipeline': 'Print the registered pipeline file', ...readOptions },
+  async run({ io, client, flags, print }, trigger) {
+    if (flags.pipeline === true) {
+      const text = await pipelineText(client, trigger);
+      if (isHumanReadable(flags.output)) io.stdout.writeData(`${text.trimEnd()}\n`);
+      else print({ text }, trigger, text);
+      return;
+    }
+    const found = await client.call('GET /api/v1/triggers/{trigger}', { trigger });
+    const { runs } = isHumanReadable(flags.output)
+      ? await client.call('GET /api/v1/runs', { query: { name: found.pipeline } })
+      : { runs: [] };
+    print(found, found.name, () => describeTrigger(found, runs));
+  },
+});
+
+const run = defineCommand({
+  usage: 'run <trigger>',
+  summary: 'Start a run of a trigger now, and follow it',
+  details: ['It also works while the trigger is paused. Exit codes are those of `skein run`.'],
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Run it once with another parameter', 'skein trigger run backup -p keep=30']],
+  options: { ...followOptions, ...paramOptions, ...writeOptions },
+  async run({ io, client, write, flags }, trigger) {
+    checkLogs(flags);
+    const params = await withUploadedFiles(io, client, trigger, await givenParams(flags, io));
+    const accepted = await write('POST /api/v1/triggers/{trigger}:run', {
+      trigger,
+      body: { params },
+    });
+    if (flags.detach === true) return printDetached(io, accepted, flags.output);
+    return followRun(client, io, accepted.runId, followOptionsOf(flags));
+  },
+});
+
+const pause = defineCommand({
+  usage: 'pause <trigger>',
+  summary: 'Stop a trigger from starting runs',
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Pause a trigger', 'skein trigger pause backup --reason "new disk"']],
+  options: { '--reason <text>': 'Record why the trigger is paused', ...writeOptions },
+  async run({ write, flags, print }, trigger) {
+    const paused = await write('POST /api/v1/triggers/{trigger}:pause', {
+      trigger,
+      body: { reason: flags.reason },
+    });
+    print(paused, paused.name, `Paused the trigger ${paused.name}`);
+  },
+});
+
+const resume = defineCommand({
+  usage: 'resume <trigger>',
+  summary: 'Resume a paused trigger, without making up the skipped times',
+  arguments: TRIGGER_ARGUMENT,
+  examples: [['Resume a trigger', 'skein trigger resume backup']],
+  options: writeOptions,
+  async run({ write, print }, trigger) {
+    const resumed = await write('POST /api/v1/triggers/{trigger}:resume', { trigger });
+    const text = `Resumed the trigger ${resumed.name}. ${nextSentence(resumed)}`;
+    print(resumed, resumed.name, text);
+  },
+});
+
+export const triggerCommand = defineCommand({
+  usage: 'trigger',
+  alias: 'schedule',
+  summary: 'Start runs on a schedule, from webhooks or for new files',
+  details: [
+    "A trigger is a pipeline that is stored in the cluster together with its files. The pipeline's `on` key says what starts it.",
+  ],
+  subcommands: [add, remove, list, view, run, pause, resume],
+});
+
+async function pipelineText(client: Client, trigger: string): Promise<string> {
+  const { text } = await client.call('GET /api/v1/triggers/{trigger}/pipeline', { trigger });
+  if (text !== null) return text;
+  throw new SkeinError('RUN_SPEC_GONE', `The pipeline file of ${trigger} was not stored`, {
+    hint: 'A TypeScript pipeline is stored only in compiled form. To change its parameters, add it again.',
+  });
 }
 
-function addReading(trigger: DocumentedCommand, context: CommandContext): void {
-  const { io } = context;
-  withNode(
-    trigger
-      .command('list')
-      .alias('ls')
-      .document({
-        summary: 'List the triggers with their last and next times',
-        examples: [['List the triggers', 'skein trigger list']],
-      })
-      .addOption(outputOption()),
-  ).action(action(context, (flags: actions.Flags) => actions.list(io, flags)));
-  withNode(
-    trigger
-      .command('view <trigger>')
-      .document({
-        summary: "Show a trigger's next times, its recent runs and why times were skipped",
-        arguments: TRIGGER_ARGUMENT,
-        examples: [['Show a trigger', 'skein trigger view backup']],
-      })
-      .option('--pipeline', 'Print the registered pipeline file')
-      .addOption(outputOption()),
-  ).action(
-    action(context, (name: string, flags: actions.ViewFlags) => actions.view(io, name, flags)),
+/** Uploads the files among the given parameters, and replaces their paths with references. */
+async function withUploadedFiles(
+  io: CliIo,
+  client: Client,
+  trigger: string,
+  given: Readonly<Record<string, Json>>,
+): Promise<Readonly<Record<string, Json>>> {
+  if (Object.keys(given).length === 0) return given;
+  const [{ loadPipeline }, { findParamFiles, paramNotices, putFiles }, { resolveParams }] =
+    await Promise.all([
+      import('../../../pipeline/load.ts'),
+      import('../../../pipeline/files/submit-files.ts'),
+      import('../../../pipeline/params/resolve.ts'),
+    ]);
+  const text = await pipelineText(client, trigger);
+  const pipeline = await loadPipeline({ text, directory: null, hasFiles: true });
+  // The parameters that are not given keep their registered values.
+  const specs = Object.entries(pipeline.params).map(
+    ([name, spec]) => [name, { ...spec, required: false, default: null }] as const,
   );
-}
-
-function addControlling(trigger: DocumentedCommand, context: CommandContext): void {
-  const { io } = context;
-  const run = trigger
-    .command('run <trigger>')
-    .document({
-      summary: 'Start a run of a trigger now, and follow it',
-      details: ['It also works while the trigger is paused. Exit codes are those of `skein run`.'],
-      arguments: TRIGGER_ARGUMENT,
-      examples: [['Run it once with another parameter', 'skein trigger run backup -p keep=30']],
-    })
-    .option('-d, --detach', 'Print the run ID and exit without following the run')
-    .option('--logs', 'Stream the output of the modules');
-  writing(withParams(run)).action(
-    action(context, (name: string, flags: actions.RunFlags) => actions.run(io, name, flags)),
-  );
-  writing(
-    trigger
-      .command('pause <trigger>')
-      .document({
-        summary: 'Stop a trigger from starting runs',
-        arguments: TRIGGER_ARGUMENT,
-        examples: [['Pause a trigger', 'skein trigger pause backup --reason "new disk"']],
-      })
-      .option('--reason <text>', 'Record why the trigger is paused'),
-  ).action(
-    action(context, (name: string, flags: actions.PauseFlags) => actions.pause(io, name, flags)),
-  );
-  writing(
-    trigger.command('resume <trigger>').document({
-      summary: 'Resume a paused trigger, without making up the skipped times',
-      arguments: TRIGGER_ARGUMENT,
-      examples: [['Resume a trigger', 'skein trigger resume backup']],
-    }),
-  ).action(
-    action(context, (name: string, flags: actions.Flags) => actions.resume(io, name, flags)),
-  );
+  const values = resolveParams({ name: trigger, params: Object.fromEntries(specs) }, given);
+  return uploading(io, client, async (place) => {
+    const found = await findParamFiles(pipeline, values, given, { place, directory: io.cwd });
+    for (const notice of paramNotices(found)) line(io.stderr, `warning: ${notice}`);
+    return { ...given, ...(await putFiles(found, place)) };
+  });
 }

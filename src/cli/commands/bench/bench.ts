@@ -1,37 +1,27 @@
 /** `skein bench`: measures the user's own cluster. */
-import { action, collect, duration, withNode, type AddCommand } from '../../command.ts';
-import type { BenchFlags } from './measure.ts';
+import { connectionOptions, duration, repeatable } from '../../options.ts';
+import { defineCommand } from '../../command.ts';
 
-export const addBench: AddCommand = (program, context) => {
-  withNode(
-    program
-      .command('bench')
-      .document({
-        summary: 'Measure module overhead, round trips and bandwidth',
-        details: [
-          'The command runs empty modules, transfers a file to and from its node, and measures both directions of the links between up to six nodes, one at a time. It deletes its runs and files afterwards, and needs the admin role.',
-          'What cannot be measured is listed with the reason, and does not change the exit code.',
-        ],
-        examples: [
-          ['Measure the cluster and keep the figures', 'skein bench --json bench.json'],
-          [
-            'Measure one slow link for longer',
-            'skein bench --node anser --node branta --duration 5s',
-          ],
-        ],
-      })
-      .option('--json <file>', 'Write the figures to this file too; `-` prints only the JSON')
-      .option(
-        '--node <node>',
-        'Measure the links of this node; repeat it for 2 to 6 nodes',
-        collect,
-      )
-      .option('--duration <duration>', 'Limit each transfer to this time (default: 1s)', duration)
-      .option('--max-bytes <size>', 'Limit each transfer to this size (default: 128MiB)'),
-  ).action(
-    action(context, async (flags: BenchFlags) => {
-      const { bench } = await import('./measure.ts');
-      return bench(context.io, flags);
-    }),
-  );
-};
+export const benchCommand = defineCommand({
+  usage: 'bench',
+  summary: 'Measure module overhead, round trips and bandwidth',
+  details: [
+    'The command runs empty modules, transfers a file to and from its node, and measures both directions of the links between up to six nodes, one at a time. It deletes its runs and files afterwards, and needs the admin role.',
+    'What cannot be measured is listed with the reason, and does not change the exit code.',
+  ],
+  examples: [
+    ['Measure the cluster and keep the figures', 'skein bench --json bench.json'],
+    ['Measure one slow link for longer', 'skein bench --node anser --node branta --duration 5s'],
+  ],
+  options: {
+    '--json <file>': 'Write the figures to this file too; `-` prints only the JSON',
+    '--node <node>': repeatable('Measure the links of this node; repeat it for 2 to 6 nodes'),
+    '--duration <duration>': {
+      help: 'Limit each transfer to this time (default: 1s)',
+      parse: duration,
+    },
+    '--max-bytes <size>': 'Limit each transfer to this size (default: 128MiB)',
+    ...connectionOptions,
+  },
+  run: async ({ io, flags }) => (await import('./measure.ts')).bench(io, flags),
+});

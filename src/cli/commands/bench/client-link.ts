@@ -20,7 +20,7 @@ export interface ClientFigures {
 export async function measureClient(session: BenchSession): Promise<ClientFigures> {
   const { client, signal, durationMs, bytesMax } = session;
   const trips: number[] = [];
-  while (trips.length < REQUESTS) trips.push(await timed(() => client.get('/api/v1/health')));
+  while (trips.length < REQUESTS) trips.push(await timed(() => client.call('GET /api/v1/health')));
   // The first upload to a node is slow, because it loads code and creates directories.
   await transfer(session, WARM_UP_BYTES);
   // The file grows until it takes a good part of the time limit, so a slow link gets a small one.
@@ -48,7 +48,7 @@ async function transfer(
     randomBytes(Math.min(bytes, CHUNK_BYTES)),
   );
   const startedAt = performance.now();
-  const { cid } = await client.upload<{ cid: string }>('/api/v1/blobs', Readable.from(chunks));
+  const { cid } = await client.upload('/api/v1/blobs', Readable.from(chunks));
   const uploadMs = performance.now() - startedAt;
   try {
     const downloadMs = await timed(async () =>

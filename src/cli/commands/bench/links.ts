@@ -72,7 +72,7 @@ async function measureLink(
 ): Promise<LinkResult> {
   const body = { from: from.nodeId, to: to.nodeId, durationMs, bytesMax };
   try {
-    return await client.post<LinkResult>('/api/v1/links:measure', { body });
+    return await client.call('POST /api/v1/links:measure', { body });
   } catch (error) {
     if (isSkeinError(error, 'NODE_NOT_FOUND')) return { status: 'unreachable' };
     // The node that serves this command is too old to have the route.

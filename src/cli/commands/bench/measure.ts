@@ -2,11 +2,10 @@
 import { open, type FileHandle } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { SkeinError } from '../../../errors.ts';
-import type { NodeListJson, StatusJson } from '../../../http/views/cluster.ts';
 import * as limits from '../../../io/libp2p/bench/limits.ts';
 import { invalid, parseBytes } from '../../../options/values.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
-import { clientFor } from '../../command.ts';
+import { clientFor } from '../../client/connect.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { printData } from '../../output/output.ts';
@@ -15,8 +14,9 @@ import { byTransport, chooseNodes, measureLinks } from './links.ts';
 import { measureModules } from './modules.ts';
 import { reportText, type BenchReport } from './report.ts';
 import type { BenchSession } from './session.ts';
+import { duration } from '../../options.ts';
 
-export interface BenchFlags extends EndpointFlags {
+interface BenchFlags extends EndpointFlags {
   readonly json?: string;
   readonly node?: readonly string[];
   readonly duration?: number;
@@ -79,11 +79,11 @@ async function measure(
 ): Promise<BenchReport | undefined> {
   const { client, signal, notes, durationMs, bytesMax } = session;
   const startedAt = new Date(io.now()).toISOString();
-  const status = await client.get<StatusJson>('/api/v1/status');
-  const { nodes } = await client.get<NodeListJson>('/api/v1/nodes');
+  const status = await client.call('GET /api/v1/status');
+  const { nodes } = await client.call('GET /api/v1/nodes');
   const chosen = chooseNodes(nodes, names, notes);
   // Only an admin can list tokens. Any other role could create runs and files, but not delete them.
-  await client.get('/api/v1/tokens').catch((error: SkeinError) => {
+  await client.call('GET /api/v1/tokens').catch((error: SkeinError) => {
     if (error.data['status'] === 403) throw error;
   });
   const busy = nodes.filter(({ slotsUsed, state }) => slotsUsed > 0 && state !== 'dead');

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { median } from '../../../core/lib/median.ts';
 import type { NodeJson, StatusJson } from '../../../http/views/cluster.ts';
-import type { AcceptedJson, ModuleExecutionsJson, RunJson } from '../../../http/views/runs.ts';
+import type { ModuleExecutionsJson, RunJson } from '../../../http/views/runs.ts';
 import { timeOf } from '../../output/format.ts';
 import { cleanUp, rounded, type BenchSession } from './session.ts';
 
@@ -87,13 +87,12 @@ async function execute(
       { run: 'exit 0', ...(isChain && at > 0 && { needs: [`m${at - 1}`] }) },
     ]),
   );
-  const { runId } = await client.post<AcceptedJson>('/api/v1/runs', {
+  const { runId } = await client.call('POST /api/v1/runs', {
     body: { pipeline: JSON.stringify({ name: 'skein-bench', modules }) },
-    headers: newKey(),
+    requestKey: randomUUID(),
   });
-  const path = `/api/v1/runs/${runId}`;
   try {
-    const { phase, reason } = await settled(session, path, BENCH_RUN_MS_MAX, signal);
+    const { phase, reason } = await settled(session, runId, BENCH_RUN_MS_MAX, signal);
     if (phase !== 'succeeded') {
       const why = isOver(phase) ? `${phase}: ${reason}` : `took over ${BENCH_RUN_MS_MAX / 1000} s`;
       notes.push(`Modules were not measured, because their run ${why}.`);
@@ -101,17 +100,24 @@ async function execute(
     }
     const executions: Execution[] = [];
     for (const name of Object.keys(modules)) {
-      const found = await client.get<ModuleExecutionsJson>(`${path}/modules/${name}/executions`);
+      const found = await client.call('GET /api/v1/runs/{run}/modules/{module}/executions', {
+        run: runId,
+        module: name,
+      });
       executions.push(found.executions.find(({ state }) => state === 'succeeded')!);
     }
     return executions;
   } finally {
     await cleanUp(session, `skein runs cancel ${runId}; skein runs rm ${runId}`, async () => {
-      if (!isOver((await settled(session, path, 0)).phase)) {
-        await client.post(`${path}:cancel`, { body: {}, headers: newKey() });
-        await settled(session, path, CANCEL_MS_MAX);
+      if (!isOver((await settled(session, runId, 0)).phase)) {
+        await client.call('POST /api/v1/runs/{run}:cancel', {
+          run: runId,
+          body: {},
+          requestKey: randomUUID(),
+        });
+        await settled(session, runId, CANCEL_MS_MAX);
       }
-      await client.delete(path, { headers: newKey() });
+      await client.call('DELETE /api/v1/runs/{run}', { run: runId, requestKey: randomUUID() });
     });
   }
 }
@@ -119,20 +125,19 @@ async function execute(
 /** Returns the run once it has ended, the time is up or the signal has fired. */
 async function settled(
   { client }: BenchSession,
-  path: string,
+  runId: string,
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<RunJson> {
   for (const end = performance.now() + timeoutMs; ; await pause(POLL_MS)) {
-    const run = await client.get<RunJson>(`${path}?consistency=strong`);
+    const run = await client.call('GET /api/v1/runs/{run}', {
+      run: runId,
+      query: { consistency: 'strong' },
+    });
     if (isOver(run.phase) || performance.now() >= end || signal?.aborted === true) return run;
   }
 }
 
 function isOver(phase: RunJson['phase']): boolean {
   return phase === 'succeeded' || phase === 'failed' || phase === 'cancelled';
-}
-
-function newKey(): Record<string, string> {
-  return { 'idempotency-key': randomUUID() };
 }

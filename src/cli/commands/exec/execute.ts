@@ -1,30 +1,25 @@
 /** Runs `skein exec`: reads the items, submits the run, follows it and delivers its results. */
 import { fstatSync } from 'node:fs';
 import { constants } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
-import { Uploads } from '../../../io/blobs/uploads.ts';
-import { cacheRoot } from '../../../io/paths.ts';
-import type { NamedBlob } from '../../../pipeline/files/param-files.ts';
 import type { Client } from '../../client/client.ts';
 import { newRequestKey } from '../../client/request-key.ts';
-import { sendWrite, withAdvice } from '../../client/write.ts';
-import { exitCodes } from '../../exit-codes.ts';
+import { withAdvice, writer } from '../../client/write.ts';
+import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo, type StopSignal } from '../../io.ts';
 import { prepareLocalRun, withClient } from '../../local/local-node.ts';
 import { warningLines } from '../../output/module-warnings.ts';
-import { UploadMeter } from '../../output/upload-meter.ts';
-import { remoteBlobStore } from '../blob.ts';
 import { postRun } from '../run.ts';
 import { compilePlan, planRun, type Compiled, type Plan } from './compile.ts';
-import { EXEC_FAILED, type ExecFlags } from './flags.ts';
+import type { ExecFlags } from './flags.ts';
 import { readItems } from './items.ts';
 import { findLocalFiles, remotePath } from './local-files.ts';
 import { reportFailures, writeStdout } from './outcome.ts';
 import { downloadChanges, type Delivery } from './results.ts';
 import { hasPlaceholder, type Invocation } from './script.ts';
 import { watchRun } from './watch.ts';
+import { uploading, namedBlob } from '../../client/remote-blobs.ts';
 
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** The placeholders of GNU parallel that would otherwise reach the command as text. */
@@ -130,13 +125,11 @@ function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
 }
 
 async function upload(io: CliIo, client: Client, { plan, flags }: Job): Promise<Compiled> {
-  const meter = new UploadMeter(io);
-  const place = new Uploads(remoteBlobStore(client, meter), join(cacheRoot(io.env), 'files'));
   const stdin =
     flags.stdin === true
-      ? await client.upload<NamedBlob>('/api/v1/blobs', Readable.from(io.stdin))
+      ? namedBlob(await client.upload('/api/v1/blobs', Readable.from(io.stdin)))
       : undefined;
-  return compilePlan(plan, flags, place, stdin).finally(() => meter.end());
+  return uploading(io, client, (place) => compilePlan(plan, flags, place, stdin));
 }
 
 /**
@@ -178,8 +171,8 @@ async function run(
   { spec, sent }: Compiled,
   signal: AbortSignal,
 ): Promise<number> {
-  const headers = { 'idempotency-key': newRequestKey(io.now()) };
-  const { runId } = await postRun(client, spec, headers).catch((error: unknown) => {
+  const requestKey = flags.requestKey ?? newRequestKey(io.now());
+  const { runId } = await postRun(client, spec, requestKey).catch((error: unknown) => {
     throw withAdvice(error, 'Check `skein runs list` before you run the command again.');
   });
   const shortId = runId.split('-')[0]!;
@@ -188,7 +181,8 @@ async function run(
   try {
     const final = await watchRun(io, client, { ...invocation, runId, tasks, isLocal, signal });
     if (final === undefined) {
-      await sendWrite(io, client, `/api/v1/runs/${runId}:cancel`, {
+      await writer(io, client)('POST /api/v1/runs/{run}:cancel', {
+        run: runId,
         body: { reason: '`skein exec` was interrupted' },
         command: `\`skein cancel ${shortId}\``,
       }).catch((error: unknown) => {

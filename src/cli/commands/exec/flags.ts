@@ -1,26 +1,45 @@
-/** The options of `skein exec`, and the exit code of its own failures. */
-import type { PolicyOverrides } from '../../../pipeline/compile/policy.ts';
-import type { LocalFlags } from '../../local/local-node.ts';
+/** The options of `skein exec`. */
+import { PARALLEL_MAX } from '../../../core/cell/spec/limits.ts';
+import { PRIORITY_MAX, PRIORITY_MIN } from '../../../core/cell/spec/policy.ts';
+import { duration, repeatable, submitOptions, wholeNumber } from '../../options.ts';
+import { localOption } from '../../local/local-node.ts';
+import type { FlagsOf } from '../../flags.ts';
 
-/** Skein itself failed, as with `env`, `timeout` and `docker run`. */
-export const EXEC_FAILED = 125;
+export const execOptions = {
+  '--in <path>': repeatable('Send this file or directory to the command (repeatable)'),
+  '--out <path>': repeatable(
+    'Download only this file, directory or pattern, and fail if it is missing (repeatable)',
+  ),
+  '--no-out': 'Download no files',
+  '--shell': 'Run the arguments, joined by spaces, as a shell script',
+  '-i, --stdin': { help: 'Send standard input to the command', conflicts: ['null', 'values'] },
+  '-0, --null': 'Read items that end with a NUL byte instead of a newline',
+  '--values': 'Use the items only as text, even if they name local files',
+  '--literal': { help: 'Keep `{}` as it is, and read no items', conflicts: ['null', 'values'] },
+  '-j, --max-parallel <n>': {
+    help: 'Run at most this many items at once',
+    parse: wholeNumber(0, PARALLEL_MAX),
+  },
+  '-e, --env <name[=value]>': repeatable(
+    'Set an environment variable, by default to its value here (repeatable)',
+  ),
+  '--secret <name>': repeatable('Set an environment variable to this secret (repeatable)'),
+  '--cpu <n>': 'Take this many CPU slots (default: 1)',
+  '--memory <size>': 'Take this much memory, such as 4GiB',
+  '--gpu <n>': { help: 'Take this many GPUs', parse: wholeNumber(0, PARALLEL_MAX) },
+  '--label <k[=v]>': repeatable('Run only on a node with this label (repeatable)'),
+  '--container <image>': 'Run the command in a container of this image',
+  '--sandbox': 'Run the command with a temporary home and a read-only system',
+  '--timeout <duration>': {
+    help: 'Stop a command that has run for this long (default: no limit)',
+    parse: duration,
+  },
+  '--priority <n>': {
+    help: `Set the priority, from ${PRIORITY_MIN} (lowest) to ${PRIORITY_MAX} (highest)`,
+    parse: wholeNumber(PRIORITY_MIN, PRIORITY_MAX),
+  },
+  ...localOption('requestKey'),
+  ...submitOptions,
+} as const;
 
-export interface ExecFlags extends LocalFlags, Pick<PolicyOverrides, 'priority' | 'maxParallel'> {
-  readonly shell?: boolean;
-  readonly literal?: boolean;
-  readonly null?: boolean;
-  readonly values?: boolean;
-  readonly stdin?: boolean;
-  readonly in?: readonly string[];
-  /** It is false with `--no-out`. */
-  readonly out?: readonly string[] | false;
-  readonly env?: readonly string[];
-  readonly secret?: readonly string[];
-  readonly cpu?: string;
-  readonly memory?: string;
-  readonly gpu?: number;
-  readonly label?: readonly string[];
-  readonly container?: string;
-  readonly sandbox?: boolean;
-  readonly timeout?: number;
-}
+export type ExecFlags = FlagsOf<typeof execOptions>;

@@ -6,13 +6,13 @@ import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
 import { waitForBlobQuietly } from '../../download/download.ts';
-import { exitCodes } from '../../exit-codes.ts';
+import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { hasColour, line } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
-import { EXEC_FAILED } from './flags.ts';
 import { mentionedPaths } from './mentioned-paths.ts';
 import { nameOf, type Delivery, type EndedTask } from './results.ts';
 import { STDOUT, type Invocation } from './script.ts';
+import { writer } from '../../client/write.ts';
 
 const FAILURES_SHOWN_MAX = 10;
 /** The exit code of a shell that did not find the program. */

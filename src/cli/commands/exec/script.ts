@@ -7,7 +7,7 @@ import path from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
-import { EXEC_FAILED } from './flags.ts';
+import { EXEC_FAILED } from '../../exit-codes.ts';
 
 export const FILES = 'files';
 /**

@@ -31,10 +31,9 @@ export async function watchRun(
   watched: Watched,
 ): Promise<RunJson | undefined> {
   const { runId, isLocal } = watched;
-  const path = `/api/v1/runs/${runId}`;
   const over = new AbortController();
   const signal = AbortSignal.any([watched.signal, over.signal]);
-  const view = await client.get<RunJson>(path);
+  const view = await client.call('GET /api/v1/runs/{run}', { run: runId });
   const tracker = new RunTracker(view);
   const logs = new LogFollower(
     new LogReader(client, runId, { follow: true, signal }),
@@ -49,7 +48,7 @@ export async function watchRun(
     const { running, ready } = tracker.counts;
     idleChecks = running > 0 || ready === 0 ? 0 : idleChecks + 1;
     if (idleChecks === 0 || !isCheckDue(idleChecks)) return;
-    const { text, key, isUnfit } = await stallReason(client, path, signal);
+    const { text, key, isUnfit } = await stallReason(client, runId, signal);
     if (isLocal && isUnfit === true && idleChecks > 1)
       over.abort(new SkeinError('OPTION_INVALID', `This host cannot run ${text}`, { hint: '' }));
     else if (key !== shownKey) line(io.stderr, `skein: waiting: ${text}`);
@@ -58,7 +57,7 @@ export async function watchRun(
   const timer = setInterval(() => void checkStall().catch(() => undefined), PLACEMENT_CHECK_MS);
   outages.start();
   try {
-    for await (const { event, data } of client.events(`${path}/events`, 0, signal)) {
+    for await (const { event, data } of client.runEvents(runId, signal)) {
       outages.heard();
       if (event === 'final') {
         const final = JSON.parse(data) as RunJson;

@@ -5,7 +5,6 @@
 import { SUMMARY_TAILS_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { isSkeinError } from '../../../errors.ts';
 import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
-import type { RunListJson } from '../../../http/views/run-lists.ts';
 import type { RunJson, RunSummaryJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
 import { LogReader, modulesWithLogs } from '../../client/run-logs.ts';
@@ -16,7 +15,7 @@ import { oneLine, titleOf } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
 import type { Find } from './line-matcher.ts';
 import { searchModule, type Match } from './search-module.ts';
-import { getAvailable } from '../../client/available.ts';
+import { availableRun } from '../../client/available.ts';
 
 const grepCodes = { match: 0, noMatch: 1, error: 2 } as const;
 /** The number of logs that are read concurrently. */
@@ -63,9 +62,7 @@ export class LogSearch {
     for (const { runId, shortId } of runs) {
       if (this.#isOver) return;
       try {
-        await this.searchRun(
-          await getAvailable<RunJson>(client, `/api/v1/runs/${runId}`, { signal }),
-        );
+        await this.searchRun(await availableRun(client, runId, { signal }));
       } catch (error) {
         if (!isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
         this.#reportGap(shortId, 'the run was deleted during the search');
@@ -133,17 +130,13 @@ export class LogSearch {
 
   async #listRuns(since: number, name: string | undefined): Promise<RunSummaryJson[]> {
     const { client, signal } = this.#init;
-    const query = new URLSearchParams({
-      limit: String(PAGE_LIMIT_MAX),
-      since: new Date(since).toISOString(),
-      ...(name !== undefined && { name }),
-    });
     const runs: RunSummaryJson[] = [];
-    for (;;) {
-      const page = await client.get<RunListJson>(`/api/v1/runs?${query.toString()}`, { signal });
+    for (let cursor: string | undefined; ;) {
+      const query = { limit: PAGE_LIMIT_MAX, since: new Date(since).toISOString(), name, cursor };
+      const page = await client.call('GET /api/v1/runs', { query, signal });
       runs.push(...page.runs);
       if (page.nextCursor === null) return runs;
-      query.set('cursor', page.nextCursor);
+      cursor = page.nextCursor;
     }
   }
 

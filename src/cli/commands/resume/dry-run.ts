@@ -9,7 +9,7 @@ import { isSkeinError } from '../../../errors.ts';
 
 export async function dryRunOf(client: Client, spec: RunSpec): Promise<DryRunJson> {
   try {
-    return await client.post<DryRunJson>('/api/v1/runs:preview', { body: { spec } });
+    return await client.call('POST /api/v1/runs:preview', { body: { spec } });
   } catch (error) {
     const lacksRoute = isSkeinError(error, 'REQUEST_INVALID') && error.data['status'] === 404;
     throw lacksRoute ? needsNewer('`--dry-run`') : error;

@@ -29,7 +29,7 @@ import { withCacheOverrides } from '../../../pipeline/compile/cache-overrides.ts
 import type { DryRunJson } from '../../../http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
-import { getAvailable, reportUnavailable } from '../../client/available.ts';
+import { availableRun, reportUnavailable } from '../../client/available.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 
 export interface ResumeFlags {
@@ -51,15 +51,12 @@ export class Resumption {
 
   /** @throws SkeinError RUN_NOT_FOUND, RUN_LIVE, RUN_SPEC_GONE */
   static async of(io: CliIo, client: Client, run: string, flags: ResumeFlags): Promise<Resumption> {
-    const view = await getAvailable<RunJson>(
-      client,
-      `/api/v1/runs/${encodeURIComponent(run)}?consistency=strong`,
-    );
+    const view = await availableRun(client, run, { query: { consistency: 'strong' } });
     if (view.finishedAt === null)
       throw new SkeinError('RUN_LIVE', `--resume: run ${view.shortId} has not finished yet`, {
         hint: `Wait for it or cancel it first. To continue a paused run, use \`skein runs resume ${view.shortId}\`.`,
       });
-    const spec = await client.get<RunSpec>(`/api/v1/runs/${view.runId}/spec`);
+    const spec = await client.call('GET /api/v1/runs/{run}/spec', { run: view.runId });
     reportUnavailable(io, view.moduleList, 'Those results cannot be reused.');
     return new Resumption(io, client, view, spec, flags);
   }

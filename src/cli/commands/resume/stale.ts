@@ -24,10 +24,12 @@ export async function warnOfStaleResults(
   rerun: string,
   named: readonly string[] = [],
 ): Promise<void> {
-  const path = `/api/v1/runs/${rerun}`;
   try {
-    const view = await client.get<RunJson>(`${path}?consistency=strong`);
-    const spec = await client.get<RunSpec>(`${path}/spec`);
+    const view = await client.call('GET /api/v1/runs/{run}', {
+      run: rerun,
+      query: { consistency: 'strong' },
+    });
+    const spec = await client.call('GET /api/v1/runs/{run}/spec', { run: rerun });
     const { oldSource, params, ignored } = staleResultsOf(view, spec);
     for (const text of [
       ...staleWarnings([...oldSource], params, '--module'),

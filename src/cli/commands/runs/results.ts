@@ -1,13 +1,8 @@
 /** `skein runs results`: the values of a sweep as a table. */
-import { Option } from 'commander';
 import { SkeinError } from '../../../errors.ts';
-import type { RunResultsJson } from '../../../http/views/results.ts';
-import type { EndpointFlags } from '../../client/endpoints.ts';
-import { action, clientFor, withNode, type CommandContext } from '../../command.ts';
 import { listedName } from '../../client/module-name.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
-import type { DocumentedCommand } from '../../help/documented-command.ts';
-import { line, type CliIo } from '../../io.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { line } from '../../io.ts';
 import { RESULT_COLUMNS_MAX } from '../../limits.ts';
 import { printList } from '../../output/output.ts';
 import {
@@ -19,91 +14,65 @@ import {
   type ResultRow,
 } from '../../output/result-table.ts';
 import { getAvailable, reportUnavailable } from '../../client/available.ts';
+import { defineCommand } from '../../command.ts';
+import { connectionOptions, outputAs } from '../../options.ts';
 
-const formats = ['table', 'csv', 'json', 'yaml', 'jsonl'] as const;
-
-interface ResultsFlags extends EndpointFlags {
-  readonly output: (typeof formats)[number];
-  readonly sort?: string;
-  readonly reverse?: boolean;
-}
-
-export function addResults(runs: DocumentedCommand, context: CommandContext): void {
-  withNode(
-    runs
-      .command('results <run> [module]')
-      .document({
-        summary: 'Print the output values of a sweep as a table',
-        details: [
-          'Each item of a matrix or `foreach` is a row, and its keys and output values are the columns. A run without items has one row for each module.',
-          'In CSV, text that a spreadsheet would read as a formula gets a leading apostrophe. JSON has the exact values.',
-        ],
-        examples: [
-          ['Show the best result first', 'skein runs results latest --sort accuracy --reverse'],
-          ['Save the results of one module', 'skein runs results 7f01 train -o csv > results.csv'],
-        ],
-      })
-      .addOption(
-        new Option('-o, --output <format>', 'Set the output format')
-          .choices(formats)
-          .default('table'),
-      ),
-  )
-    .option('--sort <column>', 'Sort by this column, smallest first')
-    .option('--reverse', 'Sort in the opposite order')
-    .action(
-      action(context, (run: string, module: string | undefined, flags: ResultsFlags) =>
-        printResults(context.io, run, module, flags),
-      ),
+export const results = defineCommand({
+  usage: 'results <run> [module]',
+  summary: 'Print the output values of a sweep as a table',
+  details: [
+    'Each item of a matrix or `foreach` is a row, and its keys and output values are the columns. A run without items has one row for each module.',
+    'In CSV, text that a spreadsheet would read as a formula gets a leading apostrophe. JSON has the exact values.',
+  ],
+  examples: [
+    ['Show the best result first', 'skein runs results latest --sort accuracy --reverse'],
+    ['Save the results of one module', 'skein runs results 7f01 train -o csv > results.csv'],
+  ],
+  options: {
+    ...outputAs('table', ['table', 'csv', 'json', 'yaml', 'jsonl']),
+    ...connectionOptions,
+    '--sort <column>': 'Sort by this column, smallest first',
+    '--reverse': 'Sort in the opposite order',
+  },
+  async run({ io, client, flags }, run, module) {
+    const { output, sort, reverse = false } = flags;
+    const all = await getAvailable(client, 'GET /api/v1/runs/{run}/results', { run });
+    const chosen =
+      module === undefined
+        ? sweepRows(all.rows)
+        : rowsOfModule(all.rows, await listedName(client, all.runId, module));
+    const columns = columnsOf(chosen, all.itemKeys);
+    if (columns.length > RESULT_COLUMNS_MAX && (output === 'table' || output === 'csv'))
+      throw new SkeinError(
+        'OPTION_INVALID',
+        `The results have ${columns.length} columns, and the limit is ${RESULT_COLUMNS_MAX}`,
+        { hint: 'Name one module, or use `-o json`.' },
+      );
+    const rows = ordered(
+      chosen,
+      sort === undefined ? undefined : columnNamed(columns, sort),
+      reverse,
     );
-}
-
-async function printResults(
-  io: CliIo,
-  run: string,
-  module: string | undefined,
-  { output, sort, reverse = false, ...endpoint }: ResultsFlags,
-): Promise<ExitCode> {
-  const client = clientFor(io, endpoint);
-  const all = await getAvailable<RunResultsJson>(
-    client,
-    `/api/v1/runs/${encodeURIComponent(run)}/results`,
-  );
-  const chosen =
-    module === undefined
-      ? sweepRows(all.rows)
-      : rowsOfModule(all.rows, await listedName(client, all.runId, module));
-  const columns = columnsOf(chosen, all.itemKeys);
-  if (columns.length > RESULT_COLUMNS_MAX && (output === 'table' || output === 'csv'))
-    throw new SkeinError(
-      'OPTION_INVALID',
-      `The results have ${columns.length} columns, and the limit is ${RESULT_COLUMNS_MAX}`,
-      { hint: 'Name one module, or use `-o json`.' },
+    if (output === 'csv') io.stdout.writeData(resultsCsv(columns, rows));
+    else
+      printList(io, output, {
+        whole: { ...all, rows },
+        rows,
+        columns,
+        name: ({ name }) => name,
+        empty: 'No results.',
+      });
+    // All rows count, because the fields of an item may come from another module's values.
+    if (reportUnavailable(io, all.rows)) return exitCodes.runFailed;
+    const dropped = rows.filter(({ valuesDropped }) => valuesDropped).length;
+    if (dropped === 0) return exitCodes.ok;
+    line(
+      io.stderr,
+      `The values of ${dropped} of ${rows.length} rows are missing, because an older version of Skein dropped them when the run finished. Run it again once all nodes are upgraded.`,
     );
-  const rows = ordered(
-    chosen,
-    sort === undefined ? undefined : columnNamed(columns, sort),
-    reverse,
-  );
-  if (output === 'csv') io.stdout.writeData(resultsCsv(columns, rows));
-  else
-    printList(io, output, {
-      whole: { ...all, rows },
-      rows,
-      columns,
-      name: ({ name }) => name,
-      empty: 'No results.',
-    });
-  // All rows count, because the fields of an item may come from another module's values.
-  if (reportUnavailable(io, all.rows)) return exitCodes.runFailed;
-  const dropped = rows.filter(({ valuesDropped }) => valuesDropped).length;
-  if (dropped === 0) return exitCodes.ok;
-  line(
-    io.stderr,
-    `The values of ${dropped} of ${rows.length} rows are missing, because an older version of Skein dropped them when the run finished. Run it again once all nodes are upgraded.`,
-  );
-  return exitCodes.runFailed;
-}
+    return exitCodes.runFailed;
+  },
+});
 
 function rowsOfModule(rows: readonly ResultRow[], name: string): readonly ResultRow[] {
   const found = rows.filter(({ module }) => module === name);

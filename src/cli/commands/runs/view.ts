@@ -4,31 +4,41 @@ import { declaredParams } from '../../../core/cell/spec/source.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunExplanationJson } from '../../../http/views/queue.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
-import type { RunPipelineJson } from '../../../http/views/specs.ts';
-import type { EndpointFlags } from '../../client/endpoints.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { localTime, shortLine, oneLine, painter } from '../../output/format.ts';
 import { unplaceableLines } from '../../output/unplaceable-lines.ts';
 import { gitLine } from '../../output/git-line.ts';
 import { hasColour, type CliIo } from '../../io.ts';
 import { moduleColumns, progressOfRun, withProgress } from '../module.ts';
-import { printData, printOne, type Format } from '../../output/output.ts';
+import { printData, isHumanReadable } from '../../output/output.ts';
 import { explainedBlocks, memoryBlock, policyLine, summaryBlock } from '../../output/render.ts';
 import { table, type Column } from '../../output/table.ts';
-import { clientFor } from '../../command.ts';
 import { areAllFailuresShown, failureBlocks } from '../../output/failures.ts';
-import { getAvailable, reportUnavailable } from '../../client/available.ts';
+import { availableRun, reportUnavailable } from '../../client/available.ts';
+import { defineCommand, type Session } from '../../command.ts';
+import { readOptions } from '../../options.ts';
 
 /** The width of a parameter's value without `-o wide`. */
 const PARAM_VALUE_WIDTH = 200;
 /** `sha256:` and the 12 digits that container engines show. */
 const SHORT_IMAGE_ID_LENGTH = 19;
 
-export interface ViewFlags extends EndpointFlags {
-  readonly output: Format;
-  readonly strong?: boolean;
-  readonly pipeline?: boolean;
-}
+const options = {
+  ...readOptions,
+  '--strong': 'Read from the leader, so that the data is up to date',
+  '--pipeline': 'Print the pipeline file that the run was submitted from',
+} as const;
+
+export const view = defineCommand({
+  usage: 'view <run>',
+  summary: 'Show a run and its modules',
+  examples: [
+    ['Show the most recent run', 'skein runs view latest'],
+    ['Print the pipeline file of a run', 'skein runs view 7f01 --pipeline'],
+  ],
+  options,
+  run: (session, run) => (session.flags.pipeline === true ? viewPipeline : viewRun)(session, run),
+});
 
 /** Describes when a run started, who started it, and with which parameters. */
 function startLines(run: RunJson, wide: boolean): string[] {
@@ -58,10 +68,11 @@ function imageLines({ images = [] }: RunJson, wide: boolean): string[] {
   return lines.length === 0 ? [] : ['images:', ...lines.map((line) => `  ${line}`)];
 }
 
-export async function viewPipeline(io: CliIo, run: string, flags: ViewFlags): Promise<ExitCode> {
-  const found = await clientFor(io, flags).get<RunPipelineJson>(
-    `/api/v1/runs/${encodeURIComponent(run)}/pipeline`,
-  );
+async function viewPipeline(
+  { io, client, flags }: Session<typeof options>,
+  run: string,
+): Promise<void> {
+  const found = await client.call('GET /api/v1/runs/{run}/pipeline', { run });
   const { text, name } = found;
   if (text === null)
     throw new SkeinError(
@@ -74,21 +85,18 @@ export async function viewPipeline(io: CliIo, run: string, flags: ViewFlags): Pr
   if (flags.output === 'json' || flags.output === 'yaml' || flags.output === 'jsonl')
     printData(io, flags.output, found);
   else io.stdout.writeData(text.endsWith('\n') ? text : `${text}\n`);
-  return exitCodes.ok;
 }
 
-export async function view(io: CliIo, run: string, flags: ViewFlags): Promise<ExitCode> {
-  const client = clientFor(io, flags);
-  const found = await getAvailable<RunJson>(
-    client,
-    `/api/v1/runs/${encodeURIComponent(run)}${flags.strong === true ? '?consistency=strong' : ''}`,
-  );
-  const people = flags.output === 'table' || flags.output === 'wide';
+async function viewRun(
+  { io, client, flags, print }: Session<typeof options>,
+  run: string,
+): Promise<ExitCode> {
+  const consistency = flags.strong === true ? 'strong' : undefined;
+  const found = await availableRun(client, run, { query: { consistency } });
+  const people = isHumanReadable(flags.output);
   const explained =
     people && found.modules.ready > 0
-      ? await client.get<RunExplanationJson>(
-          `/api/v1/runs/${encodeURIComponent(found.runId)}/explain`,
-        )
+      ? await client.call('GET /api/v1/runs/{run}/explain', { run: found.runId })
       : undefined;
   const progress = await progressOfRun(
     client,
@@ -100,7 +108,7 @@ export async function view(io: CliIo, run: string, flags: ViewFlags): Promise<Ex
     etaMs: progress.etaMs,
     moduleList: withProgress(found.moduleList, progress),
   };
-  printOne(io, flags.output, whole, found.runId, () =>
+  print(whole, found.runId, () =>
     describeRun(
       io,
       found,

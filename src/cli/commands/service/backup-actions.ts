@@ -11,7 +11,7 @@ import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
 import type { Restored } from '../../../io/backup/restore.ts';
 import { syncDirectory } from '../../../io/blobs/file-operations.ts';
 import type { EndpointFlags } from '../../client/endpoints.ts';
-import { clientFor } from '../../command.ts';
+import { clientFor } from '../../client/connect.ts';
 import { pathExists } from '../../download/backup-file.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
@@ -20,12 +20,12 @@ import { dataDirOf } from './local-node.ts';
 
 const READ_BYTES = 1024 ** 2;
 
-export interface BackupFlags extends EndpointFlags {
+interface BackupFlags extends EndpointFlags {
   readonly force?: boolean;
   readonly output: Format;
 }
 
-export interface RestoreFlags {
+interface RestoreFlags {
   readonly dataDir?: string;
   readonly check?: boolean;
   readonly rehearse?: boolean;

@@ -1,52 +1,43 @@
 /** `skein backup` and `skein restore`. The implementation is imported on demand. */
-import { action, withNode, type AddCommand } from '../../command.ts';
-import { outputOption } from '../../output/output.ts';
-import type { BackupFlags, RestoreFlags } from './backup-actions.ts';
 import { DATA_DIR_DEFAULT } from './local-node.ts';
+import { defineCommand } from '../../command.ts';
+import { readOptions } from '../../options.ts';
 
 const actions = () => import('./backup-actions.ts');
 
-export const addBackup: AddCommand = (program, context) => {
-  withNode(
-    program
-      .command('backup <file>')
-      .document({
-        summary: 'Write a backup of a running cluster',
-        details: [
-          'The backup contains all runs and tables, the artifacts and logs of those runs and the files of triggers, whichever node stores them. It does not contain the cluster key, the configuration or dependency caches.',
-          'The exit code is 1 if the backup was saved but may be incomplete, because nodes were unreachable.',
-        ],
-        arguments: { file: 'The file to write, which only you can read' },
-        examples: [['Back up the cluster', 'skein backup cluster.backup']],
-      })
-      .option('--force', 'Overwrite an existing file, once the new backup is complete')
-      .addOption(outputOption()),
-  ).action(
-    action(context, async (file: string, flags: BackupFlags) =>
-      (await actions()).backup(context.io, file, flags),
-    ),
-  );
-  program
-    .command('restore <file>')
-    .document({
-      summary: 'Rebuild a cluster from a backup, in an empty data directory',
-      details: [
-        'Start a node on the directory afterwards. It leads a cluster with the runs, tables and files of the backup, and other nodes can join it.',
-        'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup. So are the effectful runs that triggers start for times and files from before the restore.',
-      ],
-      arguments: { file: 'A file that `skein backup` wrote' },
-      examples: [
-        ['Restore a cluster on a new host', 'skein restore cluster.backup'],
-        ['Rehearse a restore', 'skein restore --rehearse --data-dir rehearsal cluster.backup'],
-        ['Verify a backup', 'skein restore --check cluster.backup'],
-      ],
-    })
-    .option('--data-dir <dir>', `Use this data directory (${DATA_DIR_DEFAULT})`)
-    .option('--check', 'Verify the file and change nothing')
-    .option('--rehearse', 'Create an isolated node that fires no triggers and notifies nobody')
-    .action(
-      action(context, async (file: string, flags: RestoreFlags) =>
-        (await actions()).restore(context.io, file, flags),
-      ),
-    );
-};
+export const backupCommand = defineCommand({
+  usage: 'backup <file>',
+  summary: 'Write a backup of a running cluster',
+  details: [
+    'The backup contains all runs and tables, the artifacts and logs of those runs and the files of triggers, whichever node stores them. It does not contain the cluster key, the configuration or dependency caches.',
+    'The exit code is 1 if the backup was saved but may be incomplete, because nodes were unreachable.',
+  ],
+  arguments: { file: 'The file to write, which only you can read' },
+  examples: [['Back up the cluster', 'skein backup cluster.backup']],
+  options: {
+    '--force': 'Overwrite an existing file, once the new backup is complete',
+    ...readOptions,
+  },
+  run: async ({ io, flags }, file) => (await actions()).backup(io, file, flags),
+});
+
+export const restoreCommand = defineCommand({
+  usage: 'restore <file>',
+  summary: 'Rebuild a cluster from a backup, in an empty data directory',
+  details: [
+    'Start a node on the directory afterwards. It leads a cluster with the runs, tables and files of the backup, and other nodes can join it.',
+    'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup. So are the effectful runs that triggers start for times and files from before the restore.',
+  ],
+  arguments: { file: 'A file that `skein backup` wrote' },
+  examples: [
+    ['Restore a cluster on a new host', 'skein restore cluster.backup'],
+    ['Rehearse a restore', 'skein restore --rehearse --data-dir rehearsal cluster.backup'],
+    ['Verify a backup', 'skein restore --check cluster.backup'],
+  ],
+  options: {
+    '--data-dir <dir>': `Use this data directory (${DATA_DIR_DEFAULT})`,
+    '--check': 'Verify the file and change nothing',
+    '--rehearse': 'Create an isolated node that fires no triggers and notifies nobody',
+  },
+  run: async ({ io, flags }, file) => (await actions()).restore(io, file, flags),
+});

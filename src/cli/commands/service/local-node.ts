@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { localSocketOf } from '../../../io/data-dir/local-socket.ts';
 import { firstDataDir } from '../../../io/data-dir/host-dirs.ts';
-import { clientFor } from '../../command.ts';
+import { clientFor } from '../../client/connect.ts';
 import type { CliIo } from '../../io.ts';
 
 const POLL_MS = 100;
@@ -32,7 +32,10 @@ export function isRunning(dataDir: string, env: CliIo['env']): Promise<boolean> 
 /** Requests that the node stop, and waits until it has released its data directory. */
 export async function stopNode(io: CliIo, dataDir: string, now: boolean): Promise<void> {
   try {
-    await clientFor(io, { dataDir }).post('/api/v1/node:stop', { body: { now }, oneNode: true });
+    await clientFor(io, { dataDir }).call('POST /api/v1/node:stop', {
+      body: { now },
+      oneNode: true,
+    });
   } catch (error) {
     if (isSkeinError(error) && error.data['status'] === 404)
       throw new SkeinError(

@@ -14,20 +14,20 @@ import { isRunning, stopNode } from './local-node.ts';
 import { planService, type PlanFlags, type ServicePlan } from './service-plan.ts';
 import { defaultDirs, firstDataDir, otherHostOf } from '../../../io/data-dir/host-dirs.ts';
 
-export interface ScopeFlags {
+interface ScopeFlags {
   readonly system?: boolean;
 }
 
-export interface InstallFlags extends ScopeFlags, PlanFlags {
+interface InstallFlags extends ScopeFlags, PlanFlags {
   readonly print?: boolean;
   readonly replace?: boolean;
 }
 
-export interface StatusFlags extends ScopeFlags {
+interface StatusFlags extends ScopeFlags {
   readonly output: Format;
 }
 
-export interface LogsFlags extends ScopeFlags {
+interface LogsFlags extends ScopeFlags {
   readonly follow?: boolean;
   readonly lines: number;
 }

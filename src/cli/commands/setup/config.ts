@@ -16,16 +16,10 @@ import {
 import type { ConfigFile } from '../../../options/config-values.ts';
 import { definitions, type OptionDefinition } from '../../../options/definitions.ts';
 import { expandPath } from '../../../options/normalise.ts';
-import { action, type AddCommand } from '../../command.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { outputOption, printList, type Format } from '../../output/output.ts';
+import { outputOption, repeatable } from '../../options.ts';
 import type { Column } from '../../output/table.ts';
-
-interface ViewFlags {
-  readonly origin?: boolean;
-  readonly output: Format;
-}
+import { defineCommand } from '../../command.ts';
 
 interface Setting {
   readonly key: string;
@@ -41,70 +35,105 @@ interface Setting {
 const KEY_ARGUMENT = 'A flag of `skein up` without the leading dashes, such as `slots`';
 const RESTART = 'A running node uses the change after a restart.';
 
-export const addConfig: AddCommand = (program, context) => {
-  const config = program.command('config').document({
-    summary: 'Show and change the configuration file',
-    details: [
-      'The file is `$XDG_CONFIG_HOME/skein/config.yaml`, or the one that `SKEIN_CONFIG` names. A flag overrides an environment variable, which overrides the file.',
-    ],
-  });
-  config
-    .command('view')
-    .document({
-      summary: 'Show the options that a node started in this shell would use',
-      examples: [['Show where each value comes from', 'skein config view --origin']],
-    })
-    .option('--origin', 'Show the environment variable or the file and line that set each value')
-    .addOption(outputOption())
-    .action(action(context, (flags: ViewFlags) => view(context.io, flags)));
-  config
-    .command('set <key> <value...>')
-    .document({
-      summary: 'Set an option in the configuration file',
-      details: ['The file is changed only if the result is valid. Its comments are preserved.'],
-      arguments: {
-        key: KEY_ARGUMENT,
-        value: 'The value. Several values replace the list of a repeatable option',
+const view = defineCommand({
+  usage: 'view',
+  summary: 'Show the options that a node started in this shell would use',
+  examples: [['Show where each value comes from', 'skein config view --origin']],
+  options: {
+    '--origin': 'Show the environment variable or the file and line that set each value',
+    ...outputOption,
+  },
+  run({ io, flags, printList }) {
+    const file = loadConfig(io.env);
+    resolveOptions({}, io.env, file);
+    const secrets = definitions.filter(({ flag, env }) => flag === '' && isSet(io, env));
+    const settings = [...configKeys, ...secrets].map((option) => settingOf(option, io, file));
+    const columns: Column<Setting>[] = [
+      { head: 'KEY', cell: ({ key }) => key },
+      { head: 'ORIGIN', cell: ({ origin }) => origin, wide: flags.origin !== true },
+      {
+        head: 'VALUE',
+        cell: ({ value, default: fallback }) =>
+          value === null ? `(${fallback})` : [value].flat().join(', '),
       },
-      examples: [
-        ['Offer four slots', 'skein config set slots 4'],
-        ['Set two labels', 'skein config set label gpu disk=ssd'],
-      ],
-    })
-    .action(action(context, (key: string, values: string[]) => set(context.io, key, values)));
-  config
-    .command('unset <key>')
-    .document({
-      summary: 'Remove an option from the configuration file',
-      arguments: { key: KEY_ARGUMENT },
-      examples: [['Use the default number of slots again', 'skein config unset slots']],
-    })
-    .action(action(context, (key: string) => unset(context.io, key)));
-};
+    ];
+    printList({
+      whole: { file: file.path, settings },
+      rows: settings,
+      columns,
+      name: ({ key }) => key,
+      empty: '',
+    });
+  },
+});
 
-function view(io: CliIo, flags: ViewFlags): ExitCode {
-  const file = loadConfig(io.env);
-  resolveOptions({}, io.env, file);
-  const secrets = definitions.filter(({ flag, env }) => flag === '' && isSet(io, env));
-  const settings = [...configKeys, ...secrets].map((option) => settingOf(option, io, file));
-  const columns: Column<Setting>[] = [
-    { head: 'KEY', cell: ({ key }) => key },
-    { head: 'ORIGIN', cell: ({ origin }) => origin, wide: flags.origin !== true },
-    {
-      head: 'VALUE',
-      cell: ({ value, default: fallback }) =>
-        value === null ? `(${fallback})` : [value].flat().join(', '),
-    },
-  ];
-  printList(io, flags.output, {
-    whole: { file: file.path, settings },
-    rows: settings,
-    columns,
-    name: ({ key }) => key,
-    empty: '',
-  });
-  return exitCodes.ok;
-}
+const set = defineCommand({
+  usage: 'set <key> <value...>',
+  summary: 'Set an option in the configuration file',
+  details: ['The file is changed only if the result is valid. Its comments are preserved.'],
+  arguments: {
+    key: KEY_ARGUMENT,
+    value: 'The value. Several values replace the list of a repeatable option',
+  },
+  examples: [
+    ['Offer four slots', 'skein config set slots 4'],
+    ['Set two labels', 'skein config set label gpu disk=ssd'],
+  ],
+  run({ io }, key, given) {
+    const option = configKey(key);
+    if (given.includes('') || (given.length > 1 && option.repeatable !== true))
+      throw new SkeinError(
+        'OPTION_INVALID',
+        given.includes('')
+          ? `The value of ${key} is empty`
+          : `${key} takes one value, but ${given.length} were given`,
+        {
+          hint: `Quote a value that contains spaces. \`skein config unset ${key}\` removes the key.`,
+        },
+      );
+    const values = isPathOption(option)
+      ? given.map((text) => resolve(io.cwd, expandPath(text, key, io.env)))
+      : given;
+    // Check the value alone first, so that the error does not name a line that was never written.
+    resolveOptions({ [key]: values }, {});
+    const path = configPath(io.env);
+    const text = editedConfig(path, { [key]: option.repeatable === true ? values : values[0] });
+    resolveOptions({}, {}, parseConfig(text, path, io.env));
+    writeConfig(path, text);
+    line(io.stdout, `Set ${key} in ${path}. ${RESTART}`);
+    if (key === 'data-dir')
+      line(
+        io.stdout,
+        'A service keeps its directory until you run `skein service install --data-dir DIR`.',
+      );
+    if (isSet(io, option.env))
+      line(io.stderr, `warning: ${option.env} is set in this shell and overrides the file`);
+  },
+});
+
+/** Removes a key even if it is unknown, so that a file with a misspelt key can be repaired. */
+const unset = defineCommand({
+  usage: 'unset <key>',
+  summary: 'Remove an option from the configuration file',
+  arguments: { key: KEY_ARGUMENT },
+  examples: [['Use the default number of slots again', 'skein config unset slots']],
+  run({ io }, key) {
+    const path = configPath(io.env);
+    if (configDocument(readConfigText(path) ?? '', path).has(key)) {
+      writeConfig(path, editedConfig(path, { [key]: undefined }));
+      line(io.stdout, `Removed ${key} from ${path}. ${RESTART}`);
+    } else line(io.stdout, `${configKey(key).flag} is not set in ${path}.`);
+  },
+});
+
+export const configCommand = defineCommand({
+  usage: 'config',
+  summary: 'Show and change the configuration file',
+  details: [
+    'The file is `$XDG_CONFIG_HOME/skein/config.yaml`, or the one that `SKEIN_CONFIG` names. A flag overrides an environment variable, which overrides the file.',
+  ],
+  subcommands: [view, set, unset],
+});
 
 function settingOf(option: OptionDefinition, io: CliIo, file: ConfigFile): Setting {
   const { flag, env, repeatable = false, fallback } = option;
@@ -130,48 +159,6 @@ function settingOf(option: OptionDefinition, io: CliIo, file: ConfigFile): Setti
   if (entry === undefined) return setting(null, 'default', 'default');
   const value = repeatable ? entry.values : entry.values.join('');
   return setting(value, 'file', `${file.path}:${entry.line}`);
-}
-
-function set(io: CliIo, key: string, given: readonly string[]): ExitCode {
-  const option = configKey(key);
-  if (given.includes('') || (given.length > 1 && option.repeatable !== true))
-    throw new SkeinError(
-      'OPTION_INVALID',
-      given.includes('')
-        ? `The value of ${key} is empty`
-        : `${key} takes one value, but ${given.length} were given`,
-      {
-        hint: `Quote a value that contains spaces. \`skein config unset ${key}\` removes the key.`,
-      },
-    );
-  const values = isPathOption(option)
-    ? given.map((text) => resolve(io.cwd, expandPath(text, key, io.env)))
-    : given;
-  // Check the value alone first, so that the error does not name a line that was never written.
-  resolveOptions({ [key]: values }, {});
-  const path = configPath(io.env);
-  const text = editedConfig(path, { [key]: option.repeatable === true ? values : values[0] });
-  resolveOptions({}, {}, parseConfig(text, path, io.env));
-  writeConfig(path, text);
-  line(io.stdout, `Set ${key} in ${path}. ${RESTART}`);
-  if (key === 'data-dir')
-    line(
-      io.stdout,
-      'A service keeps its directory until you run `skein service install --data-dir DIR`.',
-    );
-  if (isSet(io, option.env))
-    line(io.stderr, `warning: ${option.env} is set in this shell and overrides the file`);
-  return exitCodes.ok;
-}
-
-/** Removes a key even if it is unknown, so that a file with a misspelt key can be repaired. */
-function unset(io: CliIo, key: string): ExitCode {
-  const path = configPath(io.env);
-  if (configDocument(readConfigText(path) ?? '', path).has(key)) {
-    writeConfig(path, editedConfig(path, { [key]: undefined }));
-    line(io.stdout, `Removed ${key} from ${path}. ${RESTART}`);
-  } else line(io.stdout, `${configKey(key).flag} is not set in ${path}.`);
-  return exitCodes.ok;
 }
 
 function isSet(io: CliIo, variable: string): boolean {

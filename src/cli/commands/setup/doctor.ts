@@ -1,59 +1,44 @@
 /** `skein doctor`: checks this host and its links to other nodes. */
-import { Option } from 'commander';
 import { parseAddress } from '../../../options/values.ts';
-import { action, collect, type AddCommand } from '../../command.ts';
 import type { Check } from '../../doctor/check.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
+import { exitCodes } from '../../exit-codes.ts';
 import { hasColour, line, type CliIo } from '../../io.ts';
 import { oneLine, painter } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
-
-interface DoctorFlags {
-  readonly peer?: readonly string[];
-  readonly dataDir?: string;
-  readonly output: 'table' | 'json' | 'yaml';
-}
+import { defineCommand } from '../../command.ts';
+import { outputAs, repeatable } from '../../options.ts';
 
 const colours = { pass: 'green', warn: 'yellow', fail: 'red', skip: 'dim' } as const;
 const NAME_WIDTH = 13;
 
-export const addDoctor: AddCommand = (program, context) => {
-  program
-    .command('doctor')
-    .document({
-      summary: 'Check this host and its connections to other nodes',
-      details: [
-        'On this host, the command checks versions, configuration, key, ports, firewall, mDNS, tools and disk. For up to eight known nodes and bootstrap addresses, it checks the connection, key, cluster name, version, round trip, bandwidth and clock skew.',
-        'It changes nothing and needs no running node. Each check passes or says what to do. The exit code is 1 if a check fails; warnings do not affect it.',
-      ],
-      examples: [
-        ['Check this host and the nodes that it knows', 'skein doctor'],
-        ['Find out why a node cannot be reached', 'skein doctor --peer 192.168.1.5:9000'],
-      ],
-    })
-    .option(
-      '--peer <addr>',
+export const doctorCommand = defineCommand({
+  usage: 'doctor',
+  summary: 'Check this host and its connections to other nodes',
+  details: [
+    'On this host, the command checks versions, configuration, key, ports, firewall, mDNS, tools and disk. For up to eight known nodes and bootstrap addresses, it checks the connection, key, cluster name, version, round trip, bandwidth and clock skew.',
+    'It changes nothing and needs no running node. Each check passes or says what to do. The exit code is 1 if a check fails; warnings do not affect it.',
+  ],
+  examples: [
+    ['Check this host and the nodes that it knows', 'skein doctor'],
+    ['Find out why a node cannot be reached', 'skein doctor --peer 192.168.1.5:9000'],
+  ],
+  options: {
+    '--peer <addr>': repeatable(
       'Check the node at this address instead of the known ones (repeatable)',
-      collect,
-    )
-    .option('--data-dir <dir>', 'Check the local node that uses this data directory')
-    .addOption(
-      new Option('-o, --output <format>', 'Set the output format')
-        .choices(['table', 'json', 'yaml'])
-        .default('table'),
-    )
-    .action(action(context, (flags: DoctorFlags) => doctor(context.io, flags)));
-};
-
-async function doctor(io: CliIo, { peer = [], dataDir, output }: DoctorFlags): Promise<ExitCode> {
-  const peers = peer.map((text) => parseAddress(text, '--peer'));
-  const { examine } = await import('../../doctor/examine.ts');
-  const checks = await examine(io, { peers, dataDir });
-  const ok = checks.every(({ status }) => status !== 'fail');
-  if (output === 'table') printReport(io, checks);
-  else printData(io, output, { ok, checks });
-  return ok ? exitCodes.ok : exitCodes.runFailed;
-}
+    ),
+    '--data-dir <dir>': 'Check the local node that uses this data directory',
+    ...outputAs('table', ['table', 'json', 'yaml']),
+  },
+  async run({ io, flags: { peer = [], dataDir, output } }) {
+    const peers = peer.map((text) => parseAddress(text, '--peer'));
+    const { examine } = await import('../../doctor/examine.ts');
+    const checks = await examine(io, { peers, dataDir });
+    const ok = checks.every(({ status }) => status !== 'fail');
+    if (output === 'table') printReport(io, checks);
+    else printData(io, output, { ok, checks });
+    return ok ? exitCodes.ok : exitCodes.runFailed;
+  },
+});
 
 function printReport(io: CliIo, checks: readonly Check[]): void {
   const paint = painter(hasColour(io, io.stdout));

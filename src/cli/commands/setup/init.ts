@@ -1,71 +1,58 @@
 /** `skein init [TEMPLATE]`: writes an example pipeline. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { Argument } from 'commander';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
-import { action, type AddCommand } from '../../command.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
-import { line, type CliIo } from '../../io.ts';
+import { line } from '../../io.ts';
 import { templates, type TemplateName } from '../../../pipeline/templates.ts';
+import { defineCommand } from '../../command.ts';
 
-interface InitFlags {
-  readonly dir?: string;
-}
-
-export const addInit: AddCommand = (program, context) => {
-  program
-    .command('init')
-    .addArgument(new Argument('[template]').choices(Object.keys(templates)).default('hello'))
-    .document({
-      summary: 'Write an example pipeline',
-      details: [
-        'The example is written to `pipeline.yaml` and runs as it is. An existing file is never overwritten.',
-      ],
-      arguments: { template: 'The example to write (default: `hello`)' },
-      sections: [
-        {
-          heading: 'Templates',
-          rows: Object.entries(templates).map(([name, { summary }]) => [name, summary]),
-        },
-      ],
-      examples: [
-        ['Write a minimal pipeline', 'skein init'],
-        ['Write a parameter sweep into a new directory', 'skein init sweep --dir experiment'],
-      ],
-    })
-    .option('--dir <dir>', 'Write to this directory instead of the current one')
-    .action(
-      action(context, (name: TemplateName, flags: InitFlags) => init(context.io, name, flags)),
+export const initCommand = defineCommand({
+  usage: 'init [template]',
+  choices: Object.keys(templates),
+  summary: 'Write an example pipeline',
+  details: [
+    'The example is written to `pipeline.yaml` and runs as it is. An existing file is never overwritten.',
+  ],
+  arguments: { template: 'The example to write (default: `hello`)' },
+  sections: [
+    {
+      heading: 'Templates',
+      rows: Object.entries(templates).map(([name, { summary }]) => [name, summary]),
+    },
+  ],
+  examples: [
+    ['Write a minimal pipeline', 'skein init'],
+    ['Write a parameter sweep into a new directory', 'skein init sweep --dir experiment'],
+  ],
+  options: { '--dir <dir>': 'Write to this directory instead of the current one' },
+  run({ io, flags: { dir = '.' } }, template = 'hello') {
+    const name = template as TemplateName;
+    const file = resolve(io.cwd, dir, 'pipeline.yaml');
+    const inside = relative(io.cwd, file);
+    const shown = /^(?:\.\.|-)/.test(inside) ? file : inside;
+    try {
+      mkdirSync(dirname(file), { recursive: true });
+      writeFileSync(file, templates[name].text, { flag: 'wx' });
+    } catch (error) {
+      const { code, syscall, message } = error as NodeJS.ErrnoException;
+      throw new SkeinError(
+        'OPTION_INVALID',
+        code === 'EEXIST' && syscall === 'open'
+          ? `${shown} already exists, and was not changed`
+          : `Cannot write ${shown}: ${message}`,
+        { hint: `Choose another directory: \`${programName()} init ${name} --dir DIR\`.` },
+      );
+    }
+    line(io.stdout, `Wrote ${shown}. ${templates[name].summary}.`);
+    line(
+      io.stdout,
+      `\nIf no node is running, start \`${programName()}\` in another terminal. Then run:`,
     );
-};
-
-function init(io: CliIo, name: TemplateName, { dir = '.' }: InitFlags): ExitCode {
-  const file = resolve(io.cwd, dir, 'pipeline.yaml');
-  const inside = relative(io.cwd, file);
-  const shown = /^(?:\.\.|-)/.test(inside) ? file : inside;
-  try {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, templates[name].text, { flag: 'wx' });
-  } catch (error) {
-    const { code, syscall, message } = error as NodeJS.ErrnoException;
-    throw new SkeinError(
-      'OPTION_INVALID',
-      code === 'EEXIST' && syscall === 'open'
-        ? `${shown} already exists, and was not changed`
-        : `Cannot write ${shown}: ${message}`,
-      { hint: `Choose another directory: \`${programName()} init ${name} --dir DIR\`.` },
-    );
-  }
-  line(io.stdout, `Wrote ${shown}. ${templates[name].summary}.`);
-  line(
-    io.stdout,
-    `\nIf no node is running, start \`${programName()}\` in another terminal. Then run:`,
-  );
-  line(io.stdout, `  ${programName()} run ${quoted(shown)} --logs --out results`);
-  return exitCodes.ok;
-}
+    line(io.stdout, `  ${programName()} run ${quoted(shown)} --logs --out results`);
+  },
+});
 
 /** Quotes a path for the user's shell, if it needs quotes. */
 function quoted(path: string): string {

@@ -2,64 +2,53 @@
 import { SkeinError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
 import { runningNodeKey } from '../../client/node-key.ts';
-import { action, type AddCommand } from '../../command.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
-import { line, type CliIo } from '../../io.ts';
+import { line } from '../../io.ts';
 import { isLoopbackAddress } from '../../output/banner.ts';
 import { encodeInvitation } from './invitation.ts';
-
-interface InviteFlags {
-  readonly dataDir?: string;
-}
+import { defineCommand } from '../../command.ts';
 
 /** A host may have a dozen addresses, and the best come first. */
 const ADDRESSES_MAX = 4;
 
-export const addInvite: AddCommand = (program, context) => {
-  program
-    .command('invite')
-    .document({
-      summary: 'Print the command that adds another host to the cluster',
-      details: [
-        'Run this on a host with a running node. It prints one line, `skein join …`, with the cluster key, name and addresses. The line can be used on any number of hosts, until the key is rotated.',
-        'Anyone who has the line can join the cluster and run commands on its nodes, so keep it secret.',
-      ],
-      examples: [
-        ['Print the line to run on a new host', 'skein invite'],
-        ['Add a host without showing the line', 'skein invite | ssh branta skein join'],
-      ],
-    })
-    .option('--data-dir <dir>', 'Use the local node that has this data directory')
-    .action(action(context, (flags: InviteFlags) => invite(context.io, flags)));
-};
-
-async function invite(io: CliIo, flags: InviteFlags): Promise<ExitCode> {
-  const node = await runningNodeKey(io, flags);
-  if (node === undefined)
-    throw new SkeinError('API_UNREACHABLE', 'No running node on this host provided its key', {
-      hint: `Start a node with \`${programName()}\`, or restart one that runs an older version. Then run this command on the same host, as the same user.`,
-    });
-  const remote = node.addresses.filter((address) => !isLoopbackAddress(address));
-  const addresses = (remote.length > 0 ? remote : node.addresses).slice(0, ADDRESSES_MAX);
-  const { key, clusterName, profile = 'default' } = node;
-  line(io.stdout, `skein join ${encodeInvitation({ key, clusterName, profile, addresses })}`);
-  if (remote.length === 0)
+export const inviteCommand = defineCommand({
+  usage: 'invite',
+  summary: 'Print the command that adds another host to the cluster',
+  details: [
+    'Run this on a host with a running node. It prints one line, `skein join …`, with the cluster key, name and addresses. The line can be used on any number of hosts, until the key is rotated.',
+    'Anyone who has the line can join the cluster and run commands on its nodes, so keep it secret.',
+  ],
+  examples: [
+    ['Print the line to run on a new host', 'skein invite'],
+    ['Add a host without showing the line', 'skein invite | ssh branta skein join'],
+  ],
+  options: { '--data-dir <dir>': 'Use the local node that has this data directory' },
+  async run({ io, flags }) {
+    const node = await runningNodeKey(io, flags);
+    if (node === undefined)
+      throw new SkeinError('API_UNREACHABLE', 'No running node on this host provided its key', {
+        hint: `Start a node with \`${programName()}\`, or restart one that runs an older version. Then run this command on the same host, as the same user.`,
+      });
+    const remote = node.addresses.filter((address) => !isLoopbackAddress(address));
+    const addresses = (remote.length > 0 ? remote : node.addresses).slice(0, ADDRESSES_MAX);
+    const { key, clusterName, profile = 'default' } = node;
+    line(io.stdout, `skein join ${encodeInvitation({ key, clusterName, profile, addresses })}`);
+    if (remote.length === 0)
+      line(
+        io.stderr,
+        'warning: the node has only a loopback address, which other hosts cannot reach',
+      );
+    if ((io.env['SKEIN_API'] ?? '') !== '')
+      line(io.stderr, 'warning: this invitation is from the node on this host, not from SKEIN_API');
+    if (!io.stdout.isTTY) return;
     line(
       io.stderr,
-      'warning: the node has only a loopback address, which other hosts cannot reach',
+      '\nRun this line on the new host. It contains the cluster key, so keep it secret.',
     );
-  if ((io.env['SKEIN_API'] ?? '') !== '')
-    line(io.stderr, 'warning: this invitation is from the node on this host, not from SKEIN_API');
-  if (!io.stdout.isTTY) return exitCodes.ok;
-  line(
-    io.stderr,
-    '\nRun this line on the new host. It contains the cluster key, so keep it secret.',
-  );
-  line(
-    io.stderr,
-    'Other users of that host can see it in the process list while it runs. To avoid\nthat, run `skein join` alone there and paste the line.',
-  );
-  if (programName() !== 'skein')
-    line(io.stderr, `In a checkout, write \`${programName()}\` instead of \`skein\`.`);
-  return exitCodes.ok;
-}
+    line(
+      io.stderr,
+      'Other users of that host can see it in the process list while it runs. To avoid\nthat, run `skein join` alone there and paste the line.',
+    );
+    if (programName() !== 'skein')
+      line(io.stderr, `In a checkout, write \`${programName()}\` instead of \`skein\`.`);
+  },
+});

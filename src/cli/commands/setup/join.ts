@@ -11,95 +11,86 @@ import { parseAddress } from '../../../options/values.ts';
 import { Client } from '../../client/client.ts';
 import { findEndpoints } from '../../client/endpoints.ts';
 import { runningNodeKey } from '../../client/node-key.ts';
-import { action, collect, type AddCommand } from '../../command.ts';
-import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import type { StatusJson } from '../../../http/views/cluster.ts';
 import { decodeInvitation, INVITATION_LENGTH_MAX, type Invitation } from './invitation.ts';
-
-interface JoinFlags {
-  readonly bootstrap?: readonly string[];
-  readonly roaming?: boolean;
-}
+import { defineCommand } from '../../command.ts';
+import { repeatable } from '../../options.ts';
 
 const overridingVariables = ['SKEIN_KEY', 'SKEIN_BOOTSTRAP', 'SKEIN_CLUSTER_NAME', 'SKEIN_PROFILE'];
 const REQUEST_MS = 3000;
 
-export const addJoin: AddCommand = (program, context) => {
-  program
-    .command('join [invitation...]')
-    .document({
-      summary: 'Join a cluster with the line that `skein invite` printed',
-      details: [
-        'The command performs a handshake with the cluster, saves the key in the key file, saves the addresses, cluster name and timing profile in the configuration file, and exits. From then on, `skein` starts a node of that cluster. If no node responds, nothing is changed.',
-        "An invitation contains the cluster key. As an argument, it is visible in the process list while the command runs, and stays in the shell's history. To avoid both, pass it on standard input.",
-        'A node that is already running on this host joins when it is restarted, and keeps its runs.',
-      ],
-      arguments: {
-        invitation: 'The invitation. If it is omitted or `-`, it is read from standard input',
-      },
-      examples: [
-        ['Join with an invitation', 'skein join skein1_…'],
-        ['Paste the invitation at a prompt', 'skein join'],
-      ],
-    })
-    .option(
-      '--bootstrap <addr>',
+export const joinCommand = defineCommand({
+  usage: 'join [invitation...]',
+  summary: 'Join a cluster with the line that `skein invite` printed',
+  details: [
+    'The command performs a handshake with the cluster, saves the key in the key file, saves the addresses, cluster name and timing profile in the configuration file, and exits. From then on, `skein` starts a node of that cluster. If no node responds, nothing is changed.',
+    "An invitation contains the cluster key. As an argument, it is visible in the process list while the command runs, and stays in the shell's history. To avoid both, pass it on standard input.",
+    'A node that is already running on this host joins when it is restarted, and keeps its runs.',
+  ],
+  arguments: {
+    invitation: 'The invitation. If it is omitted or `-`, it is read from standard input',
+  },
+  examples: [
+    ['Join with an invitation', 'skein join skein1_…'],
+    ['Paste the invitation at a prompt', 'skein join'],
+  ],
+  options: {
+    '--bootstrap <addr>': repeatable(
       'Use this address instead of those in the invitation, such as a forwarded port (repeatable)',
-      collect,
-    )
-    .option('--roaming', 'Mark this host as one that often leaves the network, such as a laptop')
-    .action(action(context, (words: string[], flags: JoinFlags) => join(context.io, words, flags)));
-};
-
-async function join(io: CliIo, words: readonly string[], flags: JoinFlags): Promise<ExitCode> {
-  const given = words.join(' ');
-  const invitation = decodeInvitation(given === '' || given === '-' ? await readLine(io) : given);
-  const { key, clusterName, profile } = invitation;
-  const path = configPath(io.env);
-  const before = readConfigText(path) ?? '';
-  const file = parseConfig(before, path, io.env);
-  const { keyFile, dataDir, roaming } = resolveOptions({}, io.env, file);
-  const reached = await reachable(invitation, flags.bootstrap ?? invitation.addresses);
-  const running = await runningNode(io, dataDir, invitation);
-  const text = editedConfig(path, {
-    bootstrap: reached,
-    'cluster-name': clusterName,
-    profile: profile === 'default' ? undefined : profile,
-    ...(flags.roaming === true && { roaming: 'true' }),
-  });
-  resolveOptions({}, {}, parseConfig(text, path, io.env));
-  writeConfig(path, text);
-  let saved: SavedKey;
-  try {
-    saved = saveClusterKey({ key, keyFile, dataDir, env: io.env });
-  } catch (error) {
-    // With the new settings and the old key, the node would belong to neither cluster.
-    writeConfig(path, before);
-    throw error;
-  }
-  line(io.stdout, `Reached the cluster "${clusterName}" at ${reached.join(', ')}.`);
-  line(io.stdout, `Saved the key in ${saved.path} and the settings in ${path}.`);
-  if (saved.previousPath !== '')
+    ),
+    '--roaming': 'Mark this host as one that often leaves the network, such as a laptop',
+  },
+  async run({ io, flags }, words) {
+    const given = words.join(' ');
+    const invitation = decodeInvitation(given === '' || given === '-' ? await readLine(io) : given);
+    const { key, clusterName, profile } = invitation;
+    const path = configPath(io.env);
+    const before = readConfigText(path) ?? '';
+    const file = parseConfig(before, path, io.env);
+    const { keyFile, dataDir, roaming } = resolveOptions({}, io.env, file);
+    const reached = await reachable(invitation, flags.bootstrap ?? invitation.addresses);
+    const running = await runningNode(io, dataDir, invitation);
+    const text = editedConfig(path, {
+      bootstrap: reached,
+      'cluster-name': clusterName,
+      profile: profile === 'default' ? undefined : profile,
+      ...(flags.roaming === true && { roaming: 'true' }),
+    });
+    resolveOptions({}, {}, parseConfig(text, path, io.env));
+    writeConfig(path, text);
+    let saved: SavedKey;
+    try {
+      saved = saveClusterKey({ key, keyFile, dataDir, env: io.env });
+    } catch (error) {
+      // With the new settings and the old key, the node would belong to neither cluster.
+      writeConfig(path, before);
+      throw error;
+    }
+    line(io.stdout, `Reached the cluster "${clusterName}" at ${reached.join(', ')}.`);
+    line(io.stdout, `Saved the key in ${saved.path} and the settings in ${path}.`);
+    if (saved.previousPath !== '')
+      line(
+        io.stdout,
+        `The previous key is in ${saved.previousPath}. Runs stored on this host are kept, and are merged into the cluster.`,
+      );
     line(
       io.stdout,
-      `The previous key is in ${saved.previousPath}. Runs stored on this host are kept, and are merged into the cluster.`,
+      running ||
+        `Start a node with \`${programName()}\`, or at every boot with \`${programName()} service install\`.`,
     );
-  line(
-    io.stdout,
-    running ||
-      `Start a node with \`${programName()}\`, or at every boot with \`${programName()} service install\`.`,
-  );
-  if (flags.roaming !== true && roaming !== true && (await hasBattery()))
-    line(
-      io.stdout,
-      `This host has a battery. If it leaves the network at times, mark it as roaming before you start the node, so that it never takes over schedules or causes alerts: ${programName()} config set roaming true`,
-    );
-  for (const name of overridingVariables)
-    if ((io.env[name] ?? '') !== '')
-      line(io.stderr, `warning: ${name} overrides what was saved; unset it before starting a node`);
-  return exitCodes.ok;
-}
+    if (flags.roaming !== true && roaming !== true && (await hasBattery()))
+      line(
+        io.stdout,
+        `This host has a battery. If it leaves the network at times, mark it as roaming before you start the node, so that it never takes over schedules or causes alerts: ${programName()} config set roaming true`,
+      );
+    for (const name of overridingVariables)
+      if ((io.env[name] ?? '') !== '')
+        line(
+          io.stderr,
+          `warning: ${name} overrides what was saved; unset it before starting a node`,
+        );
+  },
+});
 
 /** Reads up to the end of the first line that is not empty, so that a pasted line needs no Ctrl-D. */
 async function readLine(io: CliIo): Promise<string> {
@@ -164,7 +155,7 @@ async function runningNode(
       endpoints: () => findEndpoints(flags, local),
       requestMs: REQUEST_MS,
     });
-    const { node } = await client.get<StatusJson>('/api/v1/status');
+    const { node } = await client.call('GET /api/v1/status');
     const current = await runningNodeKey(io, flags);
     if (current?.key === key && current.clusterName === clusterName)
       return `The running node ${node.name} already has this key and cluster name. It uses the saved addresses after its next restart.`;

@@ -207,9 +207,11 @@ test('skein trigger [full]', async (t) => {
 test('an older node gets a trigger without the fields that it does not know [full]', async (t) => {
   const bed = new TestBed(t);
   await startNode(t, bed.env);
-  const post = t.mock.method(Client.prototype, 'post');
-  post.mock.mockImplementationOnce(() =>
-    Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "legacyName"')),
+  const request = t.mock.method(Client.prototype, 'request');
+  // The first request lists the triggers.
+  request.mock.mockImplementationOnce(
+    () => Promise.reject(new SkeinError('REQUEST_INVALID', 'Unrecognized key: "legacyName"')),
+    1,
   );
   writeFileSync(join(bed.home, 'part.yaml'), 'modules: { one: { run: echo } }');
   writeFileSync(
@@ -218,6 +220,8 @@ test('an older node gets a trigger without the fields that it does not know [ful
   );
   const { code, stderr } = await bed.run(['trigger', 'add', 'all.yaml'], { now: Date.now });
   assert.equal(code, 0, stderr);
-  const sent = post.mock.calls.map((call) => JSON.stringify(call.arguments).includes('legacyName'));
+  const sent = request.mock.calls
+    .filter((call) => call.arguments[0] === 'POST')
+    .map((call) => JSON.stringify(call.arguments).includes('legacyName'));
   assert.deepEqual(sent, [true, false]);
 });

@@ -14,9 +14,9 @@ test('a rerun names an ignored setting for the modules that it does not execute'
     { name: 'a', phase: 'cached', items: null },
     { name: 'b', phase: 'ready', items: null },
   ];
-  const get = (path: string) => Promise.resolve(path.endsWith('/spec') ? stored : { moduleList });
+  const call = (path: string) => Promise.resolve(path.endsWith('/spec') ? stored : { moduleList });
   const written: string[] = [];
   const io = { stderr: { write: (text: string) => written.push(text) } };
-  await warnOfStaleResults(io as unknown as CliIo, { get } as unknown as Client, 'abcd');
+  await warnOfStaleResults(io as unknown as CliIo, { call } as unknown as Client, 'abcd');
   assert.match(written.join(''), /^warning: `requires.memory` has changed .*: a\. Add `--module/);
 });
