@@ -18,8 +18,8 @@ export async function scanMdns(clusterName: string): Promise<MdnsScan> {
   const nodes = new Map<string, readonly string[]>();
   let hasReceived = false;
   const multicast = new Multicast({
-    received: (bytes, zone) => {
-      const packet = decodeMdnsPacket(bytes, tag, zone);
+    received: (bytes, host) => {
+      const packet = decodeMdnsPacket(bytes, tag, host.split('%')[1] ?? '');
       hasReceived ||= packet !== undefined;
       if (packet?.type === 'answer' && nodes.size < KNOWN_PEERS_MAX)
         nodes.set(packet.peer, packet.addresses);

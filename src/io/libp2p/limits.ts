@@ -176,15 +176,17 @@ export const MDNS_QUERY_INTERVAL_MS_MIN = 1000;
  */
 export const MDNS_QUERY_INTERVAL_MS_MAX = 16_000;
 /**
- * The interval at which `@libp2p/mdns` repeats its first query. The library cannot back off, so
- * this is the interval at which backing off may end (RFC 6762, section 5.2).
+ * The period of the timer in `@libp2p/mdns`, set to the longest possible. That timer neither backs
+ * off nor counts other nodes' queries, so `QuerySchedule` decides when the library queries.
  */
-export const MDNS_LIBRARY_INTERVAL_MS = 60 * 60_000;
+export const MDNS_LIBRARY_INTERVAL_MS = 2 ** 31 - 1;
+/** The number of addresses that fit in one packet of `@libp2p/mdns`, which has a record for each. */
+export const MDNS_LIBRARY_ADDRESSES_MAX = 6;
 /** The interval between checks for changed network interfaces. */
 export const MDNS_INTERFACE_POLL_MS = 2000;
 /** The minimum delay of a response, so that the IPv4 and IPv6 copies of a query share one. */
 export const MDNS_RESPONSE_DELAY_MS = 20;
-/** The minimum interval between a node's mDNS responses (RFC 6762, section 6). */
+/** The minimum interval between a node's rounds of mDNS responses (RFC 6762, section 6). */
 export const MDNS_RESPONSE_INTERVAL_MS = 1000;
 /** The number of packets that are kept while the node's code loads. */
 export const MDNS_EARLY_PACKETS_MAX = 256;

@@ -2,7 +2,6 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { identify, type Identify } from '@libp2p/identify';
 import type { Libp2p, PrivateKey, Upgrader } from '@libp2p/interface';
-import type { MulticastDNSComponents } from '@libp2p/mdns';
 import { noise } from '@libp2p/noise';
 import { ping, type Ping } from '@libp2p/ping';
 import { yamux } from '@libp2p/yamux';
@@ -54,7 +53,7 @@ export type SkeinLibp2p = Libp2p<{
 interface Parts {
   readonly upgrader: Upgrader;
   readonly registrar: GossipSubComponents['registrar'];
-  readonly addressManager: MulticastDNSComponents['addressManager'] & {
+  readonly addressManager: {
     getAddressesWithMetadata(): readonly {
       readonly multiaddr: Multiaddr;
       readonly type: string;

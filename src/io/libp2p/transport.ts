@@ -546,7 +546,6 @@ class TransportOnLibp2p implements Libp2pTransport {
             dialer.learn(peer, addresses, 'seen');
           },
           earlySearch: this.#init.earlySearch,
-          components: this.#node.services.parts,
         })
       : undefined;
     return { events, table, dialer, bootstrap, discovery };

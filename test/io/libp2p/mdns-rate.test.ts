@@ -1,4 +1,4 @@
-/** mDNS queries back off, and responses are limited to one a second. */
+/** mDNS queries back off, and responses are limited to one round a second. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { QuerySchedule } from '../../../src/io/libp2p/discovery/query-schedule.ts';
@@ -34,7 +34,7 @@ test('a hundred nodes at rest send one query per interval between them', () => {
 });
 
 test(
-  'a burst of queries gets one response a second, which @libp2p/mdns understands [full]',
+  'a burst of queries gets one round of responses a second, which @libp2p/mdns understands [full]',
   { skip: noOwnNetwork },
   () => {
     const { responses, seconds } = inOwnNetwork(
@@ -63,14 +63,16 @@ test(
       const startedAt = performance.now();
       node.start(silence);
       await until(() => responses > 0, 'the node announces itself');
+      const before = responses;
       for (let i = 0; i < 50; i++) socket.send(encodeMdnsQuery(serviceTag('test')), 5353, '224.0.0.251');
-      await until(() => responses > 1 && isFound, 'the burst gets a response');
+      await until(() => responses > before && isFound, 'the burst gets a response');
       await new Promise((resolve) => setTimeout(resolve, 200));
       console.log(JSON.stringify({ responses, seconds: (performance.now() - startedAt) / 1000 }));
       socket.close();
       await Promise.all([library.stop(), stopAll([node])]);`,
     ) as { responses: number; seconds: number };
-    assert.ok(responses <= 1 + seconds, `${responses} responses in ${seconds} s`);
+    // A round has the library's response to its first query, and one for all later queries.
+    assert.ok(responses <= 2 * Math.floor(1 + seconds), `${responses} responses in ${seconds} s`);
   },
 );
 

@@ -1,24 +1,22 @@
 /**
- * Discovers nodes on the local network by mDNS. `@libp2p/mdns` queries over IPv4 on the system's
- * preferred interface and reports the nodes that respond. This class adds all other interfaces,
- * IPv6 and queries that back off. It also sends all responses, because the library cannot limit
- * their rate. A node receives its own queries, so each query also makes it announce itself.
+ * Discovers nodes on the local network by mDNS. `@libp2p/mdns` carries the queries and responses of
+ * an ordinary LAN: private IPv4 addresses on the system's preferred interface. This class paces it,
+ * and sends only what it has not: packets for other interfaces, IPv6 and public addresses, and
+ * delayed responses. A node receives its own queries, so each query also makes it announce itself.
  */
-import type { PeerDiscovery, PeerInfo, Startable } from '@libp2p/interface';
-import { mdns, type MulticastDNSComponents } from '@libp2p/mdns';
-import { nodeId, type NodeId } from '../../../core/lib/ids.ts';
+import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
 import { listInterfaces, type NetworkInterface } from './interfaces.ts';
 import {
   MDNS_INTERFACE_POLL_MS,
-  MDNS_LIBRARY_INTERVAL_MS,
   MDNS_RESPONSE_DELAY_MS,
   MDNS_RESPONSE_INTERVAL_MS,
 } from '../limits.ts';
 import type { EarlySearch } from './early-search.ts';
+import { LibraryMdns } from './library-mdns.ts';
 import { encodeMdnsResponse, decodeMdnsPacket } from './mdns-packets.ts';
 import { encodeMdnsQuery, serviceTag } from './mdns-query.ts';
-import { Multicast, type Family } from './multicast.ts';
+import { Multicast, type BytesFor, type Family } from './multicast.ts';
 import { QuerySchedule } from './query-schedule.ts';
 import type { TransportLog } from '../transport-log.ts';
 
@@ -32,16 +30,18 @@ export interface DiscoveryInit {
   readonly found: (peer: NodeId, addresses: readonly string[]) => void;
   /** The search whose sockets and responses this one takes over. */
   readonly earlySearch: EarlySearch | undefined;
-  /** The libp2p components that `@libp2p/mdns` needs. */
-  readonly components: Omit<MulticastDNSComponents, 'logger'>;
 }
 
 export class Discovery {
   readonly #init: DiscoveryInit;
   readonly #tag: string;
   readonly #multicast: Multicast;
-  readonly #preferred: PeerDiscovery & Startable;
   readonly #schedule = new QuerySchedule();
+  #library: LibraryMdns | undefined;
+  /** The name of the interface on which the library has responded to the latest query, if it has. */
+  #covered: string | undefined;
+  /** Whether the library has had its turn in the current round of responses. */
+  #hasLibraryAnswered = false;
   /** The network interfaces at the last poll, as JSON. */
   #interfaces = '';
   #seeking = false;
@@ -55,27 +55,13 @@ export class Discovery {
     this.#tag = serviceTag(init.clusterName);
     this.#multicast =
       init.earlySearch?.multicast ??
-      new Multicast({ received: (bytes, zone) => this.#received(bytes, zone) });
-    this.#preferred = mdns({
-      serviceTag: this.#tag,
-      interval: MDNS_LIBRARY_INTERVAL_MS,
-      broadcast: false,
-    })({
-      ...init.components,
-      logger: silent,
-    }) as PeerDiscovery & Startable;
-    this.#preferred.addEventListener('peer', ({ detail }: CustomEvent<PeerInfo>) => {
-      if (this.#running) init.found(nodeId(detail.id.toString()), detail.multiaddrs.map(String));
-    });
+      new Multicast({ received: (bytes, host) => this.#received(bytes, host) });
   }
 
   start(): void {
     this.#running = true;
-    // Ignore a failure of `@libp2p/mdns`. Our own query in `#ask` then fails too, and logs the
-    // error.
-    Promise.resolve(this.#preferred.start()).catch(() => undefined);
     this.#poll();
-    this.#init.earlySearch?.forwardTo((bytes, zone) => this.#received(bytes, zone));
+    this.#init.earlySearch?.forwardTo((bytes, host) => this.#received(bytes, host));
   }
 
   setSeeking(on: boolean): void {
@@ -90,7 +76,7 @@ export class Discovery {
     this.#running = false;
     this.#polls?.cancel();
     this.#answers?.cancel();
-    await Promise.all([this.#preferred.stop(), this.#multicast.close()]);
+    await Promise.all([this.#library?.stop(), this.#multicast.close()]);
   }
 
   /** Sends a query if one is due or the network interfaces have changed. */
@@ -99,7 +85,10 @@ export class Discovery {
     const now = clock.now();
     const cards = listInterfaces();
     const interfaces = JSON.stringify(cards);
-    if (interfaces !== this.#interfaces) this.#schedule.restart(now);
+    if (interfaces !== this.#interfaces) {
+      this.#schedule.restart(now);
+      this.#restartLibrary(cards);
+    }
     this.#interfaces = interfaces;
     if (now >= this.#schedule.dueAt) {
       this.#schedule.queried(now, Math.random());
@@ -110,27 +99,68 @@ export class Discovery {
     this.#polls = clock.setTimer(waitMs, () => this.#poll());
   }
 
-  #ask(cards: readonly NetworkInterface[]): void {
-    const bytes = encodeMdnsQuery(this.#tag);
-    void this.#multicast
-      .send(cards, () => bytes)
-      .then((error) => {
-        if (error !== undefined && this.#running) this.#failed(error);
-      });
+  #restartLibrary(cards: readonly NetworkInterface[]): void {
+    void this.#library?.stop();
+    this.#covered = undefined;
+    this.#library = new LibraryMdns({
+      tag: this.#tag,
+      cards,
+      respond: (card) => this.#libraryAnswer(card),
+      found: this.#init.found,
+    });
+    this.#library.start();
   }
 
-  #received(bytes: Uint8Array, zone: string): void {
+  #ask(cards: readonly NetworkInterface[]): void {
+    const isByLibrary = this.#covered !== undefined;
+    if (isByLibrary) this.#library?.query();
+    void this.#sendUncovered(cards, () => encodeMdnsQuery(this.#tag)).then((error) => {
+      if (error !== undefined && !isByLibrary && this.#running) this.#failed(error);
+    });
+    // If the library can no longer send, the next query must not depend on it.
+    this.#covered = undefined;
+  }
+
+  /** Sends a packet wherever the library does not. */
+  #sendUncovered(
+    cards: readonly NetworkInterface[],
+    bytesFor: BytesFor,
+  ): Promise<Error | undefined> {
+    const covered = this.#covered;
+    return this.#multicast.send(cards, (card, family) =>
+      family === 4 && card.name === covered ? undefined : bytesFor(card, family),
+    );
+  }
+
+  #received(bytes: Uint8Array, host: string): void {
     if (!this.#running) return;
-    const said = decodeMdnsPacket(bytes, this.#tag, zone);
-    if (said?.type === 'question') {
+    const packet = decodeMdnsPacket(bytes, this.#tag, host.split('%')[1] ?? '');
+    if (packet === undefined) return;
+    // The library receives only IPv4 packets.
+    const library = host.includes(':') ? undefined : this.#library;
+    if (packet.type === 'question') {
+      if (library !== undefined) this.#covered = undefined;
       this.#schedule.queried(this.#init.clock.now(), Math.random());
       this.#answer();
-    } else if (said !== undefined) this.#init.found(said.peer, said.addresses);
+    } else {
+      this.#covered = library?.recognise(bytes, host) ?? this.#covered;
+      if (library?.isWorking !== true) this.#init.found(packet.peer, packet.addresses);
+    }
+  }
+
+  /** Returns the addresses for the library's immediate response, or none if it would be too soon. */
+  #libraryAnswer(card: NetworkInterface): readonly string[] {
+    const { clock, addresses } = this.#init;
+    if (this.#hasLibraryAnswered || clock.now() < this.#answeredAt + MDNS_RESPONSE_INTERVAL_MS)
+      return [];
+    this.#hasLibraryAnswered = true;
+    this.#answer();
+    return addresses(card, 4);
   }
 
   /**
-   * Schedules one multicast response for all pending queries. Responding to each query would make a
-   * hundred nodes send a thousand responses a second. The response goes to every interface, so
+   * Schedules one round of responses for all pending queries. Responding to each query would make a
+   * hundred nodes send a thousand responses a second. The round reaches every interface, so
    * it also announces this node where the query was not sent.
    */
   #answer(): void {
@@ -143,7 +173,8 @@ export class Discovery {
     this.#answers = clock.setTimer(waitMs, () => {
       this.#answers = undefined;
       this.#answeredAt = clock.now();
-      void this.#multicast.send(listInterfaces(), (card, family) =>
+      this.#hasLibraryAnswered = false;
+      void this.#sendUncovered(listInterfaces(), (card, family) =>
         encodeMdnsResponse(this.#tag, self, addresses(card, family)),
       );
     });
@@ -158,20 +189,3 @@ export class Discovery {
     );
   }
 }
-
-/**
- * A silent logger, because `@libp2p/mdns` logs an error for every unparsable packet from other
- * programs.
- */
-const silent: MulticastDNSComponents['logger'] = {
-  forComponent: () => {
-    const nothing = (): void => undefined;
-    const log = Object.assign(() => undefined, {
-      enabled: false,
-      trace: nothing,
-      error: nothing,
-      newScope: () => log,
-    });
-    return log;
-  },
-};

@@ -8,6 +8,9 @@ import { MDNS_INTERFACES_MAX, MDNS_PORT } from '../limits.ts';
 
 export type Family = 4 | 6;
 
+/** Returns the packet for an interface, or undefined to send none there. */
+export type BytesFor = (card: NetworkInterface, family: Family) => Uint8Array | undefined;
+
 interface Group {
   readonly family: Family;
   readonly address: string;
@@ -28,8 +31,8 @@ const groups: readonly Group[] = [
 ];
 
 export interface MulticastInit {
-  /** @param zone The interface on which the packet arrived, or '' for IPv4. */
-  readonly received: (bytes: Uint8Array, zone: string) => void;
+  /** @param host The sender's IP address. A link-local IPv6 address ends with `%` and its zone. */
+  readonly received: (bytes: Uint8Array, host: string) => void;
 }
 
 interface Opened {
@@ -57,10 +60,7 @@ export class Multicast {
    * @returns The error if every send failed, otherwise undefined. Having no network is not an
    * error.
    */
-  send(
-    cards: readonly NetworkInterface[],
-    bytesFor: (card: NetworkInterface, family: Family) => Uint8Array,
-  ): Promise<Error | undefined> {
+  send(cards: readonly NetworkInterface[], bytesFor: BytesFor): Promise<Error | undefined> {
     const sent = this.#last.then(() => this.#send(cards, bytesFor));
     this.#last = sent;
     return sent;
@@ -73,10 +73,7 @@ export class Multicast {
     this.#opened.clear();
   }
 
-  async #send(
-    cards: readonly NetworkInterface[],
-    bytesFor: (card: NetworkInterface, family: Family) => Uint8Array,
-  ): Promise<Error | undefined> {
+  async #send(cards: readonly NetworkInterface[], bytesFor: BytesFor): Promise<Error | undefined> {
     const failures: Error[] = [];
     let sent = 0;
     for (const group of groups) {
@@ -88,8 +85,10 @@ export class Multicast {
         if (this.#closed) return undefined;
         try {
           const socket = await this.#socketOf(group, able);
+          const bytes = bytesFor(card, group.family);
+          if (bytes === undefined) continue;
           socket.setMulticastInterface(group.by(card)!);
-          await sendTo(socket, group.address, bytesFor(card, group.family));
+          await sendTo(socket, group.address, bytes);
           sent += 1;
         } catch (error) {
           if (!card.internal) failures.push(error as Error);
@@ -126,9 +125,7 @@ export class Multicast {
         if (this.#opened.get(family)?.socket === opened) this.#opened.delete(family);
         void ended(socket);
       });
-      socket.on('message', (bytes, from) =>
-        this.#init.received(bytes, from.address.split('%')[1] ?? ''),
-      );
+      socket.on('message', (bytes, from) => this.#init.received(bytes, from.address));
       socket.bind(MDNS_PORT, () => {
         socket.setMulticastTTL(255);
         socket.setMulticastLoopback(true);
