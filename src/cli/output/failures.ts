@@ -1,5 +1,10 @@
 /** Formats the failures of a run: each one once, with what is needed to investigate it. */
 import { isCounted } from '../../core/lib/module-counts.ts';
+import {
+  failureMessage,
+  groupFailures,
+  type FailureFacts,
+} from '../../core/text/failure-groups.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { sanitize } from '../../terminal/sanitize.ts';
@@ -9,8 +14,6 @@ import { groupNames, type Paint } from './render.ts';
 /** The maximum number of different failures that are shown. */
 const FAILURES_SHOWN_MAX = 10;
 const TAIL_LINES_MAX = 20;
-/** Failures count as alike only if this many of their last lines are alike. */
-const COMPARED_LINES = 3;
 
 export interface FailureOptions {
   /** Whether to fold the output with the `::group::` commands of GitHub Actions. */
@@ -21,12 +24,9 @@ export interface FailureOptions {
   readonly isLocal?: boolean;
 }
 
-/** Returns a block for each failure. Items of one module that failed alike share a block. */
+/** Returns a block for each failure. Modules that failed alike share a block. */
 export function failureBlocks(run: RunJson, paint: Paint, options: FailureOptions = {}): string[] {
-  // Modules that failed the run come before those with `continue-on-error`.
-  const failures = [...Map.groupBy(failedModules(run), likeness).values()].toSorted(
-    ([a], [b]) => Number(a!.continueOnError ?? false) - Number(b!.continueOnError ?? false),
-  );
+  const failures = groupFailures(failedModules(run), factsOf);
   const blocks = failures
     .slice(0, FAILURES_SHOWN_MAX)
     .map((alike) => failureBlock(run, alike, paint, options));
@@ -38,7 +38,7 @@ export function failureBlocks(run: RunJson, paint: Paint, options: FailureOption
 
 /** Whether `failureBlocks` shows every failure, so that other output need not repeat them. */
 export function areAllFailuresShown(run: RunJson): boolean {
-  return new Set(failedModules(run).map(likeness)).size <= FAILURES_SHOWN_MAX;
+  return groupFailures(failedModules(run), factsOf).length <= FAILURES_SHOWN_MAX;
 }
 
 /** Omits a `foreach` module that failed only because its items did. */
@@ -48,20 +48,9 @@ function failedModules({ moduleList }: RunJson): ModuleJson[] {
   return failed.filter((module) => isCounted(module) || !explained.has(module.name));
 }
 
-/** Returns a key that is equal for items whose failures differ only in numbers and item names. */
-function likeness(module: ModuleJson): string {
-  const { name, item, error, exitCode, continueOnError } = module;
-  if (item === null) return name;
-  const own = new Set(wordsOf(item.name ?? ''));
-  const words = wordsOf([error?.message, ...lastLines(module).slice(-COMPARED_LINES)].join('\n'))
-    .filter((word) => !own.has(word))
-    .map((word) => word.replaceAll(/\d+/g, '0'))
-    .filter((word) => word !== '0');
-  return JSON.stringify([item.of, error?.code, error?.step, exitCode, continueOnError, words]);
-}
-
-function wordsOf(text: string): string[] {
-  return text.match(/[\p{L}\p{N}]+/gu) ?? [];
+function factsOf(module: ModuleJson): FailureFacts {
+  const { name, item, continueOnError = false } = module;
+  return { ...module, module: item?.of ?? name, item: item?.name ?? '', mayFail: continueOnError };
 }
 
 function lastLines({ tail }: ModuleJson): string[] {
@@ -104,11 +93,8 @@ function failureBlock(
 
 /** Formats `FAILED build on node1 in step "link" (attempt 2): MODULE_EXIT exit code 3`. */
 function headline(module: ModuleJson, paint: Paint): string {
-  const { node, item, error, attempt, note, continueOnError } = module;
-  // The error of an item begins with the item's name, which the title already shows.
-  const named = `${item?.name ?? ''}: `;
-  const message = error?.message.slice(error.message.startsWith(named) ? named.length : 0);
-  const why = error === null ? note : `${error.code} ${message}`;
+  const { node, error, attempt, note, continueOnError } = module;
+  const why = error === null ? note : `${error.code} ${failureMessage(factsOf(module))}`;
   return [
     `${paint('red', 'FAILED')} ${oneLine(titleOf(module))}`,
     node === '' ? '' : ` on ${oneLine(node)}`,

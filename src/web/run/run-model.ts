@@ -2,6 +2,11 @@
  * The browser's model of a run: the columns of the run table, updated by events. This file does not
  * use the DOM, so it can be tested without a browser.
  */
+import {
+  failureMessage,
+  groupFailures,
+  type FailureFacts,
+} from '../../core/text/failure-groups.ts';
 import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
 
@@ -68,12 +73,6 @@ const noPast: Past = {
 
 /** The run table includes the last log lines for at most this many failures. */
 const FAILURES_REPORTED_MAX = 50;
-
-/**
- * When failures are grouped, a `foreach` item's name is removed from the error text only if it has
- * at least this many characters. Shorter names also occur inside other words.
- */
-const ITEM_LENGTH_MIN = 3;
 
 /**
  * An index from module name to position. It is built on first use, so that a large run renders
@@ -333,24 +332,24 @@ export class RunModel {
    * come last.
    */
   failureGroups(): FailureGroup[] {
-    const groups = new Map<string, { -readonly [key in keyof FailureGroup]: FailureGroup[key] }>();
     // A module that failed without starting has no time, and is listed after the others.
     const endOf = ({ module }: Failure): number =>
       this.startedAt[module] === 0
         ? Number.MAX_VALUE
         : this.startedAt[module]! + this.beganMs[module]! + this.durations[module]!;
-    for (const failure of [...this.failures.values()].sort((a, b) => endOf(a) - endOf(b))) {
-      const words = lastLine(failure.tail);
-      const alike = withoutItem(words, this.titles[failure.module]!).replaceAll(/\d+/g, '0');
-      const reason = failure.error?.message ?? failure.note;
-      const mayFail = this.termsOf(failure.module)?.continueOnError === true;
-      const key = `${mayFail} ${failure.error?.code ?? ''} ${failure.exitCode ?? ''} ${failure.error?.step ?? ''} ${alike}`;
-      const group = groups.get(key);
-      if (group === undefined)
-        groups.set(key, { first: failure, reason, words, mayFail, modules: [failure.module] });
-      else group.modules = [...group.modules, failure.module];
-    }
-    return [...groups.values()].toSorted((a, b) => Number(a.mayFail) - Number(b.mayFail));
+    const failures = [...this.failures.values()].sort((a, b) => endOf(a) - endOf(b));
+    return groupFailures(failures, (failure) => this.#factsOf(failure)).map((group) => {
+      const facts = this.#factsOf(group[0]!);
+      const modules = group.map(({ module }) => module);
+      return { first: group[0]!, reason: failureMessage(facts), mayFail: facts.mayFail, modules };
+    });
+  }
+
+  #factsOf(failure: Failure): FailureFacts {
+    const at = failure.module;
+    const module = this.names[this.itemOf[at]!] ?? this.names[at]!;
+    const [, item = ''] = / \((.+)\)$/.exec(this.titles[at]!) ?? [];
+    return { ...failure, module, item, mayFail: this.termsOf(at)?.continueOnError === true };
   }
 }
 
@@ -367,22 +366,7 @@ function titlesOf({ modules: { name, itemOf }, itemNames }: RunTableJson): reado
 export interface FailureGroup {
   readonly first: Failure;
   readonly reason: string;
-  /** The last log line of the group's first failure. */
-  readonly words: string;
   /** Whether these modules are allowed to fail without failing the run. */
   readonly mayFail: boolean;
   readonly modules: readonly number[];
-}
-
-/**
- * Masks the item's name in a log line, so that errors such as `no space for one.jpg` and `no space
- * for two.jpg` are grouped together.
- */
-function withoutItem(words: string, title: string): string {
-  const [, item = ''] = / \((.+)\)$/.exec(title) ?? [];
-  return item.length < ITEM_LENGTH_MIN ? words : words.replaceAll(item, '…');
-}
-
-function lastLine(text: string): string {
-  return text.trimEnd().split('\n').at(-1) ?? '';
 }

@@ -52,10 +52,7 @@ export function Failures({ model }: { model: RunModel }) {
 
 function Failure(props: { model: RunModel; group: FailureGroup; isFirst: boolean }) {
   const { model, group, isFirst } = props;
-  const { first, modules, mayFail } = group;
-  // The message of an item begins with the item's name, which the heading already shows.
-  const prefix = `${/ \((.+)\)$/.exec(model.titles[first.module]!)?.[1]}: `;
-  const reason = group.reason.slice(group.reason.startsWith(prefix) ? prefix.length : 0);
+  const { first, reason, modules, mayFail } = group;
   const log = useRef<HTMLDivElement>(null);
   const nodes = [...new Set(modules.map((module) => model.nodeOf(module)))].filter(Boolean);
   const others = modules.slice(1);
