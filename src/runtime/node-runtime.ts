@@ -46,6 +46,7 @@ import type { Replica } from './member/replica.ts';
 import { Notifications } from './notifications/notifications.ts';
 import { DiskSpaceWatch } from './worker/disk-space-watch.ts';
 import { SuspendWatch } from './cluster/suspend-watch.ts';
+import { nodeViews } from './client/views/node-views.ts';
 import { queryContext } from './client/views/query-context.ts';
 import { ClaimImages } from './pins/claim-images.ts';
 import { PinClient, type SessionTarget } from './pins/pin-client.ts';
@@ -354,8 +355,16 @@ export class NodeRuntime {
     return new Reads({
       context: this.context,
       floor,
-      queryContext: () =>
-        queryContext(this.context, this.replica, this.host.leader, this.#progress, this.#leaders),
+      queryContext: () => ({
+        ...queryContext(
+          this.context,
+          this.replica,
+          this.host.leader,
+          this.#progress,
+          this.#leaders,
+        ),
+        knownNodes: () => nodeViews(this),
+      }),
       cutOff: this.cutOff,
       packs: () => this.#packs,
       gateway: () => this.#gateway,

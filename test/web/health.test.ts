@@ -1,7 +1,7 @@
 /** Tests the wording of each state of the cluster's health. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { healthOf, type HealthFacts } from '../../src/core/plan/explain/health.ts';
+import { healthOf, type HealthFacts } from '../../src/core/text/health.ts';
 import { describeHealth, type HealthStatus } from '../../src/web/shell/health.ts';
 
 interface Case {
@@ -21,13 +21,27 @@ function described(up: string, down: string, { facts, health, status }: Case = {
     problems: [],
     online,
     offline,
+    takeover: health?.takeover && { ...health.takeover, inMs: health.takeover.inSeconds * 1000 },
     ...facts,
   });
-  const { state, title, note, heading, text } = describeHealth(
+  const {
+    state,
+    title,
+    note,
+    heading,
+    text,
+    actions = [],
+  } = describeHealth(
     {
       lossesTolerated: 0,
       standbys: [],
-      health: { ...report, details: [], online: online.length, offline, ...health },
+      health: {
+        ...report,
+        details: [...report.details],
+        online: online.length,
+        offline,
+        ...health,
+      },
       ...(facts?.apart && {
         apart: {
           nodes: facts.apart.names.map((name) => ({ nodeId: name, name })),
@@ -38,7 +52,7 @@ function described(up: string, down: string, { facts, health, status }: Case = {
     },
     online.map((name) => ({ name, state: 'alive' })),
   );
-  return [state, title, note, heading, text.trim()].join('|');
+  return [state, title, note, heading, text, ...actions].join('|');
 }
 
 test('a healthy cluster promises only the failures that it can survive', () => {
@@ -77,13 +91,13 @@ test('a problem says what happened and what still works', () => {
       described('a', 'bc', { facts: { apart: { names: ['b', 'c'], yields: true } } }),
     ],
     [
-      'offline|c is offline|2 of 3 nodes online|c is offline|Runs continue on a and b. Check its power and network. It will rejoin automatically.',
-      'warning|Taking over in 7s|Can’t reach b|Can’t reach b. This node takes over in 7 seconds.|No new modules start until then.',
-      'warning|On its own in 1s|1 of 3 nodes reachable|Can’t reach b or c. This node continues alone in 1 second.|It will accept new runs. Earlier runs wait for the other nodes.',
-      'warning|Reconnecting…|1 of 3 nodes reachable|Can’t reach b or c|No new modules start until enough nodes are in contact.',
-      'offline|b is offline|1 of 2 nodes online|b is offline. This node has taken over.|Runs continue here. Exclusive modules that may still be running on b are on hold.',
-      'warning|2 nodes online|Merging…|b is back online|The runs of both sides are being merged.',
-      'offline|This node is cut off|1 of 3 nodes reachable|This node is cut off from b and c|They may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. No schedule fires here until then.',
+      'offline|c is offline|2 of 3 nodes online|c is offline|Runs continue on a and b. Check its power and network. It will rejoin automatically.|If it will not return: `skein node remove c`',
+      "warning|Taking over in 7s|Can't reach b|Can't reach b. This node takes over in 7 seconds.|No new modules start until then.",
+      "warning|On its own in 1s|1 of 3 nodes reachable|Can't reach b or c. This node continues alone in 1 second.|It will accept new runs. Earlier runs wait for the other nodes.",
+      "warning|Reconnecting…|1 of 3 nodes reachable|Can't reach b or c|No new modules start until a majority of the voters has elected a leader.",
+      'offline|b is offline|1 of 2 nodes online|b is offline. This node has taken over.|Runs continue on a. Exclusive modules that may still be running on b are on hold.|If it is running, check the network and the cluster key: `skein doctor`|Once you have checked that it is off: `skein node vouch b`',
+      'warning|2 nodes online|Merging…|b is back online|The two sides are merging.',
+      'offline|This node is cut off|1 of 3 nodes reachable|This node is cut off from b and c|They may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. No schedule fires here without b and c.|To check the network and the key: `skein doctor`|If they are off, and their latest work may be repeated: `skein cluster recover --vouch`|If they are permanently lost: `skein cluster recover`',
     ],
   );
 });

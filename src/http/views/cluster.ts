@@ -1,6 +1,6 @@
 /** Response schemas for the cluster and its nodes. */
 import * as z from 'zod';
-import { healthCodes } from '../../core/plan/explain/health.ts';
+import { healthCodes } from '../../core/text/health.ts';
 import { type Capabilities, nodeCapabilities } from '../../records/capabilities.ts';
 import { schemaOf } from '../../records/json-schema.ts';
 import type {

@@ -3,7 +3,7 @@ import type { CellId, NodeId, RunId } from '../../core/lib/ids.ts';
 import type { NodeCondition } from '../../core/lib/node-condition.ts';
 import type { Pause } from '../../core/cell/state/state.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
-import type { Health } from '../../core/plan/explain/health.ts';
+import type { Health } from '../../core/text/health.ts';
 import type { LeadLoss } from '../../core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../../core/plan/explain/loss.ts';
 import type { ExecutionEndShown } from './runs.ts';

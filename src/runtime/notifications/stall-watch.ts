@@ -10,7 +10,7 @@ import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { keyAdvice, scheduleAdvice } from '../../core/plan/explain/health.ts';
+import { keyAdvice, scheduleAdvice } from '../../core/text/health.ts';
 import type { Notification, NotifyTarget } from '../../ports/notifier.ts';
 import type { DeliveryProblem } from '../api.ts';
 import type { NodeContext } from '../context.ts';

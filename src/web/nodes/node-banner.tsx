@@ -3,7 +3,7 @@ import { roughDuration } from '../../core/text/duration.ts';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { write } from '../api/writes.tsx';
-import { ConfirmOff, HealthBanner } from '../shell/health-banner.tsx';
+import { ConfirmOff, HealthBanner, HealthText } from '../shell/health-banner.tsx';
 import { health, lastSeen } from '../shell/health-store.ts';
 import { unconfirmed } from '../shell/health.ts';
 import { Button } from '../ui/button.tsx';
@@ -36,18 +36,13 @@ export function NodeBanner() {
 }
 
 function OfflineBanner({ node }: { node: NodeJson }) {
-  const online = nodes.value.filter(isOnline).map(({ name }) => name);
   return (
     <Banner
       state="offline"
       title={`${node.name} has been offline for ${roughDuration(now.value - lastSeen(node))}`}
       actions={<RemoveNode node={node} />}
     >
-      Runs continue on {nameList(online)}.{' '}
-      {node.stopped
-        ? 'It was shut down, and rejoins when Skein starts there.'
-        : 'Check its power and network, and that Skein is running.'}{' '}
-      Remove it only if it will never return.
+      <HealthText />
     </Banner>
   );
 }

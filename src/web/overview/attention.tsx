@@ -16,6 +16,7 @@ import { ago } from '../ui/format.ts';
 import { StatusIcon, type Status } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { DAY_MS } from './figures.tsx';
+import { needsOfflineNode } from './queue-text.ts';
 import { causeOf, openFailures } from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
 
@@ -189,7 +190,7 @@ function fullDisks(): Problem[] {
 function stuckModules(waits: QueueExplanationJson | undefined): Problem[] {
   return (waits?.groups ?? [])
     .filter(({ stuck }) => stuck === true)
-    .map(({ summary, count, runsCount, runs: [first] }) => ({
+    .map(({ summary, count, reasons = [], runsCount, runs: [first] }) => ({
       key: summary,
       text: (
         <>
@@ -201,7 +202,11 @@ function stuckModules(waits: QueueExplanationJson | undefined): Problem[] {
           </span>
         </>
       ),
-      actions: (
+      actions: needsOfflineNode({ reasons }) ? (
+        <Button class="small" to="/machines">
+          View nodes
+        </Button>
+      ) : (
         <Button class="small" to="/machines?add=yes">
           Add a node
         </Button>

@@ -15,6 +15,7 @@ import { NeedsAttention } from './attention.tsx';
 import { DAY_MS, Figures } from './figures.tsx';
 import { InProgress } from './in-progress.tsx';
 import { NodeActivity } from './node-activity.tsx';
+import { needsOfflineNode } from './queue-text.ts';
 import { causeOf, elapsedMs, mergedRuns } from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
 import { useRunList } from './use-run-list.tsx';
@@ -30,6 +31,9 @@ const WelcomePart = lazy(() => import('./welcome.tsx'));
 export function Overview() {
   const newest = runs.value;
   const waits = useQuery('waits', [], POLL_MS);
+  const blocked = (waits?.groups ?? [])
+    .filter(needsOfflineNode)
+    .reduce((sum, { count }) => sum + count, 0);
   const triggers = useQuery('triggers', [], POLL_MS)?.triggers;
   const day = useRunList({ limit: RUNS_LOADED }, { periodMs: DAY_MS, pauseMs: POLL_MS }).list;
   // A long run, such as one that waits for approval, may be older than all of the newest runs.
@@ -52,7 +56,7 @@ export function Overview() {
   );
   const problems = (
     <>
-      <HealthBanner major />
+      <HealthBanner major blocked={blocked} />
       <NeedsAttention runs={known} waits={waits} />
     </>
   );

@@ -25,10 +25,16 @@ const titles: Partial<Record<Reason['code'], string>> = {
 /** The heading says enough about these reasons, or another part of the page has their details. */
 const shownElsewhere = new Set<Reason['code']>(['limit', 'group', 'queue-paused', 'soon']);
 
+/** Whether only an offline node could run the modules of a group. */
+export function needsOfflineNode({ reasons = [] }: Pick<Group, 'reasons'>): boolean {
+  return reasons.some(({ code, awaits }) => code === 'unfit' && awaits !== undefined);
+}
+
 /** Returns the heading of a group of queued modules, and its details, which may be ''. */
 export function groupText({ summary, stuck, reasons = [] }: Group): [title: string, note: string] {
   const [first, ...others] = reasons;
   const title = first?.awaits ? `Queued for ${first.awaits}` : first && titles[first.code];
+  if (needsOfflineNode({ reasons })) return ['Queued for an offline node', sentence(summary)];
   if (stuck) return ['Cannot run on any node', sentence(summary)];
   if (first === undefined || title === undefined) return [sentence(summary), ''];
   const notes = others.map(({ awaits, text }) => (awaits ? `also queued for ${awaits}` : text));

@@ -2,6 +2,8 @@
 import type { ComponentChildren } from 'preact';
 import { groupedCount, isOrAre } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
+import { splitDetails } from '../../core/text/health.ts';
+import { formatList } from '../../core/text/list.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { isUnresponsive, nodes, now, status } from '../api/cluster.ts';
 import { viewer } from '../api/viewer.ts';
@@ -13,11 +15,11 @@ import { when } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Banner } from '../ui/layout.tsx';
 import { dismissed, health, lastSeen, returned } from './health-store.ts';
-import { listed, onlineNames, remedy, unconfirmed } from './health.ts';
+import { unconfirmed } from './health.ts';
 
 /** Appears on every page while its data is out of date. */
 export function StaleBanner() {
-  const { isStale, state, heading, text } = health.value;
+  const { isStale, state, heading } = health.value;
   if (!isStale) return null;
   const other = isUnresponsive.value ? otherNode() : undefined;
   return (
@@ -32,8 +34,23 @@ export function StaleBanner() {
         )
       }
     >
-      {text}
+      <HealthText />
     </Banner>
+  );
+}
+
+/** Shows the sentences of the health report, and each suggested action on a line of its own. */
+export function HealthText({ fallback = '' }: { fallback?: string }) {
+  const { text, actions = [] } = health.value;
+  return (
+    <>
+      <InlineCodeText text={text || fallback} />
+      {actions.map((action) => (
+        <span key={action} class="sub">
+          <InlineCodeText text={action} />
+        </span>
+      ))}
+    </>
   );
 }
 
@@ -54,19 +71,25 @@ function otherNode(): { readonly name: string; readonly url: string } | undefine
 
 /**
  * Renders nothing while the cluster is healthy. `major` selects the detailed form, and `actions`
- * replaces the usual buttons.
+ * replaces the usual buttons. `blocked` counts the queued modules that need an offline node.
  */
-export function HealthBanner({ major, actions }: { major?: boolean; actions?: ComponentChildren }) {
-  const { isStale, state, heading, text } = health.value;
+export function HealthBanner(props: {
+  major?: boolean;
+  blocked?: number;
+  actions?: ComponentChildren;
+}) {
+  const { major, blocked = 0, actions } = props;
+  const { isStale, state, heading } = health.value;
   const known = status.value;
   if (isStale || known?.health === undefined) return null;
   if (heading === '') return <Returned />;
   if (heading === dismissed.value) return null;
-  if (major && known.health.code === 'node-offline') return <Outage status={known} />;
+  if (major && known.health.code === 'node-offline')
+    return <Outage status={known} blocked={blocked} />;
   const troubles = known.troubles?.map((one) => `${one.name}: ${one.text}.`).join(' ') ?? '';
   return (
     <Banner state={state} title={heading} actions={actions ?? <Actions status={known} />}>
-      <InlineCodeText text={text || troubles} />
+      <HealthText fallback={troubles} />
     </Banner>
   );
 }
@@ -124,8 +147,9 @@ function Actions({ status: known }: { status: StatusJson }) {
   );
 }
 
-function Outage({ status: known }: { status: StatusJson }) {
+function Outage({ status: known, blocked }: { status: StatusJson; blocked: number }) {
   const report = known.health!;
+  const [working, ...remedies] = splitDetails(report.details).sentences;
   const lost = nodes.value.filter(({ nodeId }) =>
     report.offline.some((one) => one.nodeId === nodeId),
   );
@@ -156,14 +180,15 @@ function Outage({ status: known }: { status: StatusJson }) {
       <dl>
         <div>
           <dt>Still working</dt>
-          <dd>Runs continue on {listed(onlineNames(report, nodes.value))}.</dd>
+          <dd>{working}</dd>
         </div>
         <div>
           <dt>Affected</dt>
           <dd>
             {capacity.length === 0
               ? ''
-              : `${listed(capacity)} ${isOrAre(slots + gpus)} unavailable. `}
+              : `${formatList(capacity)} ${isOrAre(slots + gpus)} unavailable. `}
+            {blocked > 0 && `${groupedCount(blocked, 'queued module')} cannot run elsewhere. `}
             {known.lossesTolerated > 0
               ? 'The cluster can tolerate another failure.'
               : 'Another failure could pause runs.'}
@@ -171,7 +196,9 @@ function Outage({ status: known }: { status: StatusJson }) {
         </div>
         <div>
           <dt>What to do</dt>
-          <dd>{remedy(report)}</dd>
+          <dd>
+            <InlineCodeText text={remedies.join(' ')} />
+          </dd>
         </div>
       </dl>
     </section>

@@ -1,5 +1,10 @@
-/** Describes the health of the cluster for the sidebar and the banners. This file has no side effects. */
+/**
+ * Arranges the node's health report for the sidebar and the banners. The banners use the report's
+ * own sentences, as `skein status` does. This file has no side effects.
+ */
 import { groupedCount, isOrAre } from '../../core/text/count.ts';
+import { splitDetails } from '../../core/text/health.ts';
+import { formatList } from '../../core/text/list.ts';
 import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
 import { clock } from '../ui/format.ts';
 
@@ -20,11 +25,12 @@ export interface HealthView {
   readonly heading: string;
   /** The text of the banner. For a healthy cluster, it says which nodes can fail. */
   readonly text: string;
+  /** Suggested actions, each with a command in backticks. */
+  readonly actions?: readonly string[];
   /** Whether the data on every page is out of date. */
-  readonly isStale?: true;
+  readonly isStale?: boolean;
 }
 
-const NAMES_SHOWN_MAX = 3;
 const partitionCodes = new Set<Health['code']>(['no-quorum', 'cut-off', 'taken-over']);
 
 export const connecting: HealthView = {
@@ -48,7 +54,7 @@ export function disconnected(
     state: 'warning',
     title: 'Disconnected',
     note: 'Retrying…',
-    heading: `Can’t reach ${node ?? 'this node'}`,
+    heading: `Can't reach ${node ?? 'this node'}`,
     text: node === undefined ? advice : `${advice} ${dataFrom(since)}`,
     isStale: true,
   };
@@ -57,114 +63,41 @@ export function disconnected(
 export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[]): HealthView {
   const { health } = status;
   if (health === undefined) return connecting;
-  const offline = health.offline.map(({ name }) => name);
-  const apart = status.apart?.nodes.map(({ name }) => name) ?? [];
-  const share = `${health.online} of ${groupedCount(health.online + offline.length, 'node')}`;
-  const running = `Runs continue on ${listed(onlineNames(health, nodes))}.`;
-  const online = `${groupedCount(health.online, 'node')} online`;
-  const down = {
-    state: 'offline',
-    title:
-      offline.length === 1 ? `${offline[0]} is offline` : `${offline.length} nodes are offline`,
-    note: `${share} online`,
-    heading: health.summary,
-  } as const;
-  const warning = { state: 'warning', title: online, heading: health.summary } as const;
-  const isRoaming = nodes.some(({ self, capabilities }) => self && capabilities?.roaming);
-  const away = {
-    ...warning,
-    title: 'This node is away',
-    note: `${share} reachable`,
-    text: `Schedules and earlier runs stay with the other nodes, and everything merges when this node is back. ${dataFrom(status.asOf)}`.trimEnd(),
-  };
-  if (health.rejecting !== undefined && partitionCodes.has(health.code))
-    return {
-      ...down,
-      title: 'Connection rejected',
-      text: health.details.join(' '),
-      ...(health.code === 'no-quorum' && { isStale: true }),
-    };
-  switch (health.code) {
-    case 'healthy':
-      return { state: 'online', title: online, heading: '', ...tolerance(status, health, nodes) };
-    case 'starting':
-      return {
-        ...warning,
-        title: 'Starting…',
-        note: 'Looking for other nodes',
-        text: 'Runs can start as soon as it has joined or created one.',
-      };
-    case 'log-damaged':
-      return {
-        ...down,
-        title: 'This node is damaged',
-        note: 'It cannot read its log',
-        text: 'To see what can be recovered, run `skein log check` on it.',
-      };
-    case 'no-quorum':
-      if (isRoaming) return { ...away, isStale: true };
-      return outOfContact(health, `${share} reachable`, dataFrom(status.asOf));
-    case 'cut-off':
-      if (isRoaming) return away;
-      return {
-        ...down,
-        title: 'This node is cut off',
-        note: `${share} reachable`,
-        text: `${apart.length === 1 ? 'It' : 'They'} may still be working. New runs start here; earlier runs wait. Everything merges when the network is back. No schedule fires here until then. ${dataFrom(status.asOf)}`.trimEnd(),
-      };
-    case 'taken-over': {
-      const hold = `Exclusive modules that may still be running on ${listed(apart, 'or')} are on hold.`;
-      if (offline.length > 0)
-        return {
-          ...down,
-          text: `${health.online === 1 ? 'Runs continue here.' : running} ${hold}`,
-        };
-      return unconfirmed(status, nodes).length === 0
-        ? { ...warning, note: 'Merging…', text: 'The runs of both sides are being merged.' }
-        : { ...warning, note: 'Needs confirmation', text: hold };
-    }
-    case 'node-offline':
-      return { ...down, text: `${running} ${remedy(health)}` };
-    case 'degraded':
-      return { ...warning, note: 'Needs attention', text: '' };
-  }
+  const { code, severity, summary } = health;
+  if (code === 'healthy')
+    return { state: 'online', title: summary, heading: '', ...tolerance(status, health, nodes) };
+  const [title, note] = sidebarLines(status, health, nodes);
+  const { sentences, actions } = splitDetails(health.details);
+  if (code === 'no-quorum' || code === 'cut-off') sentences.push(dataFrom(status.asOf));
+  const state = severity === 'error' ? 'offline' : 'warning';
+  const text = sentences.join(' ').trim();
+  return { state, title, note, heading: summary, text, actions, isStale: code === 'no-quorum' };
 }
 
-function outOfContact(
-  { offline, online, takeover }: Health,
-  reachable: string,
-  data: string,
-): HealthView {
-  const names = offline.map(({ name }) => name);
-  const lost =
-    names.length === 0 ? 'Reconnecting to the cluster' : `Can’t reach ${listed(names, 'or')}`;
-  const base = {
-    state: 'warning',
-    note: online + names.length === 2 ? lost : reachable,
-    isStale: true,
-  } as const;
-  if (takeover === undefined)
-    return {
-      ...base,
-      title: 'Reconnecting…',
-      heading: lost,
-      text: `No new modules start until enough nodes are in contact. ${data}`,
-    };
-  const { inSeconds, yields } = takeover;
-  const wait = groupedCount(inSeconds, 'second');
-  return yields
-    ? {
-        ...base,
-        title: `On its own in ${inSeconds}s`,
-        heading: `${lost}. This node continues alone in ${wait}.`,
-        text: `It will accept new runs. Earlier runs wait for the other nodes. ${data}`,
-      }
-    : {
-        ...base,
-        title: `Taking over in ${inSeconds}s`,
-        heading: `${lost}. This node takes over in ${wait}.`,
-        text: `No new modules start until then. ${data}`,
-      };
+/** Abbreviates a problem to the two short lines that fit in the sidebar. */
+function sidebarLines(
+  status: HealthStatus,
+  { code, online, offline, rejecting, takeover }: Health,
+  nodes: readonly HealthNode[],
+): [title: string, note: string] {
+  const share = `${online} of ${groupedCount(online + offline.length, 'node')}`;
+  const only = offline.length === 1 ? offline[0]!.name : undefined;
+  if (code === 'starting') return ['Starting…', 'Looking for other nodes'];
+  if (code === 'log-damaged') return ['This node is damaged', 'It cannot read its log'];
+  if (rejecting && partitionCodes.has(code)) return ['Connection rejected', `${share} online`];
+  if (code === 'no-quorum' || code === 'cut-off') {
+    const isRoaming = nodes.some(({ self, capabilities }) => self && capabilities?.roaming);
+    if (isRoaming) return ['This node is away', `${share} reachable`];
+    if (code === 'cut-off') return ['This node is cut off', `${share} reachable`];
+    const note = online === 1 && only ? `Can't reach ${only}` : `${share} reachable`;
+    if (takeover === undefined) return ['Reconnecting…', note];
+    return [`${takeover.yields ? 'On its own' : 'Taking over'} in ${takeover.inSeconds}s`, note];
+  }
+  if (offline.length > 0)
+    return [only ? `${only} is offline` : `${offline.length} nodes are offline`, `${share} online`];
+  const title = `${groupedCount(online, 'node')} online`;
+  if (code === 'degraded') return [title, 'Needs attention'];
+  return [title, unconfirmed(status, nodes).length === 0 ? 'Merging…' : 'Needs confirmation'];
 }
 
 function tolerance(
@@ -175,7 +108,7 @@ function tolerance(
   const note = 'Ready to run';
   if (online === 1 && away !== undefined)
     return {
-      note: `${listed(away)} ${isOrAre(away.length)} away`,
+      note: `${formatList(away)} ${isOrAre(away.length)} away`,
       text: 'If this node fails, runs wait until it returns.',
     };
   if (online === 1) return { note, text: 'Add a second node to keep running if this one fails.' };
@@ -200,44 +133,18 @@ function tolerance(
   };
 }
 
-/** Says what to do about the offline nodes. */
-export function remedy({ offline, leftOut = [] }: Health): string {
-  if (leftOut.length > 0)
-    return `The cluster key was rotated without ${listed(leftOut)}, which must join again with \`skein join\`.`;
-  const isOne = offline.length === 1;
-  if (offline.every(({ stopped }) => stopped))
-    return `${isOne ? 'It was' : 'They were'} shut down, and will rejoin when started.`;
-  return `Check ${isOne ? 'its' : 'their'} power and network. ${isOne ? 'It' : 'They'} will rejoin automatically.`;
-}
-
-export function onlineNames({ offline }: Health, nodes: readonly HealthNode[]): string[] {
-  return nodes
-    .filter(
-      ({ name, state, away }) =>
-        state !== 'dead' && !away && !offline.some((one) => one.name === name),
-    )
-    .map(({ name }) => name);
-}
-
 /** Returns the nodes that were taken over and that nobody has confirmed to be off. */
 export function unconfirmed(
   { health, apart }: HealthStatus,
   nodes: readonly HealthNode[],
 ): NonNullable<StatusJson['apart']>['nodes'] {
   if (health?.code !== 'taken-over' || health.rejecting !== undefined) return [];
-  const online = onlineNames(health, nodes);
-  return (apart?.nodes ?? []).filter(({ name }) => !online.includes(name));
+  const isOnline = (name: string): boolean =>
+    nodes.some((one) => one.name === name && one.state !== 'dead' && !one.away) &&
+    !health.offline.some((one) => one.name === name);
+  return (apart?.nodes ?? []).filter(({ name }) => !isOnline(name));
 }
 
 function dataFrom(at: string | number | undefined): string {
   return at === undefined ? '' : `Showing data from ${clock(at, true)}.`;
-}
-
-/** Formats a list such as `a, b and c`, or `a, b, c and 4 more`. */
-export function listed(names: readonly string[], conjunction = 'and'): string {
-  const more = names.length - NAMES_SHOWN_MAX;
-  const shown = more > 1 ? [...names.slice(0, NAMES_SHOWN_MAX), `${more} more`] : names;
-  return shown.length < 2
-    ? shown.join('')
-    : `${shown.slice(0, -1).join(', ')} ${conjunction} ${shown.at(-1)}`;
 }

@@ -589,3 +589,16 @@ test('a command that is to be typed holds whatever a machine is called', () => {
     /if that node is off, confirm it with: skein node vouch 'anna'\\''s pc'$/,
   );
 });
+
+test('names the offline nodes that could run a module', () => {
+  const { cell, run } = new Case([module('a', [], { requires: { labels: ['gpu'] } })]);
+  const { nodeId, capabilities } = cell.state.sessions.get(cell.open('x'))!;
+  const why = (labels: Record<string, string>, version: string): string => {
+    const box = { nodeId, name: 'box', version, capabilities: { ...capabilities, labels } };
+    return explain(cell.state, run, 0, { knownNodes: () => [{ ...box, state: 'dead' }] });
+  };
+  assert.match(why({ gpu: '' }, '1.0.0'), /\(box could run it, but is offline\)$/);
+  assert.match(why({}, '1.0.0'), /\(closest match: node-x lacks label gpu\)$/);
+  // Without a beacon, the node's labels are unknown.
+  assert.match(why({}, ''), /\(closest match: node-x lacks label gpu; box is offline\)$/);
+});

@@ -105,8 +105,8 @@ scenario('reaching the page', { skip: noBrowser, profile: 'default' }, async (cl
 
     await cluster.redundant();
     await cluster.kill(node);
-    await other.getByText(/^Can’t reach n0\. This node takes over in \d+ seconds?\.$/).waitFor();
-    await page.getByRole('heading', { name: 'Can’t reach n0' }).waitFor();
+    await other.getByText(/^Can't reach n0\. This node takes over in \d+ seconds?\.$/).waitFor();
+    await page.getByRole('heading', { name: "Can't reach n0" }).waitFor();
     await page.getByRole('link', { name: 'Open on n1' }).waitFor();
     await other
       .getByRole('heading', { name: 'n0 is offline. This node has taken over.' })

@@ -102,7 +102,7 @@ scenario('open pages follow takeovers', { size: 2, skip: noBrowser }, async (clu
     await assertChanged({ one: 'Running', two: 'Running' });
     await freezeUntilTakeover(first, second);
     const takenOverAt = Date.now();
-    await assertBanner(tabs[0]!.page, `Can’t reach ${first.name}`);
+    await assertBanner(tabs[0]!.page, `Can't reach ${first.name}`);
     await finish('first', second, 2);
     await cluster.run(runId, 'has moved on', (run) => run.modules.claimed === 2, second);
     first.kill('SIGCONT');

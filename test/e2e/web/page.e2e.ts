@@ -184,7 +184,7 @@ scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step
     await page.goto(new URL('/machines', page.url()).href);
     await page.getByRole('cell', { name: `${node.name} Online` }).waitFor();
     node.kill('SIGKILL');
-    await page.getByRole('heading', { name: `Can’t reach ${node.name}` }).waitFor();
+    await page.getByRole('heading', { name: `Can't reach ${node.name}` }).waitFor();
     await page.getByRole('cell', { name: `${node.name} Status unknown` }).waitFor();
     await page.close();
   });

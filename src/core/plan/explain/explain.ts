@@ -60,6 +60,7 @@ import { triedNodes } from '../tried.ts';
 import { isOpen, openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
+import { offlineCandidates, type OfferedNode } from './unplaceable.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -118,6 +119,8 @@ export interface ExplainInit {
   readonly workers?: WorkerOutlook | undefined;
   /** Whether a node's address responds but rejects the handshake. */
   readonly isRejectedBy?: ((node: NodeId) => boolean) | undefined;
+  /** Lists the known nodes. The log does not keep the capabilities of those that are offline. */
+  readonly knownNodes?: () => readonly OfferedNode[];
 }
 
 /** Grouping one module costs 50 steps of the `Slice` work budget. */
@@ -144,11 +147,12 @@ export class Explainer {
   readonly #workers: WorkerReasons;
   readonly #keptSpec: ExplainInit['keptSpec'];
   readonly #isRejectedBy: ExplainInit['isRejectedBy'];
+  readonly #knownNodes: ExplainInit['knownNodes'];
+  #known: readonly OfferedNode[] | undefined;
 
-  constructor(
-    state: CellState,
-    { now, outlook, placements, progress, keptSpec, workers, isRejectedBy }: ExplainInit = {},
-  ) {
+  constructor(state: CellState, init: ExplainInit = {}) {
+    const { now, outlook, placements, progress, keptSpec, workers, isRejectedBy } = init;
+    this.#knownNodes = init.knownNodes;
     this.#workers = new WorkerReasons(state, workers);
     this.#progress = progress;
     this.#keptSpec = keptSpec;
@@ -306,10 +310,10 @@ export class Explainer {
         priority,
         competition: this.#competition,
       }).concat(assessSleepers(this.#state, requirement, this.#now));
-      this.#views.set(
-        key,
-        (view = { stands, placement: placementReason(stands, this.#competition.isTruncated) }),
+      const placement = placementReason(stands, this.#competition.isTruncated, () =>
+        offlineCandidates(requirement, (this.#known ??= this.#knownNodes?.() ?? [])),
       );
+      this.#views.set(key, (view = { stands, placement }));
     }
     return view;
   }

@@ -4,7 +4,7 @@
  */
 import type { GpuHolder } from '../../../records/gpus.ts';
 import { gpuRequestText } from '../../lib/gpus/text.ts';
-import { formatCount } from '../../text/count.ts';
+import { formatCount, isOrAre } from '../../text/count.ts';
 import { formatSpan } from '../../text/duration.ts';
 import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
@@ -246,28 +246,34 @@ function stoppingCount(state: CellState, { running = [] }: Partial<SessionStatus
     .length;
 }
 
+/** The names of the offline nodes that meet a requirement, and of those that may. */
+export type OfflineCandidates = Record<'matching' | 'unknown', string[]>;
+
 /**
  * Explains why no node takes an otherwise unblocked module, or returns undefined if a node has
  * capacity.
  * @param isPart Whether the counts of competing modules are only lower bounds.
+ * @param offline Called only if no online node meets the requirements.
  */
 export function placementReason(
   stands: readonly NodeAssessment[],
   isPart: boolean,
+  offline: () => OfflineCandidates,
 ): Reason | undefined {
   if (stands.length === 0) return { code: 'no-nodes', text: 'no node is connected' };
   const fitting = stands.filter(({ verdict }) => verdict !== 'unfit');
-  if (fitting.length === 0) return { code: 'unfit', text: noneFits(stands) };
+  if (fitting.length === 0) return noneFits(stands, offline());
   if (fitting.some(({ verdict }) => verdict === 'room' || verdict === 'behind')) return undefined;
   const active = fitting.filter(({ verdict }) => verdict !== 'drained');
   if (active.length === 0)
-    return { code: 'drained', text: `${who(fitting, stands)} ${is(fitting)} drained` };
+    return { code: 'drained', text: `${who(fitting, stands)} ${isOrAre(fitting.length)} drained` };
   const full = active.filter(({ verdict }) => verdict === 'full');
   const deliberate = active.filter(({ isDeliberate }) => isDeliberate);
   const closed = deliberate.slice(0, NAMES_SHOWN_MAX).map(({ node, text }) => `${node} ${text}`);
   if (closed.length > 0) {
     const awake = stands.filter((stand) => !stand.isDeliberate);
-    const other = deliberate.length < active.length ? placementReason(awake, isPart) : undefined;
+    const other =
+      deliberate.length < active.length ? placementReason(awake, isPart, offline) : undefined;
     const more = deliberate.length - closed.length;
     if (more > 0) closed.push(`the same or similar applies to ${formatCount(more, 'more node')}`);
     if (other === undefined) return { code: 'closed', text: closed.join('; ') };
@@ -278,7 +284,7 @@ export function placementReason(
     return silent
       ? {
           code: 'silent',
-          text: `${who(active, stands)} ${is(active)} not responding`,
+          text: `${who(active, stands)} ${isOrAre(active.length)} not responding`,
         }
       : {
           code: 'closed',
@@ -295,7 +301,7 @@ export function placementReason(
   const state =
     shortage === 'gpus'
       ? `${full.length === 1 ? 'has' : 'have'} too few free GPUs`
-      : `${is(full)} full`;
+      : `${isOrAre(full.length)} full`;
   return {
     code: 'full',
     text: `${who(full, stands)} ${state}${behind}`,
@@ -307,10 +313,6 @@ function others(count: number, isPart: boolean): string {
   return `${isPart ? 'at least ' : ''}${formatCount(count, 'module')}`;
 }
 
-function is(some: readonly unknown[]): string {
-  return some.length === 1 ? 'is' : 'are';
-}
-
 function who(some: readonly NodeAssessment[], all: readonly NodeAssessment[]): string {
   if (some.length === all.length && all.length > 1) return `all ${all.length} nodes`;
   if (some.length === 1)
@@ -319,10 +321,13 @@ function who(some: readonly NodeAssessment[], all: readonly NodeAssessment[]): s
 }
 
 /**
- * Explains that no node meets the requirements. It names the closest match, which is the easiest
- * node to fix.
+ * Explains that no online node meets the requirements. It names the offline nodes that do, or else
+ * the closest match, which is the easiest node to fix.
  */
-function noneFits(stands: readonly NodeAssessment[]): string {
+function noneFits(
+  stands: readonly NodeAssessment[],
+  { matching, unknown }: OfflineCandidates,
+): Reason {
   const nearest = stands.reduce((best, stand) =>
     stand.lacks.length < best.lacks.length ? stand : best,
   );
@@ -333,7 +338,15 @@ function noneFits(stands: readonly NodeAssessment[]): string {
     everywhere.length > 0
       ? `requires ${formatList(everywhere)}, which no online node has`
       : 'no online node meets all of its requirements';
-  return `${start} (closest match: ${nearest.node} lacks ${formatList(nearest.lacks)})`;
+  if (matching.length > 0)
+    return {
+      code: 'unfit',
+      text: `${start} (${formatList(matching)} could run it, but ${isOrAre(matching.length)} offline)`,
+      awaits: `${formatList(matching, { conjunction: 'or' })} to come online`,
+    };
+  const notes = [`closest match: ${nearest.node} lacks ${formatList(nearest.lacks)}`];
+  if (unknown.length > 0) notes.push(`${formatList(unknown)} ${isOrAre(unknown.length)} offline`);
+  return { code: 'unfit', text: `${start} (${notes.join('; ')})` };
 }
 
 /** Strips the `(has …)` suffix from the description of an unmet requirement. */

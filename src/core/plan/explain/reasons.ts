@@ -37,7 +37,7 @@ import { absentSources } from '../absent-inputs.ts';
 import type { Reason } from './reason-code.ts';
 import { failedService } from './services.ts';
 import { nodeName, moduleLabel, onNode } from './format.ts';
-import { keyAdvice } from './health.ts';
+import { keyAdvice } from '../../text/health.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { awaitsCancelledRun } from '../../cell/state/requests/facts.ts';

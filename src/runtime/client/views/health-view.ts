@@ -1,6 +1,6 @@
 /** Judges the health of the cluster by the nodes that have joined it. */
 import { hasExclusiveDivergedCell } from '../../../core/cell/state/remote-executions.ts';
-import { healthOf } from '../../../core/plan/explain/health.ts';
+import { healthOf } from '../../../core/text/health.ts';
 import { formatCount } from '../../../core/text/count.ts';
 import type { ClusterHealth, ClusterStatus, NodeView } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { healthOf, type HealthFacts } from '../../../src/core/plan/explain/health.ts';
+import { healthOf, type HealthFacts } from '../../../src/core/text/health.ts';
 import { safetyOf } from '../../../src/core/plan/explain/safety.ts';
 
 const healthy: HealthFacts = {

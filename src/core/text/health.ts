@@ -2,7 +2,8 @@
  * Describes the health of the cluster: what is wrong, what still works and what to do. The command
  * line and the web UI show this text.
  */
-import { formatCount } from '../../text/count.ts';
+import { formatCount, isOrAre } from './count.ts';
+import { formatList } from './list.ts';
 
 /**
  * Identifies the state that a health report describes.
@@ -32,7 +33,7 @@ export interface Health {
   readonly severity: 'ok' | 'warning' | 'error';
   /** The state in a few words, such as `gpu-box is offline`. */
   readonly summary: string;
-  /** Sentences that say what still works and what to do. */
+  /** Sentences that say what still works and what to do. A command comes last, after a colon. */
   readonly details: readonly string[];
 }
 
@@ -88,6 +89,22 @@ export function healthOf(facts: HealthFacts): Health {
   return { code: 'healthy', severity: 'ok', summary, details };
 }
 
+/**
+ * Separates the details of a report into statements and suggested actions. The command of each
+ * action is put in backticks.
+ */
+export function splitDetails(
+  details: readonly string[],
+): Record<'sentences' | 'actions', string[]> {
+  const parts = details.map(
+    (detail) => /^(?:(.*\.) )?(.*): (skein .*)$/.exec(detail) ?? ['', detail],
+  );
+  return {
+    sentences: parts.flatMap(([, sentence]) => sentence ?? []),
+    actions: parts.flatMap(([, , when, command]) => (command ? `${when}: \`${command}\`` : [])),
+  };
+}
+
 /** Says that schedules wait for the named nodes, and how to continue without them. */
 export function scheduleAdvice(names: readonly string[]): string {
   const missing = names.length === 0 ? 'the missing nodes' : listed(names);
@@ -97,7 +114,7 @@ export function scheduleAdvice(names: readonly string[]): string {
 
 /** Says what to do about nodes that reject this one. They are running, so nobody may vouch for them. */
 export function keyAdvice(names: readonly string[]): string {
-  return `${listed(names)} ${verb(names)} rejecting connections, most likely because the cluster keys differ; run \`skein invite\` on a node with the current key and \`skein join\` on the other`;
+  return `${listed(names)} ${isOrAre(names.length)} rejecting connections, most likely because the cluster keys differ; run \`skein invite\` on a node with the current key and \`skein join\` on the other`;
 }
 
 /** Says how the offline nodes, and those that a key rotation left out, will rejoin. */
@@ -124,11 +141,15 @@ function partitioned(facts: HealthFacts): Health | undefined {
 
 /** The named nodes are running, so the advice must not suggest confirming that they are off. */
 function rejected(code: Health['code'], names: readonly string[]): Health {
-  return error(code, `${listed(names)} ${verb(names)} rejecting this node's connections`, [
-    'Most likely the cluster keys differ, as they do after a rotation that left a node out.',
-    'Run `skein invite` on a node with the current key. Run `skein join` on the other, and restart it.',
-    'To check the network and the key: skein doctor',
-  ]);
+  return error(
+    code,
+    `${listed(names)} ${isOrAre(names.length)} rejecting this node's connections`,
+    [
+      'Most likely the cluster keys differ, as they do after a rotation that left a node out.',
+      'Run `skein invite` on a node with the current key. Run `skein join` on the other, and restart it.',
+      'To check the network and the key: skein doctor',
+    ],
+  );
 }
 
 function away({ quorum }: HealthFacts): Health {
@@ -176,22 +197,23 @@ function takenOver({ online, offline }: HealthFacts, absent: readonly string[]):
     `Once you have checked that it is off: skein node vouch ${absent[0]}`,
   ];
   if (absent.every((name) => online.includes(name)))
-    return warning('taken-over', `${listed(absent)} ${verb(absent)} back online`, [
+    return warning('taken-over', `${listed(absent)} ${isOrAre(absent.length)} back online`, [
       'The two sides are merging.',
     ]);
   // The absent nodes were removed, which does not prove that they are off.
   if (names.length === 0)
     return warning('taken-over', `${listed(absent)} may still be running`, fencing);
-  return error('taken-over', `${listed(names)} ${verb(names)} offline. ${here} taken over.`, [
-    `Runs continue on ${listed(online)}.`,
-    ...fencing,
-  ]);
+  return error(
+    'taken-over',
+    `${listed(names)} ${isOrAre(names.length)} offline. ${here} taken over.`,
+    [`Runs continue on ${listed(online)}.`, ...fencing],
+  );
 }
 
 function nodesOffline({ online, offline, leftOut = [] }: HealthFacts): Health {
   const names = offline.map(({ name }) => name);
   const isOne = names.length === 1;
-  return error('node-offline', `${listed(names)} ${verb(names)} offline`, [
+  return error('node-offline', `${listed(names)} ${isOrAre(names.length)} offline`, [
     `Runs continue on ${listed(online)}.`,
     ...rejoinAdvice(offline, leftOut),
     `If ${isOne ? 'it' : 'a node'} will not return: skein node remove ${isOne ? names[0] : 'NODE'}`,
@@ -206,15 +228,9 @@ function error(code: Health['code'], summary: string, details: string[]): Health
   return { code, severity: 'error', summary, details };
 }
 
-function verb(names: readonly string[]): string {
-  return names.length === 1 ? 'is' : 'are';
-}
-
 /** Formats a list such as `a, b and c`, or `a, b, c and 4 more`. */
 function listed(items: readonly string[], conjunction = 'and'): string {
-  const more = items.length - NAMES_SHOWN_MAX;
-  const shown = more > 1 ? [...items.slice(0, NAMES_SHOWN_MAX), `${more} more`] : items;
-  return shown.length < 2
-    ? shown.join('')
-    : `${shown.slice(0, -1).join(', ')} ${conjunction} ${shown.at(-1)}`;
+  // One further name takes no more space than `1 more`.
+  const max = items.length === NAMES_SHOWN_MAX + 1 ? items.length : NAMES_SHOWN_MAX;
+  return formatList(items, { max, conjunction });
 }
