@@ -3,12 +3,7 @@ import { requiresOf } from '../../cell/spec/foreach-spec.ts';
 import { fits, lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import {
-  offlineCandidates,
-  placementReason,
-  type NodeAssessment,
-  type OfferedNode,
-} from './nodes.ts';
+import { placementReason, type NodeAssessment, type OfflineCandidates } from './nodes.ts';
 import { EXPLAIN_GROUPS_MAX } from '../limits.ts';
 import { workerTypeOf } from '../../../records/actions.ts';
 
