@@ -238,6 +238,7 @@ export class Cluster {
       (cid, size) => node.runtime?.blobs.added(cid, size),
       (name) => node.lacksPrerequisite || node.failsModule?.(name) === true,
     );
+    const timing = node.timing ?? this.init.timing;
     const mutants = node.mutants ?? this.init.mutants;
     if (mutants?.has('damage-cut') === true) cutDamage(node.disk.platter);
     const { probe } = this.checkers;
@@ -281,7 +282,7 @@ export class Cluster {
       roaming: node.capabilities.roaming === true,
       takeover: this.init.takeover ?? 'never',
       level: node.level,
-      timing: mutants === undefined ? this.init.timing : mutatedTiming(this.init.timing, mutants),
+      timing: mutants === undefined ? timing : mutatedTiming(timing, mutants),
       probe,
       ...(node.elastic && { elastic: node.elastic }),
       ...(this.init.storage === undefined ? {} : { storage: this.init.storage }),

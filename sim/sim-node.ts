@@ -3,6 +3,7 @@ import { LEVEL } from '../src/core/cell/spec/level.ts';
 import type { Capabilities } from '../src/core/cell/spec/types.ts';
 import type { DiskSpace } from '../src/ports/disk.ts';
 import type { CellId, MemberId, NodeId } from '../src/core/lib/ids.ts';
+import type { Timing } from '../src/runtime/init.ts';
 import type { NodeRuntime } from '../src/runtime/node-runtime.ts';
 import type { Replica } from '../src/runtime/member/replica.ts';
 import { BlobDisk } from './ports/blob-store.ts';
@@ -56,6 +57,8 @@ export class SimNode implements NodeView {
   compresses = true;
   /** Factor by which other CPU load slows down compression. */
   compressSlowness = 1;
+  /** Timeouts for this node only, read at boot. Undefined selects the cluster's. */
+  timing: Timing | undefined;
   /** Mutants for this node only, read at boot. Undefined selects the cluster's mutants. */
   mutants: ReadonlySet<string> | undefined;
   /**

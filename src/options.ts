@@ -20,6 +20,7 @@ import { checkGpu } from './options/gpus.ts';
 import { parseReserve, type Reserve } from './options/reserve.ts';
 import { parseStallTarget } from './options/stall-target.ts';
 import { suggest } from './pipeline/text/suggest.ts';
+import { resolveTiming } from './options/timeouts.ts';
 import { timingProfiles, type ProfileName } from './options/timing.ts';
 import { takeovers, type Takeover } from './runtime/init.ts';
 import {
@@ -390,7 +391,7 @@ export function resolveOptions(
     keyFile: one('key-file', parsePath, fallback.keyFile),
     tools: [...new Set(many('tool', parseTool))],
     profile,
-    timing: timingProfiles[profile],
+    timing: resolveTiming(profile, one),
     announce: [...new Set(many('announce', parseAddress))],
     transport: one(
       'transport',

@@ -102,6 +102,7 @@ import { lopsidedLogs } from './consensus/lopsided-logs.ts';
 import { lostIdentity } from './storage/lost-identity.ts';
 import { manyJobs } from './scheduling/many-jobs.ts';
 import { mixedSettings } from './consensus/mixed-settings.ts';
+import { mixedTimeouts } from './consensus/mixed-timeouts.ts';
 import { networkPartition } from './partitions/network-partition.ts';
 import { nodeByNode } from './membership/node-by-node.ts';
 import { oldPackets } from './consensus/old-packets.ts';
@@ -232,6 +233,7 @@ export const scenarios: readonly Scenario[] = [
   oldTermCommit,
   prevoteDeadlock,
   mixedSettings,
+  mixedTimeouts,
   hubChained,
   noInbound,
   hubConstrained,

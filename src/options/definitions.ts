@@ -307,6 +307,50 @@ const optionDefinitions = [
       'Select the timing profile: `wired`, `default`, `wifi` or `test`. Use the same profile on all nodes.',
   },
   {
+    flag: 'election-timeout',
+    env: 'SKEIN_ELECTION_TIMEOUT',
+    value: 'DURATION',
+    group: 'Cluster',
+    fallback: '1s with the default profile',
+    meaning: 'Elect a new leader once the leader has been silent for this long.',
+  },
+  {
+    flag: 'node-timeout',
+    env: 'SKEIN_NODE_TIMEOUT',
+    value: 'DURATION',
+    group: 'Cluster',
+    fallback: '5s with the default profile',
+    meaning:
+      "Requeue a node's modules once it has been silent for this long. The leader's value applies.",
+  },
+  {
+    flag: 'reconnect-timeout',
+    env: 'SKEIN_RECONNECT_TIMEOUT',
+    value: 'DURATION',
+    group: 'Cluster',
+    fallback: '1.5s with the default profile',
+    meaning:
+      "Requeue a node's modules, except exclusive ones, this long after its connection has closed. The leader's value applies.",
+  },
+  {
+    flag: 'voter-timeout',
+    env: 'SKEIN_VOTER_TIMEOUT',
+    value: 'DURATION',
+    group: 'Cluster',
+    fallback: '10s with the default profile',
+    meaning:
+      "Replace a voter once it has been unreachable for this long. The leader's value applies.",
+  },
+  {
+    flag: 'quorum-timeout',
+    env: 'SKEIN_QUORUM_TIMEOUT',
+    value: 'DURATION',
+    group: 'Cluster',
+    fallback: '15s with the default profile',
+    meaning:
+      'Report the cluster as stalled and apply `--takeover` after this long without a leader.',
+  },
+  {
     flag: 'hours',
     env: 'SKEIN_HOURS',
     value: 'FROM-TO',

@@ -65,11 +65,11 @@ export const elasticDefaults: Required<ElasticOptions> = {
 };
 
 type Parse<T> = (text: string, origin: string) => T;
+/** Returns the parsed value of an option, or `otherwise` if it is not given. */
+export type ReadOption = <T>(flag: OptionFlag, parse: Parse<T>, otherwise: T) => T;
 
 /** Returns the options that are given. */
-export function resolveElastic(
-  one: <T>(flag: OptionFlag, parse: Parse<T>, otherwise: T) => T,
-): ElasticOptions {
+export function resolveElastic(one: ReadOption): ElasticOptions {
   const given = <T>(flag: OptionFlag, parse: Parse<T>): T | undefined =>
     one<T | undefined>(flag, parse, undefined);
   const options = {

@@ -1,7 +1,7 @@
 /**
  * Timing profiles. The durations depend on each other (a lease must end before the next election,
- * and a worker must fence itself before its session expires), so users choose a profile rather than
- * individual values.
+ * and a worker must fence itself before its session expires), so users choose a profile, and
+ * `timeouts.ts` limits how they can adjust it.
  */
 import { SkeinError } from '../errors.ts';
 import type { Timing } from '../runtime/init.ts';

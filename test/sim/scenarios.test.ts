@@ -51,6 +51,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'lopsided-logs',
   'minority-works',
   'mixed-settings',
+  'mixed-timeouts',
   'network-partition',
   'node-by-node',
   'nodes-sleep',

@@ -20,12 +20,13 @@ const IDLE_HEARTBEAT_SHARE = 0.4;
  * member has missed a heartbeat, so `checkQuorum` is never later than in a busy cell.
  */
 export function idleHeartbeatMs(core: Core, leading: LeaderState): number {
-  const { electionMs, heartbeatMs } = core.timing;
+  const { electionMs, heartbeatMs, plannerLeaseMs } = core.timing;
   const missedAt = core.now - electionMs / 2;
   if (quorumContactAt(core, leading) < missedAt) return heartbeatMs;
   for (const { member, lastAckedSentAt } of leading.progress.values())
     if (lastAckedSentAt < missedAt && !core.links.has(member)) return heartbeatMs;
-  return Math.max(heartbeatMs, IDLE_HEARTBEAT_SHARE * electionMs);
+  // Followers may have a shorter election timeout than the leader, but none below its lease.
+  return Math.max(heartbeatMs, Math.min(IDLE_HEARTBEAT_SHARE * electionMs, plannerLeaseMs / 2));
 }
 
 /**

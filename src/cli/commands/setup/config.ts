@@ -94,11 +94,10 @@ const set = defineCommand({
     const values = isPathOption(option)
       ? given.map((text) => resolve(io.cwd, expandPath(text, key, io.env)))
       : given;
-    // Check the value alone first, so that the error does not name a line that was never written.
-    resolveOptions({ [key]: values }, {});
     const path = configPath(io.env);
     const text = editedConfig(path, { [key]: option.repeatable === true ? values : values[0] });
-    resolveOptions({}, {}, parseConfig(text, path, io.env));
+    // Pass the value as a flag, so that the error does not name a line that was never written.
+    resolveOptions({ [key]: values }, {}, parseConfig(text, path, io.env));
     writeConfig(path, text);
     line(io.stdout, `Set ${key} in ${path}. ${RESTART}`);
     if (key === 'data-dir')
