@@ -4,15 +4,15 @@
 import { findRun } from '../../src/core/cell/state/accessors.ts';
 import { hasConditions } from '../../src/core/cell/state/conditions.ts';
 import { isRunFinal } from '../../src/core/cell/state/state.ts';
-import type { Json, RunPhase, RunSpec } from '../../src/core/cell/spec/types.ts';
+import type { RunPhase, RunSpec } from '../../src/core/cell/spec/types.ts';
 import type { RunId, RunNumber } from '../../src/core/lib/ids.ts';
 import type { SkeinError } from '../../src/errors.ts';
-import type { RunEvent } from '../../src/runtime/api.ts';
+import type { RunEvent, RunView } from '../../src/runtime/api.ts';
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { Call, Reply } from './events.ts';
 import type { Pending, Recorder } from './recorder.ts';
-import { observeRun, type ObservableRun } from './run-seen.ts';
+import { observeRun } from './run-seen.ts';
 
 export interface KnownRun {
   readonly runId: RunId;
@@ -183,9 +183,9 @@ function sessionOf(node: SimNode): string {
   return `${node.name}.${node.boot}`;
 }
 
-function readInto(pending: Pending): ReplyCallback<Json> {
+function readInto(pending: Pending): ReplyCallback<RunView> {
   return (error, value) => {
-    if (value !== undefined) pending.returned(observeRun(value as unknown as ObservableRun));
+    if (value !== undefined) pending.returned(observeRun(value));
     else if (error?.code === 'RUN_NOT_FOUND') pending.returned({ type: 'unknownRun' });
     else pending.lost(codeOf(error));
   };

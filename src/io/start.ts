@@ -16,7 +16,7 @@ import type { Clock } from '../ports/clock.ts';
 import type { ModuleFunction } from '../ports/module-function.ts';
 import type { Observer } from '../ports/observer.ts';
 import { ClusterAccess } from '../runtime/client/cluster-access.ts';
-import { RuntimeNodeApi } from '../runtime/node-api.ts';
+import { createNodeApi } from '../runtime/node-api.ts';
 import { NodeRuntime } from '../runtime/node-runtime.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import { ClusterSecrets } from '../runtime/secrets/cluster-secrets.ts';
@@ -73,7 +73,7 @@ import { elasticInit } from './elastic/elastic-init.ts';
 import { sendWakePacket } from './elastic/wake-on-lan.ts';
 import type { ElasticInit } from '../ports/elastic.ts';
 import { GPU_PROBE } from '../core/plan/explain/probe-failures.ts';
-import { LibraryApi } from './submissions/library-api.ts';
+import { libraryApi } from './submissions/library-api.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -172,7 +172,7 @@ async function assemble(
   const { transport, blobStore } = ports;
   const runtime = createRuntime(basis, ports, exit.resolve);
   opened.push(() => runtime.stop());
-  const api = new RuntimeNodeApi(runtime);
+  const api = createNodeApi(runtime);
   const { self, keys: channel } = transport;
   const demandCell = (): Promise<unknown> => new Promise((done) => runtime.demandCell(done));
   const rotator = isRehearsal
@@ -272,7 +272,7 @@ async function assemble(
     });
   const closed = exit.promise.then(() => closeAll(parts));
   return {
-    api: new LibraryApi(runtime),
+    api: libraryApi(api),
     blobs,
     nodeId: basis.identity.nodeId,
     name,

@@ -18,6 +18,7 @@ import type { EncodedSpec } from '../protocol/spec-codec.ts';
 import type { CellPhase } from './api.ts';
 import { Blobs } from './blobs/blobs.ts';
 import { Housekeeper } from './blobs/housekeeper.ts';
+import type { Read } from './client/queries.ts';
 import { InputGate } from './worker/input-gate.ts';
 import { noteRemoved } from './blobs/needs.ts';
 import { nameOfflineHolders } from './blobs/offline-holders.ts';
@@ -56,7 +57,6 @@ import { ReadFloor } from './client/read-floor.ts';
 import { Reads } from './client/reads.ts';
 import { LeaderReport } from './client/leader-report.ts';
 import { stepsPerTurn } from './turns.ts';
-import type { PlacedClaim } from '../core/cell/rules/carried-claims.ts';
 import { RunFollowers } from './client/events/run-followers.ts';
 import { WatchClient, WatchServer } from './client/events/watch.ts';
 import { UsageHistory } from './cluster/usage-history.ts';
@@ -146,7 +146,7 @@ export class NodeRuntime {
     this.logs = new Logs(this.context, {
       blobs: () => this.blobs,
       readWorkerLog: (fence, offset, done) => this.httpWorkers.readLog(fence, offset, done),
-      read: (query, argument, strong, done) => this.read(query, argument, strong, done),
+      read: this.read,
     });
     this.#finder = new CellFinder(this.context, () => this);
     this.cutOff = this.#newCutOff();
@@ -156,7 +156,7 @@ export class NodeRuntime {
     this.blobs.explain = (error, done) =>
       nameOfflineHolders(
         this.context,
-        (query, argument, answered) => this.read(query, argument, false, answered),
+        (cid, answered) => this.read('blobHolders', cid, false, answered),
         error,
         done,
       );
@@ -209,9 +209,7 @@ export class NodeRuntime {
       watches: this.watches,
       cell: () => this.numbering,
       numberOf: (runId, done) =>
-        this.read('resolve', runId, true, (_error, found) =>
-          done((found as { readonly number: RunNumber } | undefined)?.number),
-        ),
+        this.read('resolve', runId, true, (_error, found) => done(found?.number)),
       areRemoved: (runs, done) =>
         this.read('removedRuns', runs, false, (_error, flags) =>
           done(Array.isArray(flags) ? flags : []),
@@ -330,10 +328,8 @@ export class NodeRuntime {
       others: () => this.#othersOfCell(),
       specOf: (run) => this.#specOf(run),
       place: (claims, done) => {
-        const argument = { node: this.context.self, claims } as unknown as Json;
-        this.read('placeClaims', argument, true, (_error, placed) =>
-          done((placed ?? []) as unknown as PlacedClaim[]),
-        );
+        const argument = { node: this.context.self, claims };
+        this.read('placeClaims', argument, true, (_error, placed) => done(placed ?? []));
       },
       hinted: (hint) => finder.hinted(hint),
       answered: (answer) => {
@@ -684,10 +680,8 @@ export class NodeRuntime {
     this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done, isAbandoned);
   }
 
-  /** Answers a query from the local replica if possible, or from the leader if `strong` is set. */
-  read(query: string, argument: Json, strong: boolean, done: GatewayDone<Json>): void {
-    this.#reads.read(query, argument, strong, done);
-  }
+  readonly read: Read = (name, argument, strong, done) =>
+    this.#reads.read(name, argument as Json, strong, done as GatewayDone<unknown>);
 
   // ── Event handlers ──
 

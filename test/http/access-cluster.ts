@@ -7,7 +7,7 @@ import { steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import type { HttpInit } from '../../src/http/server/services.ts';
 import { ClusterAccess } from '../../src/runtime/client/cluster-access.ts';
-import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { ClusterSecrets } from '../../src/runtime/secrets/cluster-secrets.ts';
 import { testServer, type TestServer } from './support.ts';
 
@@ -22,7 +22,7 @@ export type Call = (
 
 export function nodeServer(node: SimNode, init: Partial<HttpInit> = {}): TestServer {
   return testServer({
-    api: new RuntimeNodeApi(node.runtime!),
+    api: createNodeApi(node.runtime!),
     clusterAccess: new ClusterAccess(node.runtime!),
     httpWorkers: node.runtime!.httpWorkers,
     secrets: new ClusterSecrets(node.runtime!),

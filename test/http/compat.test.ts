@@ -6,7 +6,7 @@ import { SkeinError } from '../../src/errors.ts';
 import type { JobJson } from '../../src/http/compat/job-views.ts';
 import { JOBS_LISTED_MAX } from '../../src/http/compat/limits.ts';
 import type { RunListOptions } from '../../src/runtime/api.ts';
-import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { module, spec } from '../core/cell/support/cells.ts';
 import { within } from '../runtime/within.ts';
 import { accessCluster, createToken, OWNER, serve, type Call } from './access-cluster.ts';
@@ -166,7 +166,7 @@ test('an invalid execution is refused, and a paused queue holds its jobs [full]'
 
 test('a job is created even if its run cannot be read afterwards [full]', async (t) => {
   const { cluster } = accessCluster('compat-created', 1);
-  const api = new RuntimeNodeApi(cluster.nodes[0]!.runtime!);
+  const api = createNodeApi(cluster.nodes[0]!.runtime!);
   t.mock.method(api, 'summary', () => Promise.reject(new SkeinError('NO_LEADER', 'no leader')));
   const call = serve(cluster, cluster.nodes[0]!, { api });
   const id = await create(call, '/jobs', { scenario: 'x' });
@@ -175,7 +175,7 @@ test('a job is created even if its run cannot be read afterwards [full]', async 
 
 test('one query lists the newest jobs, and other runs do not count towards its limit [full]', async (t) => {
   const { cluster } = accessCluster('compat-list', 1);
-  const api = new RuntimeNodeApi(cluster.nodes[0]!.runtime!);
+  const api = createNodeApi(cluster.nodes[0]!.runtime!);
   const list = api.runList.bind(api);
   const query = t.mock.method(api, 'runList', (options: RunListOptions) => {
     assert.equal(options.limit, JOBS_LISTED_MAX);

@@ -7,7 +7,7 @@ import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { SUBMISSION_INLINE_BYTES_MAX } from '../../src/io/submissions/limits.ts';
 import { compileRun } from '../../src/pipeline/library.ts';
 import { encodedSpec } from '../../src/protocol/spec-codec.ts';
-import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { load } from '../pipeline/helpers.ts';
 import { testServer } from './support.ts';
 
@@ -22,7 +22,7 @@ test('under an older leader, selected items are accepted and a dry run asks for 
   const pipeline = await load('modules: { remote: { foreach: [a, b], worker: w } }');
   const spec = await compileRun(pipeline, {}, { only: ['remote[1]'] });
   const { request } = testServer({
-    api: new RuntimeNodeApi(upgraded.runtime!),
+    api: createNodeApi(upgraded.runtime!),
     readElsewhere: () => Promise.resolve(encodedSpec(spec)),
   });
   const post = async (path: string, payload: string): Promise<string> => {

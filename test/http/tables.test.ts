@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { steadyCluster } from '../../sim/scenarios/steady.ts';
-import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
 import { testServer } from './support.ts';
 
 test('rows are written and read over HTTP, and bad requests say what is wrong', async () => {
   const cluster = steadyCluster({ seed: 'tables', nodes: 2 });
-  const [a, b] = cluster.nodes.map(({ runtime }) => new RuntimeNodeApi(runtime!));
+  const [a, b] = cluster.nodes.map(({ runtime }) => createNodeApi(runtime!));
   const { request } = testServer({ api: a! });
   const send = async (method: 'GET' | 'PUT' | 'DELETE', path: string, value?: unknown) => {
     const body = value === undefined ? {} : { payload: { value } };

@@ -3,19 +3,20 @@
  * meaningful error code.
  */
 import assert from 'node:assert/strict';
-import test from 'node:test';
+import test, { mock } from 'node:test';
 import { leaderOf, steadyCluster } from '../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../sim/sim-node.ts';
 import type { Json, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../src/errors.ts';
 import type { RunEvent } from '../../src/runtime/api.ts';
-import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { ClusterClient } from '../../src/runtime/client/cluster-client.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 import type { NodeRuntime } from '../../src/runtime/node-runtime.ts';
 import { module, spec } from '../core/cell/support/cells.ts';
 import { within } from './within.ts';
 
 function apiOf(node: SimNode): RuntimeNodeApi {
-  return new RuntimeNodeApi(node.runtime!);
+  return createNodeApi(node.runtime!);
 }
 
 function takes(ms: number): RunSpec {
@@ -173,11 +174,12 @@ test('a cancel whose answer was lost with the leader is a cancel; of a run that 
       write: (_request: unknown, done: (error: SkeinError) => void) =>
         done(new SkeinError('RUN_FINAL', 'the second try finds it so')),
     };
-    const api = new RuntimeNodeApi(runtime as unknown as NodeRuntime);
-    api.partitionWarning = () => undefined;
+    const api = createNodeApi(runtime as unknown as NodeRuntime);
+    const warning = mock.method(ClusterClient.prototype, 'partitionWarning', () => undefined);
     const cancel = api.cancel('run');
     if (phase === 'cancelled') assert.equal((await cancel).phase, phase);
     else await assert.rejects(cancel, code('RUN_FINAL'));
+    warning.mock.restore();
   }
 });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { steadyCluster } from '../../sim/scenarios/steady.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
-import { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../src/runtime/node-api.ts';
 
 test('the commit comes from the beacon, and the level from the beacon or the handshake', () => {
   const cluster = steadyCluster({ seed: 'builds', nodes: 3 });
@@ -12,7 +12,7 @@ test('the commit comes from the beacon, and the level from the beacon or the han
   Object.assign(runtimes[1]!.context.init, { commit: '' });
   cluster.run(3000);
   for (const runtime of runtimes) {
-    const views = new RuntimeNodeApi(runtime).nodes();
+    const views = createNodeApi(runtime).nodes();
     const ordered = cluster.nodes.map(({ name }) => views.find((view) => view.name === name)!);
     assert.deepEqual(
       ordered.map(({ commit }) => commit),

@@ -2,7 +2,7 @@
  * An idle cluster of nine sends few messages. It must still list its nodes correctly, replace a
  * silently failed leader as quickly as a busy one, and merge after a partition.
  */
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
@@ -58,7 +58,7 @@ function demandIdle(scene: Scene, nodes: readonly SimNode[], offline: readonly S
       const { process, runtime } = node.incarnation!;
       let listed = '';
       process.run(() => {
-        const views = new RuntimeNodeApi(runtime).nodes();
+        const views = createNodeApi(runtime).nodes();
         listed = views.flatMap(({ name, state }) => (state === 'alive' ? [] : name)).join();
       });
       scene.demand(

@@ -3,7 +3,7 @@
  * needs. When the packets are lost, the attempts are bounded and `--on-backlog` takes over.
  */
 import { WAKES_MAX } from '../../../src/core/elastic/wake.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import { addReceiver } from '../../workload/notifying.ts';
 import { Sleeping } from '../../workload/sleeping.ts';
@@ -24,7 +24,7 @@ export const nodesSleep: Scenario = {
     scene.until('four nodes to sleep', () => sleeping.asleep.size === 4, 120_000, 100);
     scene.run(70_000);
     const { leader } = scene;
-    const { health } = new RuntimeNodeApi(leader.runtime!).status();
+    const { health } = createNodeApi(leader.runtime!).status();
     const alerts = scene.cluster.receivers.accepted(urlOf('ops')).length;
     scene.demand('S98', sleeping.told.length === 4, 'the last node was asked to sleep');
     scene.demand('S74', alerts === 0 && health?.code === 'healthy', `${health?.summary}`);

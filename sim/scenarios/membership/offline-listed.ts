@@ -3,7 +3,7 @@
  * power failure. Both must name the dead node until it is removed, and again once it has returned.
  */
 import type { NodeId } from '../../../src/core/lib/ids.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { chain, partition, send } from '../apart.ts';
 import type { Scenario } from '../scenario.ts';
@@ -88,7 +88,9 @@ function demandOffline(
     const { process, runtime } = node.incarnation!;
     let names: string[] = [];
     process.run(() => {
-      names = new RuntimeNodeApi(runtime).status().health!.offline.map(({ name }) => name);
+      names = createNodeApi(runtime)
+        .status()
+        .health!.offline.map(({ name }) => name);
     });
     scene.demand(
       'S47',

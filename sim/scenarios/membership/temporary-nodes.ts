@@ -5,7 +5,7 @@
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import { retainedBy } from '../../../src/runtime/blobs/retained.ts';
 import { TEMPORARY_PATIENCE_MS } from '../../../src/runtime/cluster/leaver.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
@@ -133,7 +133,7 @@ function demandNoTrace(scene: Scene, when: string): void {
     const { process, runtime } = incarnation!;
     let listed = 0;
     process.run(() => {
-      listed = new RuntimeNodeApi(runtime).nodes().length;
+      listed = createNodeApi(runtime).nodes().length;
     });
     scene.demand('S47', listed === 2, `${when}, ${name} lists ${listed} nodes instead of 2`);
   }

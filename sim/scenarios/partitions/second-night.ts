@@ -3,7 +3,7 @@
  * and returns. The server gets its vote back, so its effectful schedule runs during the next night.
  */
 import type { ClusterHealth } from '../../../src/runtime/api.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { every } from '../../ports/schedule.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../workload/triggering.ts';
@@ -55,7 +55,7 @@ export function healthOn(node: SimNode): ClusterHealth {
   const { process, runtime } = node.incarnation!;
   let health: ClusterHealth | undefined;
   process.run(() => {
-    health = new RuntimeNodeApi(runtime).status().health;
+    health = createNodeApi(runtime).status().health;
   });
   return health!;
 }

@@ -3,9 +3,10 @@
  * readable and reusable, although commands are duplicated and nodes fail.
  */
 import { TAIL_LENGTH_MAX } from '../../../src/core/cell/spec/limits.ts';
-import type { Json, ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { packsOfRun } from '../../../src/core/cell/state/packs/refs.ts';
 import type { DryRun, RunResults, RunView } from '../../../src/runtime/api.ts';
+import type { QueryName, ArgumentOf } from '../../../src/runtime/client/queries.ts';
 import { modulesOf } from '../../runner/stage.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { outputOf, TEXT_VARIABLE, textOutput } from '../../workload/behaviour.ts';
@@ -74,7 +75,7 @@ export const largeResults: Scenario = {
       for (const cid of packsOfRun(scene.runOf(key)!).keys())
         incarnation!.process.run(() => incarnation!.runtime.blobs.remove(cid, () => undefined));
     scene.run(6000);
-    const { rows } = read(scene, scene.leader, 'results', key) as unknown as RunResults;
+    const { rows } = read(scene, scene.leader, 'results', key) as RunResults;
     const isLoud = rows.every(({ valuesUnavailable }) => valuesUnavailable === true);
     scene.demand('S24', isLoud, 'values without a reachable copy are not reported');
     const last = modules.slice(-2);
@@ -110,7 +111,7 @@ function duplicatePackCommands(scene: Scene): void {
   });
 }
 
-function read(scene: Scene, node: SimNode, query: string, key: string): Json | Error | undefined {
+function read(scene: Scene, node: SimNode, query: 'run' | 'results', key: string): unknown {
   return ask(scene, node, query, scene.runOf(key)!.runId);
 }
 
@@ -118,12 +119,17 @@ function demandPredictedReuse(scene: Scene, spec: Pick<RunSpec, 'modules' | 'res
   const encoded = encodeSpec({ name: 'drill', params: {}, env: {}, bundles: {}, ...spec });
   const answer = ask(scene, scene.leader, 'dryRun', { bytes: String.fromCharCode(...encoded) });
   if (answer instanceof Error) return scene.demand('S24', false, answer.message);
-  for (const { name, action, reason } of (answer as unknown as DryRun).modules)
+  for (const { name, action, reason } of (answer as DryRun).modules)
     scene.demand('S24', action === 'reuse', `a dry run would not reuse ${name}: ${reason}`);
 }
 
-function ask(scene: Scene, node: SimNode, query: string, argument: Json): Json | Error | undefined {
-  let answer: Json | Error | undefined;
+function ask<Name extends QueryName>(
+  scene: Scene,
+  node: SimNode,
+  query: Name,
+  argument: ArgumentOf<Name>,
+): unknown {
+  let answer: unknown;
   const { process, runtime } = node.incarnation!;
   process.run(() =>
     runtime.read(query, argument, false, (error, value) => (answer = error ?? value)),
@@ -141,7 +147,7 @@ export function demandWhole(
   const view = read(scene, node, 'run', key);
   if (view instanceof Error) return scene.demand('S24', false, view.message);
   for (const [at, { name, env }] of modules.entries()) {
-    const { values, tail } = (view as unknown as RunView).moduleList[at]!;
+    const { values, tail } = (view as RunView).moduleList[at]!;
     const text = textOutput(Number(env[TEXT_VARIABLE]), outputOf(name, {}));
     const isWhole = values['text'] === text && tail === text.slice(-TAIL_LENGTH_MAX);
     scene.demand('S24', isWhole, `${name} of run ${key} lost its value or its log`);

@@ -2,13 +2,12 @@
  * Keeps one watch for each file trigger that selects this node. It has no timer of its own: the
  * leader's keepalive replies say when the file triggers have changed.
  */
-import type { Json } from '../../core/cell/spec/types.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { selects } from '../../core/cell/triggers/watchers.ts';
-import type { WriteRequest } from '../../protocol/messages.ts';
 import { WATCH_PROBLEM_LENGTH_MAX } from '../../records/automation/files.ts';
 import { TRIGGER_TIME_MAX } from '../../records/automation/trigger-limits.ts';
 import type { TriggerApi, TriggerView } from '../../runtime/api.ts';
+import { ClusterClient, STRONG } from '../../runtime/client/cluster-client.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import type { WatchedTrigger } from '../../runtime/triggers/watch-queries.ts';
 import { recompile } from '../automation/recompile.ts';
@@ -28,6 +27,7 @@ interface Entry {
 
 export class Watches {
   readonly #runtime: NodeRuntime;
+  readonly #client: ClusterClient;
   readonly #triggers: TriggerApi;
   readonly #blobs: NodeBlobs;
   readonly #directory: string;
@@ -41,6 +41,7 @@ export class Watches {
   constructor(runtime: NodeRuntime, triggers: TriggerApi, blobs: NodeBlobs, directory: string) {
     this.#directory = directory;
     this.#runtime = runtime;
+    this.#client = new ClusterClient(runtime);
     this.#triggers = triggers;
     this.#blobs = blobs;
   }
@@ -58,7 +59,7 @@ export class Watches {
       // A leader of an older version has no file triggers, and does not know the query.
       if (error !== undefined && revision !== '') return;
       this.#revision = revision;
-      const all = (value ?? []) as unknown as readonly WatchedTrigger[];
+      const all = value ?? [];
       const ids = all.map(({ id }) => id);
       // A drained node gets an empty list, although the triggers still exist.
       if (ids.length > 0) void pruneVersions(this.#directory, ids);
@@ -92,11 +93,12 @@ export class Watches {
     const watch = new DirectoryWatch(files, {
       versions: new KnownVersions(this.#directory, id),
       open: () => this.#link.open(files, context.self),
-      admission: (digests) => this.#read('fileAdmission', { trigger: id, digests }),
+      admission: (digests) => this.#client.read('fileAdmission', { trigger: id, digests }, STRONG),
       upload: (content) => this.#blobs.put(content),
       fire: this.#firing(() => entry.trigger),
-      seenIn: (place) => this.#read('seenFiles', { trigger: id, place }),
-      forget: (place, digests) => this.#write({ type: 'forgetFiles', row: id, place, digests }),
+      seenIn: (place) => this.#client.read('seenFiles', { trigger: id, place }, STRONG),
+      forget: (place, digests) =>
+        this.#client.write({ type: 'forgetFiles', row: id, place, digests }),
       report: (problem) => {
         if (this.#entries.get(id) !== entry) return;
         entry.problem = clip(problem.toWellFormed(), WATCH_PROBLEM_LENGTH_MAX);
@@ -160,20 +162,6 @@ export class Watches {
     const failing = [...this.#entries.values()].find(({ problem = '' }) => problem !== '');
     if (failing === undefined) troubles.clear('watch-failed');
     else troubles.report('watch-failed', `trigger ${failing.trigger.name}: ${failing.problem}`);
-  }
-
-  #read<Answer>(query: string, argument: Json): Promise<Answer> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.read(query, argument, true, (error, value) =>
-        error === undefined ? resolve(value as Answer) : reject(error),
-      ),
-    );
-  }
-
-  #write(request: WriteRequest): Promise<void> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.write(request, (error) => (error === undefined ? resolve() : reject(error))),
-    );
   }
 }
 

@@ -22,7 +22,7 @@ export interface BlobUsageInit {
   readonly blobs: Blobs;
   /** Sends a query to the leader. */
   readonly read: (
-    query: string,
+    query: 'blobNeeds',
     argument: Json,
     done: (error: Error | undefined, answer?: Json) => void,
   ) => void;

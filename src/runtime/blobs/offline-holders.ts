@@ -1,6 +1,5 @@
 /** Explains a failed download by naming the offline nodes that hold the file, or may hold it. */
 import type { CellState } from '../../core/cell/state/state.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import type { Cid, NodeId } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { nodeName } from '../../core/plan/explain/format.ts';
@@ -60,16 +59,16 @@ export function* blobHolders(
  */
 export function nameOfflineHolders(
   context: NodeContext,
-  read: (query: string, argument: Json, done: (error?: Error, answer?: Json) => void) => void,
+  read: (cid: string, done: (error?: Error, answer?: Holders) => void) => void,
   error: Error,
   done: (error: Error) => void,
 ): void {
   if (!isSkeinError(error, 'BLOB_NOT_FOUND')) return done(error);
   const { cid } = error.data;
   if (typeof cid !== 'string') return done(error);
-  read('blobHolders', cid, (_failure, answer) => {
+  read(cid, (_failure, answer) => {
     // The answer is missing if the leader runs an older version that does not support this query.
-    const { holders, others } = (answer ?? {}) as Partial<Holders>;
+    const { holders, others } = answer ?? {};
     const offline = (nodes: unknown): string[] =>
       (Array.isArray(nodes) ? (nodes as readonly (NamedNode | null)[]) : []).flatMap((node) =>
         typeof node?.name !== 'string' || context.isThere(node.nodeId) ? [] : [node.name],

@@ -1,10 +1,7 @@
 /** Answers the queries for tokens and for the audit log. */
-import { featureLevels, supports } from '../../core/cell/spec/level.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import { auditEntries, type AuditEntry } from '../../core/cell/state/audit.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { decodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
-import { SkeinError } from '../../errors.ts';
 
 export interface Token extends ValueOf<'tokens'> {
   readonly name: string;
@@ -24,20 +21,11 @@ export interface AuditFilter {
   readonly action?: string;
 }
 
-export function accessUnavailable(): SkeinError {
-  return new SkeinError(
-    'VERSION_MISMATCH',
-    `tokens and the audit log need protocol level ${featureLevels.access}, which the cluster has not reached`,
-    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
-  );
-}
-
 /**
  * Answers the query `tokens`, sorted by name.
  * @param sha256 The digest of the token to find, or null for all tokens.
  */
-export function listTokens(state: CellState, sha256: Json): Token[] | SkeinError {
-  if (!supports(state.level, 'access')) return accessUnavailable();
+export function listTokens(state: CellState, sha256: string | null): Token[] {
   const tokens: Token[] = [];
   for (const [name, rows] of state.tables.tokens.rows)
     for (const { id, at, versions } of rows) {
@@ -51,9 +39,8 @@ export function listTokens(state: CellState, sha256: Json): Token[] | SkeinError
 }
 
 /** Answers the query `audit`, newest first. */
-export function listAudit(state: CellState, filter: Json): AuditEntry[] | SkeinError {
-  if (!supports(state.level, 'access')) return accessUnavailable();
-  const { limit, since, by, action } = (filter ?? {}) as Readonly<Record<string, Json>>;
+export function listAudit(state: CellState, filter: Partial<AuditFilter>): AuditEntry[] {
+  const { limit, since, by, action } = filter;
   const matches = (entry: AuditEntry): boolean =>
     (typeof since !== 'number' || entry.at >= since) &&
     (typeof by !== 'string' || entry.by.name === by) &&

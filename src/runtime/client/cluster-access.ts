@@ -3,14 +3,13 @@
  * tokens, never the tokens themselves.
  */
 import { AUDIT_BATCH_MAX } from '../../core/cell/spec/limits.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import type { AuditEntry } from '../../core/cell/state/audit.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import type { WriteRequest } from '../../protocol/messages.ts';
 import type { Change } from '../../records/access.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import { accessUnavailable, type AuditFilter, type Token } from './access-queries.ts';
+import type { AuditFilter, Token } from './access-queries.ts';
+import { ClusterClient, STRONG } from './cluster-client.ts';
 import { writeId } from './write-ids.ts';
 import type { IsAbandoned } from './gateway.ts';
 
@@ -20,11 +19,13 @@ const RETRY_MS = 2000;
 
 export class ClusterAccess {
   readonly #runtime: NodeRuntime;
+  readonly #client: ClusterClient;
   readonly #pending: { readonly change: Change; readonly tried: () => void }[] = [];
   #writer: 'idle' | 'writing' | 'retrying' = 'idle';
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
+    this.#client = new ClusterClient(runtime);
   }
 
   /** Whether a strong read can be expected to succeed. */
@@ -34,7 +35,7 @@ export class ClusterAccess {
 
   /** Lists all tokens, or only the one with the digest `sha256`. */
   tokens(consistency: 'local' | 'strong', sha256?: string): Promise<Token[]> {
-    return this.#read('tokens', sha256 ?? null, consistency === 'strong');
+    return this.#client.read('tokens', sha256 ?? null, { consistency });
   }
 
   /**
@@ -50,19 +51,22 @@ export class ClusterAccess {
       status: 409,
       hint: `Choose another name, or first run \`skein token revoke ${name}\`.`,
     });
-    await this.#write(
-      {
-        type: 'put',
-        table: 'tokens',
-        key: name,
-        row: '',
-        value: encodeValue('tokens', value),
-        write: writeId(value.sha256, ['createToken']),
-      },
-      isAbandoned,
-    ).catch((error: unknown) => {
-      throw isSkeinError(error, 'REQUEST_INVALID') ? taken : error;
-    });
+    await this.#client
+      .write(
+        {
+          type: 'put',
+          table: 'tokens',
+          key: name,
+          row: '',
+          value: encodeValue('tokens', value),
+          write: writeId(value.sha256, ['createToken']),
+        },
+        { isAbandoned },
+        'access',
+      )
+      .catch((error: unknown) => {
+        throw isSkeinError(error, 'REQUEST_INVALID') ? taken : error;
+      });
     const [token] = await this.tokens('strong', value.sha256);
     if (token?.name === name && token.role === value.role) return token;
     throw new SkeinError('REQUEST_INVALID', 'this token was revoked or is already in use', {
@@ -84,11 +88,12 @@ export class ClusterAccess {
     const write = writeId(requestKey, ['revokeToken', name, id]);
     const tokens = await this.tokens('strong');
     if (tokens.some((token) => token.name === name && (id === '' || token.id === id)))
-      return this.#write(
+      return this.#client.write(
         { type: 'delete', table: 'tokens', key: name, row: id, write },
-        isAbandoned,
+        { isAbandoned },
+        'access',
       );
-    if ((await this.#read<string>('acceptedWrites', write, true)).length > 0) return;
+    if (await this.#client.wasAccepted(write)) return;
     throw new SkeinError(
       'REQUEST_INVALID',
       `no token is named ${name}${id === '' ? '' : ` and has the ID ${id}`}`,
@@ -98,7 +103,7 @@ export class ClusterAccess {
 
   /** Lists audit entries, newest first. Without a quorum, it reads this node's last state. */
   audit(filter: AuditFilter): Promise<AuditEntry[]> {
-    return this.#read('audit', { ...filter }, this.hasQuorum);
+    return this.#client.read('audit', filter, this.hasQuorum ? STRONG : {});
   }
 
   /**
@@ -128,29 +133,5 @@ export class ClusterAccess {
       for (const { tried } of this.#pending) tried();
       if (!context.stopped) context.after(RETRY_MS, () => this.#flush());
     });
-  }
-
-  #read<Item>(query: string, argument: Json, strong: boolean): Promise<Item[]> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.read(query, argument, strong, (error, value) => {
-        if (error === undefined) return resolve(value as unknown as Item[]);
-        // An older leader does not know the query.
-        const isOld = error.code === 'REQUEST_INVALID' || error.code === 'VERSION_MISMATCH';
-        reject(isOld ? accessUnavailable() : error);
-      }),
-    );
-  }
-
-  #write(request: WriteRequest, isAbandoned?: IsAbandoned): Promise<void> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.write(
-        request,
-        (error) => {
-          if (error === undefined) resolve();
-          else reject(error.code === 'VERSION_MISMATCH' ? accessUnavailable() : error);
-        },
-        isAbandoned,
-      ),
-    );
   }
 }

@@ -1,7 +1,5 @@
 /** Finds the images that earlier runs used for a name, which an offline node may have taken away. */
-import type { Json } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import type { StateReader } from './pinned.ts';
 
 /** The number of most recent images that an answer lists. */
 const USES_MAX = 16;
@@ -29,10 +27,12 @@ export type ReadHistory = (
   done: (history: ImageHistory | undefined) => void,
 ) => void;
 
-/** Answers the query `imageHistory`, whose argument is a `HistoryQuery`. */
-export function imageHistory(state: CellState, argument: Json): ImageHistory {
-  const { name, arch, answered } = (argument ?? {}) as Readonly<Record<string, Json>>;
-  const present = new Set<unknown>(Array.isArray(answered) ? answered : []);
+/** Answers the query `imageHistory`. */
+export function imageHistory(
+  state: CellState,
+  { name, arch, answered }: HistoryQuery,
+): ImageHistory {
+  const present = new Set(answered);
   const silent = [...state.nodeNames].filter(([node]) => !present.has(node));
   const absent = silent.map(([, title]) => title);
   const offline = silent.flatMap(([node, title]) =>
@@ -48,16 +48,4 @@ export function imageHistory(state: CellState, argument: Json): ImageHistory {
   }
   const newestFirst = [...uses.values()].sort((a, b) => b.submittedAt - a.submittedAt);
   return { uses: newestFirst.slice(0, USES_MAX), absent, offline };
-}
-
-/** A node that does not store the log asks the leader. */
-export function historyReader(node: StateReader): ReadHistory {
-  return (query, done) => {
-    if (node.replica !== undefined) return done(imageHistory(node.replica.state, query));
-    node.read('imageHistory', query, false, (_error, answer) => {
-      const history = (answer ?? undefined) as ImageHistory | undefined;
-      const lists = [history?.uses, history?.absent, history?.offline];
-      done(lists.every((list) => Array.isArray(list)) ? history : undefined);
-    });
-  };
 }

@@ -2,12 +2,12 @@
  * A node's access to module logs: it serves the logs of its own executions, and creates readers for
  * any module in the cell.
  */
-import type { Json } from '../../core/cell/spec/types.ts';
 import type { Fence, NodeId } from '../../core/lib/ids.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { BlobMessage } from '../../protocol/blob-codec.ts';
 import type { LogOptions } from '../api.ts';
 import type { Blobs } from '../blobs/blobs.ts';
+import type { Read } from '../client/queries.ts';
 import type { NodeContext } from '../context.ts';
 import { LogRequests, type LogResponse } from './requests.ts';
 import { LogFollower, type FollowerInit } from './follower.ts';
@@ -24,12 +24,7 @@ export interface LogsHooks {
     offset: number,
     done: (answer: LogResponse | undefined) => void,
   ): () => void;
-  read(
-    query: string,
-    argument: Json,
-    strong: boolean,
-    done: (error?: Error, value?: Json) => void,
-  ): void;
+  readonly read: Read;
 }
 
 export class Logs {
@@ -107,7 +102,7 @@ export class Logs {
     const ask = (strong: boolean): void =>
       this.#hooks.read('moduleLogs', { run, module }, strong, (error, value) => {
         if (!strong && isSkeinError(error, 'RUN_NOT_FOUND')) ask(true);
-        else done(error, value as unknown as ModuleLogs | undefined);
+        else done(error, value);
       });
     ask(false);
   }

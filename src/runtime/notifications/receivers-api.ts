@@ -2,37 +2,31 @@
 import { describe } from '../../core/cell/notifications/occurrences.ts';
 import { notificationId } from '../../core/cell/notifications/outbox.ts';
 import { displayAddress } from '../../core/cell/notifications/receivers.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { encodeValue, type ValueOf } from '../../core/cell/tables/values.ts';
 import { SkeinError } from '../../errors.ts';
 import type { SendResult } from '../../ports/notifier.ts';
-import type { WriteRequest } from '../../protocol/messages.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
 import { eventNames, notifyFormats } from '../../records/automation/notifications.ts';
 import { ADDRESS_LENGTH_MAX, NAME_LENGTH_MAX, RECEIVERS_MAX } from '../../records/limits.ts';
-import type { NewReceiver, NotificationsApi, ReceiverView, WriteOptions } from '../api.ts';
+import type { NewReceiver, NotificationsApi, ReceiverView, WriteOptions, RowView } from '../api.ts';
+import { ClusterClient, STRONG } from '../client/cluster-client.ts';
 import { writeId } from '../client/write-ids.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 import { sealText } from '../secrets/sealed-text.ts';
 import { attempt, clusterTarget } from './attempt.ts';
-import { notificationsUnavailable } from './views.ts';
-
-interface StoredRow<Value> {
-  readonly key: string;
-  readonly id: string;
-  readonly value: Value;
-}
 
 export class ReceiversApi implements NotificationsApi {
   readonly #runtime: NodeRuntime;
+  readonly #client: ClusterClient;
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
+    this.#client = new ClusterClient(runtime);
   }
 
   list(): Promise<ReceiverView[]> {
-    return this.#read('receivers', null);
+    return this.#client.read('receivers', null, STRONG);
   }
 
   async add(receiver: NewReceiver, options: WriteOptions = {}): Promise<ReceiverView> {
@@ -48,7 +42,7 @@ export class ReceiversApi implements NotificationsApi {
       url,
     );
     const value = { sealed, display, format, on, pipeline, by: clip(by, AUDIT_TEXT_LENGTH_MAX) };
-    await this.#write(
+    await this.#client.write(
       {
         type: 'put',
         table: 'receivers',
@@ -74,26 +68,20 @@ export class ReceiversApi implements NotificationsApi {
   async remove(name: string, options: WriteOptions = {}): Promise<void> {
     const write = this.#writeId(options, ['removeReceiver', name]);
     if ((await this.list()).some((one) => one.name === name))
-      return this.#write(
+      return this.#client.write(
         { type: 'delete', table: 'receivers', key: name, row: '', write },
         options,
       );
-    const problems = await this.#read<StoredRow<ValueOf<'undelivered'>>>('rows', {
-      table: 'undelivered',
-    });
+    const problems = await this.#rows('undelivered');
     const listed = problems.filter(({ value }) => value.name === '' && value.pipeline === name);
     for (const { key } of listed) await this.#dismiss(key, `${write}${key}`);
-    if (listed.length === 0 && (await this.#read('acceptedWrites', write)).length === 0)
-      throw notFound(name);
+    if (listed.length === 0 && !(await this.#client.wasAccepted(write))) throw notFound(name);
   }
 
   async test(name: string): Promise<SendResult> {
     const { context } = this.#runtime;
     const views = (await this.list()).filter((one) => one.name === name);
-    const rows = await this.#read<StoredRow<ValueOf<'receivers'>>>('rows', {
-      table: 'receivers',
-      key: name,
-    });
+    const rows = await this.#rows('receivers', name);
     if (rows.length === 0) throw notFound(name);
     const at = Math.floor(context.ports.clock.wall());
     const occurrence = describe('test', at, { node: context.init.name });
@@ -114,32 +102,17 @@ export class ReceiversApi implements NotificationsApi {
     return { type: 'delivered' };
   }
 
+  async #rows<Table extends 'receivers' | 'undelivered'>(table: Table, key: string | null = null) {
+    const rows = await this.#client.read('rows', { table, key }, STRONG);
+    return rows as (RowView & { readonly value: ValueOf<Table> })[];
+  }
+
   #dismiss(key: string, write: string): Promise<void> {
-    return this.#write({ type: 'delete', table: 'undelivered', key, row: '', write });
+    return this.#client.write({ type: 'delete', table: 'undelivered', key, row: '', write });
   }
 
   #writeId({ requestKey }: WriteOptions, operation: readonly string[]): string {
     return writeId(requestKey ?? this.#runtime.context.newWriteId(), operation);
-  }
-
-  #read<Item>(query: string, argument: Json): Promise<Item[]> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.read(query, argument, true, (error, value) => {
-        if (error === undefined) return resolve(value as unknown as Item[]);
-        // An older leader does not know the query.
-        reject(error.code === 'REQUEST_INVALID' ? notificationsUnavailable() : error);
-      }),
-    );
-  }
-
-  #write(request: WriteRequest, { isAbandoned }: WriteOptions = {}): Promise<void> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.write(
-        request,
-        (error) => (error === undefined ? resolve() : reject(error)),
-        isAbandoned,
-      ),
-    );
   }
 }
 

@@ -1,22 +1,11 @@
 /** Describes receivers and delivery problems for clients. */
 import { owedTo } from '../../core/cell/notifications/outbox.ts';
 import { read, valueOf } from '../../core/cell/notifications/rows.ts';
-import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
-import { SkeinError } from '../../errors.ts';
 import type { DeliveryProblem, ReceiverView } from '../api.ts';
 
-export function notificationsUnavailable(): SkeinError {
-  return new SkeinError(
-    'VERSION_MISMATCH',
-    `notifications need protocol level ${featureLevels.notifications}, which the cluster has not reached`,
-    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
-  );
-}
-
 /** Answers the query `receivers`. */
-export function listReceivers(state: CellState): ReceiverView[] | SkeinError {
-  if (!supports(state.level, 'notifications')) return notificationsUnavailable();
+export function listReceivers(state: CellState): ReceiverView[] {
   const { rows } = state.tables.receivers;
   return [...rows.keys()].sort().flatMap((name) =>
     rows.get(name)!.map((row): ReceiverView => {

@@ -1,31 +1,33 @@
 /** Sets, lists and removes secrets through any node. A value is encrypted before it leaves the node. */
-import type { Json } from '../../core/cell/spec/types.ts';
 import { encodeValue } from '../../core/cell/tables/values.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WriteRequest } from '../../protocol/messages.ts';
+import { ClusterClient, STRONG } from '../client/cluster-client.ts';
 import { writeId } from '../client/write-ids.ts';
-import type { SecretsHost } from './host.ts';
-import { secretsUnavailable, type SecretView } from './list-secrets.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+import type { SecretView } from './list-secrets.ts';
 import { readSecret, type OpenedSecret } from './open-secret.ts';
 import { sealText } from './sealed-text.ts';
 import type { IsAbandoned } from '../client/gateway.ts';
 
 export class ClusterSecrets {
-  readonly #host: SecretsHost;
+  readonly #runtime: NodeRuntime;
+  readonly #client: ClusterClient;
 
-  constructor(host: SecretsHost) {
-    this.#host = host;
+  constructor(runtime: NodeRuntime) {
+    this.#runtime = runtime;
+    this.#client = new ClusterClient(runtime);
   }
 
   /** Whether this node has the cluster key with this fingerprint. */
   hasKey(keyId: string): boolean {
-    const { sealer } = this.#host.context.ports;
+    const { sealer } = this.#runtime.context.ports;
     return sealer.keyId() === keyId || sealer.earlierKeyIds().includes(keyId);
   }
 
   /** Without a quorum, this reads the node's last state. */
   list(): Promise<SecretView[]> {
-    return this.#read('secrets', null, this.#host.hasQuorum);
+    return this.#client.read('secrets', null, this.#runtime.hasQuorum ? STRONG : {});
   }
 
   /**
@@ -40,10 +42,10 @@ export class ClusterSecrets {
     requestKey: string,
     isAbandoned?: IsAbandoned,
   ): Promise<void> {
-    const { sealer, clock } = this.#host.context.ports;
+    const { sealer, clock } = this.#runtime.context.ports;
     const write = writeId(requestKey, ['setSecret', name]);
-    const [first, ...others] = await this.#read<SecretView>('secrets', name, true);
-    const isRepeated = await this.#wasAccepted(write);
+    const [first, ...others] = await this.#client.read('secrets', name, STRONG);
+    const isRepeated = await this.#client.wasAccepted(write);
     const place = { table: 'secrets', key: name } as const;
     const fields = { sealed: sealText(sealer, place, value), by, at: Math.round(clock.wall()) };
     const row = others.length === 0 ? '' : first!.id;
@@ -56,7 +58,7 @@ export class ClusterSecrets {
       return;
     }
     const stored = await new Promise<OpenedSecret | SkeinError>((resolve) =>
-      readSecret(this.#host, name, true, resolve),
+      readSecret(this.#runtime, name, true, resolve),
     );
     if (isSkeinError(stored) && stored.code !== 'SECRET_UNAVAILABLE') throw stored;
     if (isSkeinError(stored) || stored.value !== value)
@@ -77,13 +79,13 @@ export class ClusterSecrets {
     isAbandoned?: IsAbandoned,
   ): Promise<void> {
     const write = writeId(requestKey, ['removeSecret', name, id]);
-    const found = await this.#read<SecretView>('secrets', name, true);
+    const found = await this.#client.read('secrets', name, STRONG);
     if (found.some((secret) => id === '' || secret.id === id))
       return this.#write(
         { type: 'delete', table: 'secrets', key: name, row: id, write },
         isAbandoned,
       );
-    if (await this.#wasAccepted(write)) return;
+    if (await this.#client.wasAccepted(write)) return;
     throw new SkeinError(
       'SECRET_UNAVAILABLE',
       `no secret is named ${name}${id === '' ? '' : ` and has the ID ${id}`}`,
@@ -91,33 +93,11 @@ export class ClusterSecrets {
     );
   }
 
-  async #wasAccepted(write: string): Promise<boolean> {
-    return (await this.#read<string>('acceptedWrites', write, true)).length > 0;
-  }
-
-  #read<Item>(query: string, argument: Json, strong: boolean): Promise<Item[]> {
-    return new Promise((resolve, reject) =>
-      this.#host.read(query, argument, strong, (error, value) => {
-        if (error === undefined) return resolve(value as unknown as Item[]);
-        // An older leader does not know the query.
-        const isOld = error.code === 'REQUEST_INVALID' || error.code === 'VERSION_MISMATCH';
-        reject(isOld ? secretsUnavailable() : error);
-      }),
-    );
-  }
-
   #write(request: WriteRequest, isAbandoned?: IsAbandoned): Promise<void> {
-    return new Promise((resolve, reject) =>
-      this.#host.write(
-        request,
-        (error) => {
-          if (error === undefined) return resolve();
-          if (error.code !== 'LIMIT_EXCEEDED') return reject(error);
-          const hint = 'Remove a secret with `skein secret rm NAME`.';
-          reject(new SkeinError(error.code, error.message, { hint, status: 409 }));
-        },
-        isAbandoned,
-      ),
-    );
+    return this.#client.write(request, { isAbandoned }).catch((error: unknown) => {
+      if (!isSkeinError(error, 'LIMIT_EXCEEDED')) throw error;
+      const hint = 'Remove a secret with `skein secret rm NAME`.';
+      throw new SkeinError(error.code, error.message, { hint, status: 409 });
+    });
   }
 }

@@ -1,8 +1,6 @@
 /** Answers the query `secrets`, which describes the secrets without their values. */
-import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { decodeValue } from '../../core/cell/tables/values.ts';
-import { SkeinError } from '../../errors.ts';
 import { keyIdOf } from './sealed-text.ts';
 
 export interface SecretVersion {
@@ -22,17 +20,8 @@ export interface SecretView extends SecretVersion {
   readonly conflicts: readonly SecretVersion[];
 }
 
-export function secretsUnavailable(): SkeinError {
-  return new SkeinError(
-    'VERSION_MISMATCH',
-    `secrets need protocol level ${featureLevels.secrets}, which the cluster has not reached`,
-    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
-  );
-}
-
 /** @param only A name, or null for all secrets. */
-export function listSecrets(state: CellState, only: unknown): SecretView[] | SkeinError {
-  if (!supports(state.level, 'secrets')) return secretsUnavailable();
+export function listSecrets(state: CellState, only: string | null): SecretView[] {
   const { rows } = state.tables.secrets;
   return (typeof only === 'string' ? [only] : [...rows.keys()].sort()).flatMap((name) =>
     (rows.get(name) ?? []).map(({ id, versions: [current, ...conflicts] }) => ({

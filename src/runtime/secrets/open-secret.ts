@@ -37,6 +37,6 @@ export function readSecret(
   done: (result: OpenedSecret | SkeinError) => void,
 ): void {
   runtime.read('secret', name, strong, (error, found) =>
-    done(error ?? openSecret(runtime.context.ports.sealer, found as unknown as SealedSecret)),
+    done(error ?? openSecret(runtime.context.ports.sealer, found!)),
   );
 }

@@ -57,12 +57,12 @@ export class Resealer {
   *#resealAll(): Flow<boolean> {
     const { sealer } = this.#host.context.ports;
     for (;;) {
-      const rows = yield* attempt<unknown>((done) =>
+      const rows = yield* attempt<SealedRow[]>((done) =>
         this.#host.read('sealedWith', [...sealer.earlierKeyIds()], true, done),
       );
       // A leader that does not know the query has no encrypted text.
       if (rows instanceof Error) return 'code' in rows && rows.code === 'REQUEST_INVALID';
-      const writes = (rows as readonly SealedRow[]).flatMap((row) => {
+      const writes = rows.flatMap((row) => {
         const value = resealedValue(sealer, row);
         return value === row.value ? [] : [this.#write(row, value)];
       });

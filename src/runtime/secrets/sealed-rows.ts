@@ -1,5 +1,4 @@
 /** Finds the encrypted text in all replicated tables, by the key that it is sealed with. */
-import type { Json } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { Version } from '../../core/cell/tables/table.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
@@ -57,8 +56,8 @@ export function keyIdsInUse(state: CellState): string[] {
  * Answers the query `sealedWith` with the first batch of rows.
  * @param keyIds A list of fingerprints.
  */
-export function sealedWith(state: CellState, keyIds: Json): SealedRow[] {
-  const wanted = new Set(Array.isArray(keyIds) ? keyIds : []);
+export function sealedWith(state: CellState, keyIds: readonly string[]): SealedRow[] {
+  const wanted = new Set(keyIds);
   const found: SealedRow[] = [];
   let length = 0;
   for (const [table, key, version] of sealedVersions(state)) {

@@ -1,14 +1,14 @@
 /** Implements `TriggerApi` on any node. */
 import { featureLevels } from '../../core/cell/spec/level.ts';
 import { specProblem } from '../../core/cell/spec/run-spec.ts';
-import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
+import type { Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { needsNewer, unknownAt } from '../../core/cell/spec/versioned-fields.ts';
 import { clip } from '../../core/cell/state/mutate.ts';
 import { decodeValue, encodeValue } from '../../core/cell/tables/values.ts';
 import { encodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import { scheduleProblem } from '../../core/schedule/cron.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
 import {
@@ -28,17 +28,22 @@ import type {
   TriggerView,
 } from '../api/triggers.ts';
 import { gatherSubmitted } from '../blobs/submitted.ts';
+import { ClusterClient, STRONG } from '../client/cluster-client.ts';
+import { promised } from '../client/promised.ts';
+import { unavailable } from '../client/unavailable.ts';
 import { writeId } from '../client/write-ids.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
-import { skipMessage, triggersUnavailable } from './views.ts';
+import { skipMessage } from './views.ts';
 
 type Write = Extract<ClientRequest, { type: 'trigger' }>;
 
 export class RuntimeTriggerApi implements TriggerApi {
   readonly #runtime: NodeRuntime;
+  readonly #client: ClusterClient;
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
+    this.#client = new ClusterClient(runtime);
   }
 
   async put(
@@ -60,12 +65,12 @@ export class RuntimeTriggerApi implements TriggerApi {
     return this.get(row || name);
   }
 
-  list(options: ReadOptions = {}): Promise<TriggerSummary[]> {
-    return this.#read('triggers', null, options);
+  list({ consistency = 'strong' }: ReadOptions = {}): Promise<TriggerSummary[]> {
+    return this.#client.read('triggers', null, { consistency });
   }
 
-  async get(trigger: string, options: ReadOptions = {}): Promise<TriggerView> {
-    return onlyOne(trigger, await this.#read('trigger', trigger, options));
+  async get(trigger: string, { consistency = 'strong' }: ReadOptions = {}): Promise<TriggerView> {
+    return onlyOne(trigger, await this.#client.read('trigger', trigger, { consistency }));
   }
 
   pause(
@@ -96,8 +101,8 @@ export class RuntimeTriggerApi implements TriggerApi {
   async remove(trigger: string, options: WriteOptions = {}): Promise<void> {
     // The write ID uses the trigger as given, because a repeated request no longer finds it.
     const write = this.#writeId(options, ['remove', trigger]);
-    const found = await this.#read<TriggerView>('trigger', trigger, {});
-    if (found.length === 0 && (await this.#read('acceptedWrites', write, {})).length > 0) return;
+    const found = await this.#client.read('trigger', trigger, STRONG);
+    if (found.length === 0 && (await this.#client.wasAccepted(write))) return;
     const { name, id: row } = onlyOne(trigger, found);
     await this.#request(
       { type: 'trigger', action: 'remove', name, row, value: '', write },
@@ -149,9 +154,7 @@ export class RuntimeTriggerApi implements TriggerApi {
   /** Stores the files of a run on this node, as a submit does. */
   #gather(spec: RunSpec): Promise<void> {
     const { context, blobs } = this.#runtime;
-    return new Promise((resolve, reject) =>
-      gatherSubmitted(context, blobs, spec, (error) => (error ? reject(error) : resolve())),
-    );
+    return promised(undefined, (done) => gatherSubmitted(context, blobs, spec, done));
   }
 
   #request(
@@ -159,27 +162,11 @@ export class RuntimeTriggerApi implements TriggerApi {
     { isAbandoned }: WriteOptions,
     spec?: RunSpec,
   ): Promise<Reply> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.request(
-        request,
-        (error, reply) => {
-          if (error === undefined) resolve(reply!);
-          else reject(error.code === 'VERSION_MISMATCH' ? unsupported(spec) : error);
-        },
-        isAbandoned,
-      ),
-    );
-  }
-
-  #read<Item>(query: string, argument: Json, { consistency }: ReadOptions): Promise<Item[]> {
-    return new Promise((resolve, reject) =>
-      this.#runtime.read(query, argument, consistency !== 'local', (error, value) => {
-        if (error === undefined) return resolve(value as unknown as Item[]);
-        // An older leader does not know the query.
-        const isOld = error.code === 'REQUEST_INVALID' || error.code === 'VERSION_MISMATCH';
-        reject(isOld ? triggersUnavailable() : error);
-      }),
-    );
+    return promised<Reply>(undefined, (done) =>
+      this.#runtime.request(request, done, isAbandoned),
+    ).catch((error: unknown) => {
+      throw isSkeinError(error, 'VERSION_MISMATCH') ? unsupported(spec) : error;
+    });
   }
 }
 
@@ -219,7 +206,7 @@ export function occasionId(text: string): string {
 /** Explains why the cluster's protocol level is too low for a request that brings `spec`. */
 function unsupported(spec: RunSpec | undefined): SkeinError {
   const feature = spec && unknownAt(featureLevels.triggers, spec);
-  return feature === undefined ? triggersUnavailable() : needsNewer(feature);
+  return feature === undefined ? unavailable('triggers') : needsNewer(feature);
 }
 
 function tooLarge(length: number): SkeinError {

@@ -1,7 +1,5 @@
 /** Answers the queries `triggers` and `trigger`. */
-import { featureLevels, supports } from '../../core/cell/spec/level.ts';
 import { parseRunId } from '../../core/cell/spec/run-id.ts';
-import type { Json } from '../../core/cell/spec/types.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { occasionKey, triggerIdOf } from '../../core/cell/state/trigger-runs.ts';
 import type { Row } from '../../core/cell/tables/table.ts';
@@ -10,18 +8,9 @@ import { progressOf } from '../../core/cell/triggers/progress.ts';
 import { triggerValueOf } from '../../core/cell/triggers/rows.ts';
 import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
 import type { RunId } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
 import type { Occasion, SkipReason } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../api/triggers.ts';
 import { watchView } from './watch-queries.ts';
-
-export function triggersUnavailable(): SkeinError {
-  return new SkeinError(
-    'VERSION_MISMATCH',
-    `triggers need protocol level ${featureLevels.triggers}, which the cluster has not reached`,
-    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
-  );
-}
 
 /**
  * Says why an occasion started no run.
@@ -54,8 +43,7 @@ export function skipMessage(reason: SkipReason | 'changed' | 'removed', detail: 
   }
 }
 
-export function listTriggers(state: CellState): TriggerSummary[] | SkeinError {
-  if (!supports(state.level, 'triggers')) return triggersUnavailable();
+export function listTriggers(state: CellState): TriggerSummary[] {
   const { rows } = state.tables.triggers;
   const live = liveRuns(state);
   return [...rows.keys()]
@@ -64,9 +52,7 @@ export function listTriggers(state: CellState): TriggerSummary[] | SkeinError {
 }
 
 /** Returns the triggers with a name, or else the one with this ID. */
-export function findTriggers(state: CellState, wanted: Json): TriggerView[] | SkeinError {
-  if (!supports(state.level, 'triggers')) return triggersUnavailable();
-  if (typeof wanted !== 'string') return [];
+export function findTriggers(state: CellState, wanted: string): TriggerView[] {
   const { rows } = state.tables.triggers;
   const found =
     rows.get(wanted)?.map((row) => ({ name: wanted, row })) ??

@@ -1,9 +1,8 @@
 /** Answers the queries of the nodes that watch directories, and describes them for a trigger's view. */
-import type { Json } from '../../core/cell/spec/types.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import { holdCapacity, liveRunsOf } from '../../core/cell/state/trigger-runs.ts';
 import { isTriggerPaused, triggerValueOf } from '../../core/cell/triggers/rows.ts';
-import { hasSeen, seenCount, seenIn } from '../../core/cell/triggers/seen-files.ts';
+import { hasSeen, seenCount } from '../../core/cell/triggers/seen-files.ts';
 import { fileTriggers, selects, watcherProblemOf } from '../../core/cell/triggers/watchers.ts';
 import { Hasher } from '../../core/lib/hash.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
@@ -30,8 +29,8 @@ export interface FileAdmission {
 }
 
 /** Answers the query `watchedTriggers`. A drained node watches nothing. */
-export function watchedTriggers(state: CellState, node: Json): WatchedTrigger[] {
-  if (typeof node !== 'string' || state.drained.has(node as NodeId)) return [];
+export function watchedTriggers(state: CellState, node: string): WatchedTrigger[] {
+  if (state.drained.has(node as NodeId)) return [];
   return fileTriggers(state).map(({ name, row: { id, versions }, files }) => ({
     name,
     id,
@@ -60,14 +59,14 @@ export function watchRevision(state: CellState): string {
   return value;
 }
 
-/** Answers the query `fileAdmission`. @param argument `{ trigger, digests }` */
-export function fileAdmission(state: CellState, argument: Json): FileAdmission {
-  const { trigger, digests } = (argument ?? {}) as Readonly<Record<string, Json>>;
+/** Answers the query `fileAdmission`. */
+export function fileAdmission(
+  state: CellState,
+  { trigger, digests }: { readonly trigger: string; readonly digests: readonly string[] },
+): FileAdmission {
   const row = fileTriggers(state).find((one) => one.row.id === trigger)?.row;
-  if (row === undefined || !Array.isArray(digests)) return { seen: [], seenCount: 0, capacity: 0 };
-  const seen = digests.filter(
-    (digest): digest is string => typeof digest === 'string' && hasSeen(state, row.id, digest),
-  );
+  if (row === undefined) return { seen: [], seenCount: 0, capacity: 0 };
+  const seen = digests.filter((digest) => hasSeen(state, row.id, digest));
   const count = seenCount(state, row.id);
   const { overlap } = triggerValueOf(row.versions[0]).on;
   const liveMax = overlap === 'skip' ? 1 : LIVE_RUNS_PER_TRIGGER_MAX;
@@ -78,13 +77,6 @@ export function fileAdmission(state: CellState, argument: Json): FileAdmission {
   );
   const capacity = isTriggerPaused(state, row.id) ? 0 : Math.max(0, free);
   return { seen, seenCount: count, capacity };
-}
-
-/** Answers the query `seenFiles`. @param argument `{ trigger, place }` */
-export function listSeenFiles(state: CellState, argument: Json): string[] {
-  const { trigger, place } = (argument ?? {}) as Readonly<Record<string, Json>>;
-  const isValid = typeof trigger === 'string' && typeof place === 'string';
-  return isValid ? seenIn(state, trigger, place) : [];
 }
 
 export function watchView(state: CellState, id: string, files: FilesTrigger): WatchView {

@@ -1,5 +1,4 @@
 /** Builds the API's views of waits and of their answers. */
-import type { Json } from '../../core/cell/spec/types.ts';
 import { findRun, isRejected, moduleName } from '../../core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import { addressedBy, isAnswered } from '../../core/cell/answers/answers.ts';
@@ -36,9 +35,11 @@ export function waitsForField(module: ModuleRecord): { readonly waitsFor?: WaitK
 }
 
 /** Answers the `answer` query with the recorded answer, or null if there is none. */
-export function recordedAnswer(state: CellState, argument: Json): RecordedAnswer | null {
-  const target = (argument ?? {}) as Pick<Answer, 'verb' | 'name'> & { readonly run?: Json };
-  const run = typeof target.run === 'string' ? findRun(state, target.run) : undefined;
+export function recordedAnswer(
+  state: CellState,
+  target: Pick<Answer, 'verb' | 'name'> & { readonly run: string },
+): RecordedAnswer | null {
+  const run = findRun(state, target.run);
   const answered = run === undefined ? [] : addressedBy(run, target).filter(isAnswered);
   const [first] = answered;
   if (first === undefined) return null;

@@ -38,7 +38,7 @@ class Bench {
   }
 
   get trigger(): TriggerView {
-    return (findTriggers(this.cell.state, 'hook') as TriggerView[])[0]!;
+    return findTriggers(this.cell.state, 'hook')[0]!;
   }
 
   put(more: Partial<WebhookSettings>): void {

@@ -17,9 +17,9 @@ import {
   FIND_TIMEOUT_MS,
   HAND_OVER_NOW_MS,
 } from '../../../src/runtime/blobs/limits.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../within.ts';
 
 interface File {
@@ -247,7 +247,7 @@ test('while files are copied their node executes the next module, and people are
   );
   const { modules } = await within(
     lab.cluster,
-    new RuntimeNodeApi(leader.runtime!).progress(lab.lastRun.runId),
+    createNodeApi(leader.runtime!).progress(lab.lastRun.runId),
   );
   const { filesAt, beganAt, ...told } = modules.find(({ module }) => module === `m${index}`)!;
   assert.deepEqual(told, {

@@ -6,12 +6,12 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import { Stage } from '../../../sim/runner/stage.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 import { within } from '../within.ts';
 
 const key = { requestKey: 'k' };
-const apiOf = ({ runtime }: SimNode): RuntimeNodeApi => new RuntimeNodeApi(runtime!);
+const apiOf = ({ runtime }: SimNode): RuntimeNodeApi => createNodeApi(runtime!);
 const slow = { action: { type: 'run', command: 'ok 600000' } } as const;
 const longRun: RunSpec = spec([module('one', [], slow)]);
 

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 import { within } from '../within.ts';
 
-const apiOf = (node: SimNode): RuntimeNodeApi => new RuntimeNodeApi(node.runtime!);
+const apiOf = (node: SimNode): RuntimeNodeApi => createNodeApi(node.runtime!);
 
 test('what a node says of itself is known to all, and gone when it is over', async () => {
   const cluster = steadyCluster({ seed: 'troubles', nodes: 4 });

@@ -5,6 +5,7 @@ import { leaderOf, steadyCluster } from '../../../sim/scenarios/steady.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
 import type { SkeinError } from '../../../src/errors.ts';
+import type { QueryName } from '../../../src/runtime/client/queries.ts';
 import type {
   Claim,
   Done,
@@ -14,7 +15,7 @@ import type {
   WorkerView,
 } from '../../../src/runtime/http-workers/api.ts';
 import { HANDOVER_MS } from '../../../src/runtime/http-workers/limits.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 import { within } from '../within.ts';
 import { sumOf } from '../../../sim/workload/behaviour.ts';
@@ -31,7 +32,7 @@ function setUp(seed: string, nodes = 1) {
     node: cluster.nodes.find((node) => node !== leaderOf(cluster)) ?? cluster.nodes[0]!,
   };
   const workers = (node: SimNode = via.node) => node.runtime!.httpWorkers;
-  const api = () => new RuntimeNodeApi(via.node.runtime!);
+  const api = () => createNodeApi(via.node.runtime!);
   const done = <T>(work: Promise<T>) => within(cluster, work);
   const call = <T>(begin: (done: Done<T>) => void): Promise<T> =>
     done(
@@ -159,7 +160,7 @@ test('a closed poll gets no work, and an undelivered claim is requeued without a
   };
   const { context } = via.node.runtime!;
   await call((end) =>
-    via.node.runtime!.read('httpWorkers', { ...ghost, via: context.self }, true, end),
+    via.node.runtime!.read('httpWorkers' as QueryName, { ...ghost, via: context.self }, true, end),
   );
   assert.equal(record().phase, 'claimed');
   await pass(HANDOVER_MS + 1000);

@@ -8,11 +8,11 @@ import type { Cid } from '../../../src/core/lib/ids.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import type { ClusterStatus } from '../../../src/runtime/api.ts';
 import { REPAIR_BYTES_PER_SECOND } from '../../../src/runtime/blobs/limits.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { LARGE_BYTES, LARGE_OUTPUT } from '../../../sim/workload/files.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { modulesOf, type StageSetup } from '../../../sim/runner/stage.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 
 class Lab extends Scene {
   readonly first: SimNode;
@@ -34,7 +34,7 @@ class Lab extends Scene {
   }
 
   status(node = this.leader): ClusterStatus {
-    return new RuntimeNodeApi(node.runtime!).status();
+    return createNodeApi(node.runtime!).status();
   }
 
   get cids(): Cid[] {

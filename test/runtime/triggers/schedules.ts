@@ -119,7 +119,7 @@ export class Schedules {
   }
 
   view(name = 't'): TriggerView {
-    return (findTriggers(this.cell.state, name) as TriggerView[])[0]!;
+    return findTriggers(this.cell.state, name)[0]!;
   }
 
   /** Returns the history, oldest first. */

@@ -7,7 +7,7 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts';
 import type { Done, HttpWorkersApi } from '../../../src/runtime/http-workers/api.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 
 /** Three voters and a node without a log, with one finished run and one that is in progress. */
@@ -38,7 +38,7 @@ class Office extends Scene {
   }
 
   ask<T>(node: SimNode, call: (api: RuntimeNodeApi) => Promise<T>): Promise<T> {
-    return within(this.cluster, call(new RuntimeNodeApi(node.runtime!)));
+    return within(this.cluster, call(createNodeApi(node.runtime!)));
   }
 
   callWorkers<T>(call: (workers: HttpWorkersApi, done: Done<T>) => void): Promise<T> {
@@ -67,14 +67,18 @@ for (const kind of ['member', 'restarted member', 'node without a log'])
       office.cutOff(laptop, logless);
     }
     const node = kind === 'node without a log' ? logless : laptop;
-    const { quorum, cutOff, apart, health, runs } = new RuntimeNodeApi(node.runtime!).status();
+    const { quorum, cutOff, apart, health, runs } = createNodeApi(node.runtime!).status();
     assert.deepEqual(
       [quorum, cutOff, apart?.nodes.length, health?.code, runs],
       [true, true, 2, 'cut-off', { live: 1, finished: 1 }],
     );
     for (const consistency of ['local', 'strong'] as const)
       assert.equal((await office.ask(node, (api) => api.runs({ consistency }))).length, 2);
-    assert.equal((await office.ask(node, (api) => api.log(finished, 'm0').next())).done, false);
+    assert.equal(
+      (await office.ask(node, (api) => api.log(finished, 'm0')[Symbol.asyncIterator]().next()))
+        .done,
+      false,
+    );
     await assert.rejects(
       office.ask(node, (api) => api.run('zzzz')),
       { code: 'RUN_NOT_FOUND' },

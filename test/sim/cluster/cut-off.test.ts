@@ -1,11 +1,11 @@
 /** What a node shows while it hears no majority: what it last knew, and of when that is. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { Json } from '../../../src/core/cell/spec/types.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { modulesOf, Stage } from '../../../sim/runner/stage.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
+import type { AnswerOf } from '../../../src/runtime/client/queries.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 
 /** Connections are taken for alive for so long after a cut, as with libp2p's pings. */
 const NOTICED_MS = 10_000;
@@ -24,11 +24,16 @@ function withOneRun(nodes: number): Stage {
   return stage;
 }
 
-const apiOf = ({ runtime }: SimNode): RuntimeNodeApi => new RuntimeNodeApi(runtime!);
+const apiOf = ({ runtime }: SimNode): RuntimeNodeApi => createNodeApi(runtime!);
 
 /** @returns the answer that came within a second, or what failed. */
-function read(stage: Stage, node: SimNode, strong: boolean, withinMs = 1000): Json | Error {
-  let found: Json | Error = new Error('no answer in time');
+function read(
+  stage: Stage,
+  node: SimNode,
+  strong: boolean,
+  withinMs = 1000,
+): AnswerOf<'runs'> | Error {
+  let found: AnswerOf<'runs'> | Error = new Error('no answer in time');
   node.incarnation!.process.run(() =>
     node.runtime!.read('runs', { limit: 0, phase: '' }, strong, (error, value) => {
       found = error ?? value!;

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { Stage } from '../../../sim/runner/stage.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { nodeViews } from '../../../src/runtime/client/views/node-views.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 
 const roles = (node: SimNode) =>
   new Map(nodeViews(node.runtime!).map(({ nodeId, role }) => [nodeId, role]));
@@ -24,7 +24,7 @@ function withReplacedVoter() {
 test('a voter that was replaced while offline lists the same roles as the leader [full]', () => {
   const { stage, voter } = withReplacedVoter();
   assert.deepEqual(roles(voter), roles(stage.leader));
-  assert.equal(new RuntimeNodeApi(voter.runtime!).status().node.phase, 'worker');
+  assert.equal(createNodeApi(voter.runtime!).status().node.phase, 'worker');
 });
 
 test('a replaced voter requests pre-votes only if the leader stops responding [full]', () => {

@@ -7,7 +7,7 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { list, over, valueOf } from '../../core/cell/support/foreach-cells.ts';
 import { within } from '../../runtime/within.ts';
 
@@ -37,7 +37,7 @@ function checkAndPublish(publish: Partial<ModuleSpec> = {}, durationMs = 10): Mo
 
 function schedule(scene: Scene, node: SimNode, modules: ModuleSpec[]) {
   const times = [{ cron: '* * * * *', timezone: 'UTC' }];
-  const put = new RuntimeNodeApi(node.runtime!).triggers.put('t', {
+  const put = createNodeApi(node.runtime!).triggers.put('t', {
     on: { schedule: times, overlap: 'default', catchUpMs: 0 },
     spec: { name: 'nightly', params: {}, env: {}, bundles: {}, modules },
     by: 'ada',
@@ -74,7 +74,7 @@ test('a cluster at level 5 stores and fires a trigger without the fields that it
   for (const node of scene.cluster.nodes) {
     const trigger = await schedule(scene, node, modules);
     assert.equal(trigger.spec.modules[0]!.legacyName, undefined);
-    const api = new RuntimeNodeApi(node.runtime!);
+    const api = createNodeApi(node.runtime!);
     const fired = api.triggers.fire({
       trigger,
       version: trigger.version,

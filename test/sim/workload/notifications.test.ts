@@ -9,7 +9,7 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { encodeValue } from '../../../src/core/cell/tables/values.ts';
 import { eventNames } from '../../../src/records/automation/notifications.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { DELIVERY_ATTEMPTS_MAX } from '../../../src/runtime/notifications/limits.ts';
 import { sealText } from '../../../src/runtime/secrets/sealed-text.ts';
 import { within } from '../../runtime/within.ts';
@@ -20,7 +20,7 @@ function stage(setup: StageSetup) {
   const scene = new Scene({ seed: 'notifications', mutants: new Set() }, setup);
   scene.form();
   const { cluster } = scene;
-  const api = (node: SimNode = scene.leader) => new RuntimeNodeApi(node.runtime!);
+  const api = (node: SimNode = scene.leader) => createNodeApi(node.runtime!);
   return {
     scene,
     api,

@@ -5,7 +5,7 @@ import { chain, merge, pairOf, partition, send, TWO_NODES } from '../../../sim/s
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 
 /** Starts a long run, and a wait for it on `node` that resolves to its error code. */
@@ -13,7 +13,7 @@ async function waitOn(scene: Scene, node: SimNode) {
   const key = scene.submit(chain(600_000));
   scene.run(500);
   const { runId, number } = scene.runOf(key)!;
-  const api = new RuntimeNodeApi(node.runtime!);
+  const api = createNodeApi(node.runtime!);
   const code = api.wait(runId).catch((error: unknown) => isSkeinError(error) && error.code);
   await within(scene.cluster, api.run(runId, { consistency: 'strong' }));
   const removeOn = (other: SimNode): void => {

@@ -5,7 +5,7 @@ import { chain, merge, pairOf, partition, TWO_NODES } from '../../../sim/scenari
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { demandResealed, rotateKey } from '../../../sim/workload/secrets.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { ClusterSecrets } from '../../../src/runtime/secrets/cluster-secrets.ts';
 import { within } from '../../runtime/within.ts';
 
@@ -21,7 +21,7 @@ function stage() {
     given.push((execution.secrets ?? []).map(({ value }) => value));
   };
   const secretsOf = (node: SimNode): ClusterSecrets => new ClusterSecrets(node.runtime!);
-  const api = (): RuntimeNodeApi => new RuntimeNodeApi(scene.leader.runtime!);
+  const api = (): RuntimeNodeApi => createNodeApi(scene.leader.runtime!);
   return {
     scene,
     given,

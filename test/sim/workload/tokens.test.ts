@@ -6,7 +6,7 @@ import { chain, merge, pairOf, partition, TWO_NODES } from '../../../sim/scenari
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { ClusterAccess } from '../../../src/runtime/client/cluster-access.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 
 const by = { name: 'ci', address: 'local', node: 'anser' };
@@ -30,9 +30,9 @@ function stage(setup: StageSetup) {
         .map(({ name, sha256 }) => `${name} ${sha256[0]}`)
         .sort(),
     submit: (node: SimNode) =>
-      within(scene.cluster, new RuntimeNodeApi(node.runtime!).submit(spec, { by })),
+      within(scene.cluster, createNodeApi(node.runtime!).submit(spec, { by })),
     startedBy: async (node: SimNode, run: string) =>
-      (await within(scene.cluster, new RuntimeNodeApi(node.runtime!).summary(run))).startedBy,
+      (await within(scene.cluster, createNodeApi(node.runtime!).summary(run))).startedBy,
   };
 }
 

@@ -10,7 +10,7 @@ import { describeTrigger } from '../../../src/cli/commands/automation/trigger-te
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { presentTrigger } from '../../../src/http/automation/trigger-views.ts';
 import type { TriggerApi, TriggerView } from '../../../src/runtime/api.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 
 const RETENTION_MS = 5000;
@@ -20,7 +20,7 @@ const bundle = Object.keys(spec.bundles)[0] as Cid;
 function stage(setup: StageSetup, mutants: readonly string[] = []) {
   const scene = new Scene({ seed: 'trigger-files', mutants: new Set(mutants) }, setup);
   scene.form();
-  const api = (node: SimNode): RuntimeNodeApi => new RuntimeNodeApi(node.runtime!);
+  const api = (node: SimNode): RuntimeNodeApi => createNodeApi(node.runtime!);
   const on = <T>(node: SimNode, ask: (triggers: TriggerApi) => Promise<T>): Promise<T> =>
     within(scene.cluster, ask(api(node).triggers));
   const put = (node: SimNode, name: string, cron: string, by = 'ada'): Promise<TriggerView> => {

@@ -9,7 +9,7 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts';
 import type { TriggerApi } from '../../../src/runtime/api.ts';
-import { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
+import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
 
 const MINUTE = 60_000;
@@ -24,7 +24,7 @@ function stage(setup: StageSetup) {
   const scene = new Scene({ seed: 'triggers', mutants: new Set() }, setup);
   scene.form();
   const on = <T>(node: SimNode, ask: (triggers: TriggerApi) => Promise<T>): Promise<T> =>
-    within(scene.cluster, ask(new RuntimeNodeApi(node.runtime!).triggers));
+    within(scene.cluster, ask(createNodeApi(node.runtime!).triggers));
   return {
     scene,
     on,
@@ -74,7 +74,7 @@ test('both sides of two nodes make one run, and its effectful module runs once [
   assert.deepEqual(await minutes(nodes[0]), ['1 fired']);
   const { phase } = await within(
     scene.cluster,
-    new RuntimeNodeApi(nodes[0].runtime!).summary(runs[0]!.slice(0, 8)),
+    createNodeApi(nodes[0].runtime!).summary(runs[0]!.slice(0, 8)),
   );
   assert.equal(phase, 'succeeded');
   assert.equal(effects(), 1);

@@ -8,8 +8,8 @@ import type { NodeContext } from '../../context.ts';
 import type { Leader } from '../../leader/leader.ts';
 import type { LeaderSessions } from '../../leader/leader-sessions.ts';
 import type { ProgressBoard } from '../../progress/board.ts';
+import type { QueryContext } from '../queries/query.ts';
 import type { Leaders } from './activity.ts';
-import type { QueryContext } from '../queries.ts';
 import type { Replica } from '../../member/replica.ts';
 
 /**

@@ -151,7 +151,7 @@ test('the number of file triggers is limited, and those that exist can be edited
 
 test('the view names the watchers, and says why a node does not watch', () => {
   const { cell, row } = withTrigger({ labels: ['nas'] });
-  const watch = () => (listTriggers(cell.state) as { watch?: unknown }[])[0]!.watch;
+  const watch = () => listTriggers(cell.state)[0]!.watch;
   cell.open('a');
   const none = 'no node watches, because none that is online has the labels nas';
   assert.deepEqual(watch(), { watchers: [], seen: 0, problems: [none] });

@@ -12,13 +12,13 @@ import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.t
 import type { RunEvent } from '../../../../src/runtime/api.ts';
 import { Explainer } from '../../../../src/core/plan/explain/explain.ts';
 import { runExplanation } from '../../../../src/runtime/client/views/explanations.ts';
-import { RuntimeNodeApi } from '../../../../src/runtime/node-api.ts';
+import { createNodeApi, type RuntimeNodeApi } from '../../../../src/runtime/node-api.ts';
 import { module, spec, type ModuleSketch } from '../../../core/cell/support/cells.ts';
 import { Files, left, makes } from '../../../core/cell/support/files-cells.ts';
 import { within } from '../../within.ts';
 
 function apiOf(node: SimNode): RuntimeNodeApi {
-  return new RuntimeNodeApi(node.runtime!);
+  return createNodeApi(node.runtime!);
 }
 
 function work(

@@ -3,12 +3,12 @@
  * with JSON, as in `build ({"to":{"os":"bsd"}})`. Scripts contain such names, so they still resolve.
  */
 import type { ModuleSpec, ModuleSummary } from '../../../../records/module.ts';
-import { supports } from '../../spec/level.ts';
+import { featureLevels, supports } from '../../spec/level.ts';
 import { isFiles } from '../foreach.ts';
 import { distinct, itemName, keptItemNames, namesOf } from '../item-names.ts';
 import type { ModuleRecord, RunRecord } from '../state.ts';
 
-const LEGACY_LEVEL = 4;
+const LEGACY_LEVEL = featureLevels.shortItemNames - 1;
 
 /** Returns the names that a module may have in an earlier run of its pipeline. */
 export function namesOfModule({ name, legacyName }: ModuleSpec): readonly string[] {

@@ -1,0 +1,150 @@
+/** The queries about runs and their modules. */
+import { paramSummary } from '../../../core/cell/spec/param-text.ts';
+import type { RunPhase, RunSpec } from '../../../core/cell/spec/types.ts';
+import { runsNewestFirst } from '../../../core/cell/state/accessors.ts';
+import {
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+  isRunFinal,
+} from '../../../core/cell/state/state.ts';
+import type { Slice } from '../../../core/lib/slice.ts';
+import { explainCache } from '../../../core/plan/explain/cache.ts';
+import { Explainer } from '../../../core/plan/explain/explain.ts';
+import { SkeinError } from '../../../errors.ts';
+import type { ModuleExplanation, RunListOptions } from '../../api.ts';
+import { moduleLogs } from '../../logs/view.ts';
+import { readableModule, readableRun, withAllLogs, withValuesOfRuns } from '../../packs/filled.ts';
+import { runProgress } from '../../progress/view.ts';
+import { dryRun } from '../views/dry-run.ts';
+import { moduleExecutions, startTimesOf } from '../views/executions.ts';
+import { moduleExplanation, runExplanation } from '../views/explanations.ts';
+import { runResults } from '../views/results.ts';
+import { listOfRuns } from '../views/run-list.ts';
+import { runTable } from '../views/run-table.ts';
+import { listRuns, moduleView, runSummary, runViewInSlices } from '../views/views.ts';
+import { modulePositions, moduleQuery, runQuery } from './find.ts';
+import { type QueryTools, fields, listOf, query, text } from './query.ts';
+
+const RUNS_LISTED_MAX = 10_000;
+
+interface RunFilter {
+  readonly limit?: number;
+  readonly phase?: RunPhase | '';
+  readonly list?: RunListOptions;
+}
+
+export const runQueries = {
+  runs: query(fields<RunFilter>({}), runsListed),
+  resolve: runQuery((state, run) => ({
+    number: run.number,
+    requestKey: run.requestKey,
+    final: isRunFinal(run.phase),
+    summary: runSummary(state, run),
+  })),
+  run: runQuery((state, run, { context, slice, packs }) => {
+    const whole = readableRun(run, packs);
+    if (whole instanceof SkeinError) return whole;
+    const explainer = new Explainer(state, context());
+    const explain = ({ index }: ModuleRecord): string => explainer.summary(run.modules[index]!);
+    return runViewInSlices(state, whole, explain, slice);
+  }),
+  spec: runQuery((state, run, { slice }) => keptSpec(state, run, slice)),
+  table: runQuery((state, run, { slice }) => runTable(state, run, slice)),
+  results: runQuery(function* (state, run, { slice, packs }) {
+    const spec = yield* keptSpec(state, run, slice);
+    const whole = readableRun(run, packs, 'values');
+    if (whole instanceof SkeinError) return whole;
+    return yield* runResults(whole, spec instanceof SkeinError ? undefined : spec, slice);
+  }),
+  progress: runQuery((state, run, { context }) => {
+    const { now = state.now, progress = () => undefined, outlook } = context();
+    return runProgress(state, run, now, progress, startTimesOf(now, outlook));
+  }),
+  explainRun: runQuery((state, run, { context, slice }) => {
+    const known = context();
+    return runExplanation(state, run, new Explainer(state, known), known.now ?? 0, slice);
+  }),
+  /** `bytes` is the encoded run, as a text with one character per byte. */
+  dryRun: query(fields({ bytes: text }), function* (state, { bytes }, { context, slice, packs }) {
+    const encoded = Uint8Array.from(bytes, (one) => one.charCodeAt(0));
+    const spec = yield* state.hooks.decodeSubmit(encoded, slice);
+    if (spec === undefined) return new SkeinError('REQUEST_INVALID', 'the run cannot be decoded');
+    return yield* withValuesOfRuns(packs, (fill) =>
+      dryRun(state, spec, context().evaluateCondition, slice, fill),
+    );
+  }),
+  modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),
+  module: moduleQuery((state, module, { context, packs }) => {
+    const whole = readableModule(module, packs);
+    if (whole instanceof SkeinError) return whole;
+    const explainer = new Explainer(state, context());
+    return moduleView(state, module.run, whole, () => explainer.summary(module));
+  }),
+  executions: moduleQuery((state, module, { context }) => {
+    const { now = state.now, outlook } = context();
+    return moduleExecutions(state, module, startTimesOf(now, outlook));
+  }),
+  moduleLogs: moduleQuery((state, module, { packs }) => {
+    const whole = withAllLogs(module, packs);
+    return whole instanceof SkeinError ? whole : moduleLogs(state, whole);
+  }),
+  explainModule: moduleQuery(explainModule),
+};
+
+/**
+ * Explains why a module is in its current phase. If the module is still stopping after its run was
+ * cancelled, the run's original specification is loaded, because only that contains the module's
+ * grace period.
+ */
+function* explainModule(
+  state: CellState,
+  module: ModuleRecord,
+  { context, slice, packs }: QueryTools,
+): Generator<undefined, ModuleExplanation | SkeinError> {
+  const cache = yield* withValuesOfRuns(packs, (fill) => explainCache(state, module, slice, fill));
+  if (cache instanceof SkeinError) return cache;
+  const answer = (by: Explainer): ModuleExplanation => ({
+    ...moduleExplanation(module, by),
+    ...(cache && { cache }),
+  });
+  const known = context();
+  const explainer = new Explainer(state, known);
+  if (!explainer.isStopping(module)) return answer(explainer);
+  const whole = yield* keptSpec(state, module.run, slice);
+  const spec = whole instanceof SkeinError ? undefined : whole.modules[module.template];
+  return answer(new Explainer(state, { ...known, keptSpec: () => spec }));
+}
+
+/** Returns the specification that a run was submitted with, even if the run has finished. */
+function* keptSpec(
+  state: CellState,
+  { summary, spec, source, shortId }: RunRecord,
+  slice: Slice,
+): Generator<undefined, RunSpec | SkeinError> {
+  if (!summary) return spec;
+  const whole = source === null ? undefined : yield* state.hooks.decodeSubmit(source, slice);
+  return (
+    whole ??
+    new SkeinError('RUN_SPEC_GONE', `the specification of run ${shortId} is no longer retained`)
+  );
+}
+
+function runsListed(state: CellState, { limit, phase, list }: RunFilter) {
+  if (list !== undefined) {
+    const reader = {
+      nameOf: ({ spec }: RunRecord) => spec.name,
+      isJob: ({ spec }: RunRecord) => spec.job !== undefined,
+      paramsOf: ({ spec }: RunRecord) => paramSummary(spec),
+      triggerKindOf: ({ spec }: RunRecord) => spec.trigger?.kind,
+      summaryOf: (run: RunRecord) => runSummary(state, run),
+    };
+    return listOfRuns(runsNewestFirst(state), reader, list);
+  }
+  const bound =
+    typeof limit === 'number' && limit > 0 ? Math.min(limit, RUNS_LISTED_MAX) : RUNS_LISTED_MAX;
+  return listRuns(state, {
+    limit: bound,
+    ...(phase === undefined || phase === '' ? {} : { phase }),
+  });
+}

@@ -1,0 +1,21 @@
+/** The error for a request that needs a feature above the cluster's level. */
+import { type Feature, featureLevels } from '../../core/cell/spec/level.ts';
+import { SkeinError } from '../../errors.ts';
+
+const subjects = {
+  tables: 'replicated tables',
+  access: 'tokens and the audit log',
+  secrets: 'secrets',
+  notifications: 'notifications',
+  triggers: 'triggers',
+} satisfies Partial<Record<Feature, string>>;
+
+export type NamedFeature = keyof typeof subjects;
+
+export function unavailable(feature: NamedFeature): SkeinError {
+  return new SkeinError(
+    'VERSION_MISMATCH',
+    `${subjects[feature]} need protocol level ${featureLevels[feature]}, which the cluster has not reached`,
+    { hint: 'Upgrade all nodes, or wait a few seconds if the cluster has just started.' },
+  );
+}

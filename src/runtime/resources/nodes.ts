@@ -1,0 +1,140 @@
+/** Shows, drains, fences, wakes and removes nodes. */
+import { absentNodes } from '../../core/cell/rules/diverged-cells.ts';
+import type { NodeId } from '../../core/lib/ids.ts';
+import { leadLoss, lossText } from '../../core/plan/explain/loss-text.ts';
+import { SkeinError } from '../../errors.ts';
+import type { ClusterClient, Resource } from '../client/cluster-client.ts';
+import { clusterStatus } from '../client/views/cluster-status.ts';
+import { isOffline } from '../client/views/health-view.ts';
+import { nodeViews } from '../client/views/node-views.ts';
+import { writeId } from '../client/write-ids.ts';
+import { requestWake } from '../elastic/wake-request.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+
+export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
+  return {
+    nodes: () => nodeViews(runtime),
+    nodeWork: async (node, options) => client.read('nodeWork', findNode(runtime, node), options),
+    nodeHistory: (node) => runtime.history.of(findNode(runtime, node), runtime.context.now()),
+
+    async nodeLoss(node, options = {}) {
+      const nodeId = findNode(runtime, node);
+      const work = await client.read('nodeLoss', nodeId, options);
+      const nodes = nodeViews(runtime);
+      const { name = nodeId } = nodes.find((known) => known.nodeId === nodeId) ?? {};
+      const { voters, standbys, leaderId } = clusterStatus(runtime);
+      // If no voter list is available, use the roles in the node list.
+      const seats =
+        voters.length > 0
+          ? voters
+          : nodes
+              .filter(({ role }) => role === 'leader' || role === 'voter')
+              .map((one) => ({ ...one, alive: one.state === 'alive' || one.state === 'draining' }));
+      const lead = leadLoss(seats, nodeId, leaderId);
+      const second =
+        voters.length === 1 ? standbys.find((one) => one.nodeId !== nodeId) : undefined;
+      const summary = lossText(name, lead, work, second?.name);
+      return { node: name, nodeId, ...lead, ...work, summary };
+    },
+
+    drain(node, on, options = {}) {
+      return client.withKey(options, (key) => {
+        const id = findNode(runtime, node);
+        const write = writeId(key, [on ? 'drain' : 'undrain', id]);
+        return client.write({ type: 'drain', node: id, on, write }, options);
+      });
+    },
+
+    /**
+     * Confirms that a node is powered off. The write ID uses the node name as given, because on a
+     * retry the name may no longer resolve to a node ID.
+     */
+    vouch(node, by, options = {}) {
+      const operation = ['vouch', node];
+      return client.withKey(options, async (key) => {
+        if (await client.isRepeat(options, operation)) return;
+        const write = writeId(key, operation);
+        await client.write(
+          { type: 'vouch', node: findAbsentNode(runtime, node), by, write },
+          options,
+        );
+      });
+    },
+
+    /** The write ID uses the node name as given, because a removed node's name no longer resolves. */
+    removeNode(node, options = {}) {
+      const operation = ['removeNode', node];
+      return client.withKey(options, async (key) => {
+        if (await client.isRepeat(options, operation)) return;
+        // A reinstalled machine has the name of its former self, so prefer an offline node.
+        const nodes = nodeViews(runtime);
+        const offline = nodes.filter((one) => isOffline(runtime, one));
+        const [named, another] = offline.filter(({ name }) => name === node);
+        const id =
+          named !== undefined && another === undefined ? named.nodeId : findNode(runtime, node);
+        if (!offline.some(({ nodeId }) => nodeId === id))
+          throw new SkeinError('NODE_ONLINE', `${runtime.context.nameOf(id)} is online`);
+        const write = writeId(key, operation);
+        await client.write(
+          { type: 'delete', table: 'nodes', key: id, row: '', write },
+          options,
+          'tables',
+        );
+      });
+    },
+
+    async wakeNode(node) {
+      const id = findNode(runtime, node);
+      const nodes = nodeViews(runtime);
+      // A local read also works while the cluster has no quorum, which is when it is needed most.
+      const address = await client.read('wakeAddress', id, { consistency: 'local' });
+      const target = nodes.find(({ nodeId }) => nodeId === id)!;
+      return requestWake(runtime.context, target, address, nodes);
+    },
+
+    leave(options = {}) {
+      const { context } = runtime;
+      return new Promise((resolve) => {
+        if (context.stopped) return resolve();
+        // Also resolve when the node stops. If `leave` is called concurrently, the first call to
+        // finish stops the node, and the other calls never get their callbacks.
+        context.onStop(resolve);
+        runtime.leave(options.now === true, resolve);
+      });
+    },
+  } satisfies Resource;
+}
+
+function findNode(runtime: NodeRuntime, text: string): NodeId {
+  const nodes = nodeViews(runtime);
+  const exact = nodes.filter((node) => node.name === text || node.nodeId === text);
+  const found =
+    exact.length > 0
+      ? exact
+      : nodes.filter(
+          (node) =>
+            node.name.startsWith(text) ||
+            node.nodeId.startsWith(text) ||
+            node.nodeId.endsWith(text),
+        );
+  if (found.length === 1) return found[0]!.nodeId;
+  const what = found.length === 0 ? 'no node has' : `${found.length} nodes have`;
+  throw new SkeinError(
+    'NODE_NOT_FOUND',
+    `${what} the name or id ${JSON.stringify(text)}; known: ${nodes.map((node) => node.name).join(', ')}`,
+  );
+}
+
+function findAbsentNode(runtime: NodeRuntime, text: string): NodeId {
+  const { cutOff, replica } = runtime;
+  const state = (cutOff.known ?? replica)?.state;
+  const ids = new Set([...cutOff.absent, ...(state === undefined ? [] : absentNodes(state))]);
+  const absent = [...ids].map((nodeId) => ({
+    nodeId,
+    name: state?.nodeNames.get(nodeId) ?? nodeId,
+  }));
+  const found = absent.filter(
+    ({ nodeId, name }) => name === text || nodeId === text || nodeId.endsWith(text),
+  );
+  return found.length === 1 ? found[0]!.nodeId : findNode(runtime, text);
+}

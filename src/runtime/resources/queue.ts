@@ -1,0 +1,46 @@
+/** Shows, explains and pauses the queue. */
+import { isSkeinError } from '../../errors.ts';
+import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
+import type { NodeApi, Paused, QueueView, WriteOptions } from '../api.ts';
+import { type ClusterClient, type Resource, STRONG } from '../client/cluster-client.ts';
+import { writeId } from '../client/write-ids.ts';
+
+export function queueApi(client: ClusterClient) {
+  const queue: NodeApi['queue'] = (options) =>
+    client.read('queue', null, { ...STRONG, ...options });
+
+  function setPaused(
+    on: boolean,
+    reason: string,
+    options: WriteOptions,
+  ): Promise<Paused<QueueView>> {
+    const operation = [on ? 'pauseQueue' : 'resumeQueue'];
+    return client.withKey(options, async (key) => {
+      const before = await queue();
+      const changed =
+        (before.paused !== null) !== on || (await client.isRepeat(options, operation));
+      await client.write(
+        { type: 'pauseQueue', on, reason, write: writeId(key, operation) },
+        options,
+      );
+      return client.warned({ ...(await queue()), changed });
+    });
+  }
+
+  return {
+    queue,
+    pauseQueue: (reason = '', options = {}) =>
+      setPaused(true, reason.slice(0, TEXT_LENGTH_MAX), options),
+    resumeQueue: (options = {}) => setPaused(false, '', options),
+
+    async explainQueue(signal) {
+      try {
+        return (await client.readFromLeader('explainQueue', null, signal)).answer;
+      } catch (error) {
+        // An older leader does not support this query, so answer from the local state.
+        if (!isSkeinError(error, 'REQUEST_INVALID')) throw error;
+        return client.read('explainQueue', null, { signal });
+      }
+    },
+  } satisfies Resource;
+}

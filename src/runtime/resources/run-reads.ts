@@ -1,0 +1,78 @@
+/** Lists, shows and explains runs and their modules. */
+import { requireValues } from '../../core/cell/state/packs/unavailable.ts';
+import type { ModuleExplanation, ReadOptions, RunSummary, RunView } from '../api.ts';
+import type { ClusterClient, Resource } from '../client/cluster-client.ts';
+import { promised } from '../client/promised.ts';
+import { withChangedFiles } from '../client/views/changed-files.ts';
+import { withGossip, withoutLeader } from '../client/views/explanations.ts';
+import { nodeViews } from '../client/views/node-views.ts';
+import { listOfViews } from '../client/views/run-list.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+
+export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
+  return {
+    summary: (run, options) => client.summary(run, options),
+    spec: (run, options) => client.read('spec', run, options),
+    table: (run, options) => client.read('table', run, options),
+    progress: async (run, signal) => (await client.readFromLeader('progress', run, signal)).answer,
+    executions: async (run, module, signal) =>
+      (await client.readFromLeader('executions', { run, module }, signal)).answer,
+
+    async runs({ limit = 0, phase, ...options } = {}) {
+      return (await client.read('runs', { limit, phase: phase ?? '' }, options)) as RunSummary[];
+    },
+
+    async runList({ signal, consistency, ...list }) {
+      const options = { signal, consistency };
+      const answer = await client.read('runs', { limit: 0, phase: '', list }, options);
+      // An older node ignores the list options and returns all its runs.
+      return Array.isArray(answer) ? listOfViews(answer, list) : answer;
+    },
+
+    run: (run, options) => readRun(client, run, options),
+
+    async moduleOf(run, module, options = {}) {
+      const view = await client.read('module', { run, module }, options);
+      if (options.partial !== true) requireValues([view]);
+      return view;
+    },
+
+    async results(run, options = {}) {
+      const { runId } = await client.summary(run, options);
+      const results = await client.read('results', runId, options);
+      if (options.partial !== true) requireValues(results.rows);
+      return results;
+    },
+
+    async explain(run, module, signal) {
+      const { answer: found, led } = await client.readFromLeader(
+        'explainModule',
+        { run, module },
+        signal,
+      );
+      const { context, blobs } = runtime;
+      const named = await promised<ModuleExplanation>(signal, (done) =>
+        withChangedFiles(context, blobs, found, (result) => done(undefined, result)),
+      );
+      const whole = withGossip(named, nodeViews(runtime));
+      return led ? whole : withoutLeader(whole);
+    },
+
+    async explainRun(run, signal) {
+      const { answer: explained, led } = await client.readFromLeader('explainRun', run, signal);
+      const nodes = nodeViews(runtime);
+      const groups = explained.groups.map((group) => withGossip(group, nodes));
+      return { ...explained, groups: led ? groups : groups.map(withoutLeader) };
+    },
+  } satisfies Resource;
+}
+
+export async function readRun(
+  client: ClusterClient,
+  run: string,
+  options: ReadOptions = {},
+): Promise<RunView> {
+  const view = await client.read('run', run, options);
+  if (options.partial !== true) requireValues(view.moduleList);
+  return view;
+}

@@ -1,0 +1,71 @@
+/** Starts and previews runs. */
+import { supports } from '../../core/cell/spec/level.ts';
+import { needsNewer } from '../../core/cell/spec/versioned-fields.ts';
+import type { RunId } from '../../core/lib/ids.ts';
+import { SkeinError } from '../../errors.ts';
+import { encodeSpec } from '../../protocol/spec-codec.ts';
+import type { SubmitOptions } from '../api.ts';
+import type { ClusterClient, Resource } from '../client/cluster-client.ts';
+import { promised } from '../client/promised.ts';
+import type { NodeRuntime } from '../node-runtime.ts';
+
+/** The run of a dry run must fit into one message to the leader, at up to twice its size. */
+const DRY_RUN_BYTES_MAX = 1536 * 1024;
+
+export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
+  return {
+    async submit(spec, options = {}) {
+      const requestKey = options.requestKey ?? client.newKey();
+      const answer = await promised<{ runId: RunId; duplicate: boolean }>(options.signal, (done) =>
+        runtime.submit(spec, requestKey, done, options.by, abandonment(options)),
+      );
+      return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
+    },
+
+    async dryRun(spec, signal) {
+      const { self, ports } = runtime.context;
+      const leader = runtime.leaderHint().node;
+      const isPeer = leader !== '' && leader !== self && ports.transport.isConnected(leader);
+      if (isPeer && !supports(ports.transport.levelOf(leader), 'dryRun'))
+        throw needsNewer('a dry run');
+      const bytes = 'bytes' in spec ? spec.bytes : encodeSpec(spec);
+      if (bytes.length > DRY_RUN_BYTES_MAX)
+        throw new SkeinError(
+          'REQUEST_TOO_LARGE',
+          `the compiled run has ${bytes.length} bytes, and the limit for a dry run is ${DRY_RUN_BYTES_MAX}; select modules with --only`,
+        );
+      const argument = { bytes: Array.from(bytes, (byte) => String.fromCharCode(byte)).join('') };
+      return (await client.readFromLeader('dryRun', argument, signal)).answer;
+    },
+
+    async rerun(run, options = {}) {
+      const found = await client.resolve(run);
+      const { failedOnly = false, modules: names = [], by, keepFailed, noCache } = options;
+      const named = { run: found.runId, modules: names };
+      const modules = names.length === 0 ? [] : await client.read('modulePositions', named);
+      const requestKey = options.requestKey ?? client.newKey();
+      const answer = await client.withRunNumber(found, (number) =>
+        promised<{ runId: RunId; duplicate: boolean }>(options.signal, (done) =>
+          runtime.rerun(
+            {
+              run: number,
+              failedOnly,
+              modules,
+              requestKey,
+              ...(by && { by }),
+              ...(keepFailed === true && { keepFailed }),
+              ...(noCache === true && { noCache }),
+            },
+            done,
+            abandonment(options),
+          ),
+        ),
+      );
+      return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
+    },
+  } satisfies Resource;
+}
+
+function abandonment({ signal, isAbandoned }: SubmitOptions): () => boolean {
+  return () => signal?.aborted === true || isAbandoned?.() === true;
+}
