@@ -13,8 +13,6 @@ import { submissionsApi } from './resources/submissions.ts';
 import { tablesApi } from './resources/tables.ts';
 import { RuntimeTriggerApi } from './triggers/trigger-api.ts';
 
-export { isFinalPhase } from './client/views/phase.ts';
-
 function resources(runtime: NodeRuntime) {
   const client = new ClusterClient(runtime);
   return {

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LogEvent, LogOptions, LogPosition } from '../../runtime/api.ts';
-import { isFinalPhase } from '../../runtime/node-api.ts';
+import { isFinalPhase } from '../../runtime/client/views/phase.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { openEventStream, type EventStream } from '../streams/event-stream.ts';
 import { SSE_STREAMS_MAX } from '../limits.ts';

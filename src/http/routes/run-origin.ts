@@ -3,10 +3,10 @@ import { runPolicy } from '../../core/cell/spec/policy.ts';
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
 import { paramsForRerun, textOf } from '../../pipeline/compile/origin.ts';
-import { isFinalPhase } from '../../runtime/node-api.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { keptParams } from '../../pipeline/params/given.ts';
+import { isFinalPhase } from '../../runtime/client/views/phase.ts';
 
 /** Returns the pipeline file of a run, or undefined if a program created the run. */
 export async function textOfRun(

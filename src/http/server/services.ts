@@ -2,10 +2,10 @@
 import type { Socket } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import type { Observer } from '../../ports/observer.ts';
-import type { NodeApi } from '../../runtime/api.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import type { WebhookReceiver } from '../../io/webhooks/receiver.ts';
+import type { ServedApi } from '../../runtime/node-api.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import type { Authenticator } from '../auth/authenticator.ts';
 import { isAdmitted } from '../auth/guard.ts';
@@ -43,7 +43,7 @@ interface KeyService {
 }
 
 export interface HttpInit {
-  readonly api: NodeApi;
+  readonly api: ServedApi;
   readonly blobs: NodeBlobs;
   readonly observer: Observer;
   /** Compiles the text of a pipeline file into a run. */

@@ -4,7 +4,7 @@
  */
 import { StringDecoder } from 'node:string_decoder';
 import type { LogEvent, LogOptions, ModuleView, NodeApi, RunEvent } from '../../runtime/api.ts';
-import { isFinalPhase } from '../../runtime/node-api.ts';
+import { isFinalPhase } from '../../runtime/client/views/phase.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
 
 /** A log event together with its module. */

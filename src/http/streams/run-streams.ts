@@ -6,7 +6,7 @@
 import type { FastifyReply } from 'fastify';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { isFinalPhase } from '../../runtime/node-api.ts';
+import { isFinalPhase } from '../../runtime/client/views/phase.ts';
 import { openEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
 import { textWithValues } from './event-values.ts';
