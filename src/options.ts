@@ -6,12 +6,13 @@ import { isIP } from 'node:net';
 import { SkeinError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
-import type { Timing } from './runtime/init.ts';
+import type { Takeover, Timing } from './runtime/init.ts';
 import type { ConfigFile } from './options/config-values.ts';
 import {
   definitions,
   otherVariables,
-  type OptionEnv,
+  type OptionChoices,
+  type OptionDefinition,
   type OptionFlag,
 } from './options/definitions.ts';
 import { OPTION_VALUES_MAX, SLOTS_MAX } from './options/limits.ts';
@@ -22,7 +23,6 @@ import { parseStallTarget } from './options/stall-target.ts';
 import { suggest } from './pipeline/text/suggest.ts';
 import { resolveTiming } from './options/timeouts.ts';
 import { timingProfiles, type ProfileName } from './options/timing.ts';
-import { takeovers, type Takeover } from './runtime/init.ts';
 import {
   HTTP_PORT_DEFAULT,
   HTTP_TOKEN_FORM,
@@ -346,11 +346,13 @@ export function resolveOptions(
     givenMany(flags, env, file, flag).map((given) => parse(given.text, given.origin));
   const port = (flag: 'p2p-port' | 'http-port', otherwise: PortOption): PortOption =>
     one(flag, (text, origin) => ({ port: parsePort(text, origin), fixed: true }), otherwise);
-  const profile = one(
-    'profile',
-    (text, origin) => oneOf(text, origin, Object.keys(timingProfiles) as ProfileName[]),
-    fallback.profile,
-  );
+  const choice = <Flag extends keyof OptionChoices>(
+    flag: Flag,
+  ): OptionChoices[Flag] | undefined => {
+    const allowed = definitionOf(flag).choices as readonly OptionChoices[Flag][];
+    return one(flag, (text, origin) => oneOf(text, origin, allowed), undefined);
+  };
+  const profile = choice('profile') ?? fallback.profile;
   const hookPort = one<number | undefined>('hook-port', parsePort, undefined);
   const hookHost = one<string | undefined>('hook-host', parseHost, undefined);
   if (hookHost !== undefined && hookPort === undefined)
@@ -382,7 +384,7 @@ export function resolveOptions(
     vote: !one('no-vote', parseSwitch, !fallback.vote),
     ...(one('roaming', parseSwitch, false) && { roaming: true }),
     ...(exitWhenIdleMs === undefined ? {} : { exitWhenIdleMs }),
-    takeover: one('takeover', (text, origin) => oneOf(text, origin, takeovers), fallback.takeover),
+    takeover: choice('takeover') ?? fallback.takeover,
     fence: one('fence', (text) => text, fallback.fence),
     notifyStalled: one('notify-stalled', (text, origin) => parseStallTarget(text, origin).url, ''),
     ...resolveElastic(one),
@@ -393,25 +395,13 @@ export function resolveOptions(
     profile,
     timing: resolveTiming(profile, one),
     announce: [...new Set(many('announce', parseAddress))],
-    transport: one(
-      'transport',
-      (text, origin) => oneOf(text, origin, ['tcp', 'websocket'] as const),
-      'tcp',
-    ),
+    transport: choice('transport') ?? 'tcp',
     blobRetentionMs: one('blob-retention', parseRetention, fallback.blobRetentionMs),
     blobQuota: one('blob-quota', parseQuota, fallback.blobQuota),
     cacheQuotaBytes: one('cache-quota', parseBytes, fallback.cacheQuotaBytes),
     blobBytesPerSecond: one('blob-bandwidth', parseBandwidth, fallback.blobBytesPerSecond),
-    logLevel: one(
-      'log-level',
-      (text, origin) => oneOf(text, origin, ['debug', 'info', 'warn', 'error'] as const),
-      fallback.logLevel,
-    ),
-    logFormat: one(
-      'log-format',
-      (text, origin) => oneOf(text, origin, ['pretty', 'json'] as const),
-      fallback.logFormat,
-    ),
+    logLevel: choice('log-level') ?? fallback.logLevel,
+    logFormat: choice('log-format') ?? fallback.logFormat,
   };
   checkCombinations(options, flags);
   return options;
@@ -494,8 +484,8 @@ export function suspectVariables(env: Environment): string[] {
     });
 }
 
-function variableOf(flag: OptionFlag): OptionEnv {
-  return definitions.find((definition) => definition.flag === flag)?.env as OptionEnv;
+function definitionOf(flag: OptionFlag): OptionDefinition {
+  return definitions.find((definition) => definition.flag === flag)!;
 }
 
 function givenOnce(flags: FlagValues, env: Environment, flag: OptionFlag): Given | undefined {
@@ -505,7 +495,7 @@ function givenOnce(flags: FlagValues, env: Environment, flag: OptionFlag): Given
       text: typeof value === 'object' ? (value.at(-1) ?? '') : String(value),
       origin: `--${flag}`,
     };
-  const variable = variableOf(flag);
+  const variable = definitionOf(flag).env;
   const text = env[variable];
   return text === undefined || text === '' ? undefined : { text, origin: variable };
 }
@@ -524,7 +514,7 @@ function givenMany(
   flag: OptionFlag,
 ): Given[] {
   const value = flags[flag];
-  const variable = variableOf(flag);
+  const variable = definitionOf(flag).env;
   const direct =
     value === undefined
       ? (env[variable] ?? '')

@@ -12,6 +12,8 @@ export interface OptionDefinition {
   readonly env: string;
   /** The placeholder for the value in the help text. Switches have none. */
   readonly value?: string;
+  /** The allowed values, if they are a fixed set of words. */
+  readonly choices?: readonly string[];
   /**
    * Whether the flag can be repeated. The environment variable then takes a comma-separated list.
    */
@@ -140,6 +142,7 @@ const optionDefinitions = [
     flag: 'transport',
     env: 'SKEIN_TRANSPORT',
     value: 'NAME',
+    choices: ['tcp', 'websocket'],
     group: 'Network',
     fallback: 'tcp',
     meaning:
@@ -274,6 +277,7 @@ const optionDefinitions = [
     flag: 'takeover',
     env: 'SKEIN_TAKEOVER',
     value: 'WHEN',
+    choices: ['two', 'always', 'never'],
     group: 'Cluster',
     fallback: 'two',
     meaning:
@@ -301,6 +305,7 @@ const optionDefinitions = [
     flag: 'profile',
     env: 'SKEIN_PROFILE',
     value: 'NAME',
+    choices: ['default', 'wired', 'wifi', 'test'],
     group: 'Cluster',
     fallback: 'default',
     meaning:
@@ -474,6 +479,7 @@ const optionDefinitions = [
     flag: 'log-level',
     env: 'SKEIN_LOG_LEVEL',
     value: 'LEVEL',
+    choices: ['debug', 'info', 'warn', 'error'],
     group: 'Logging',
     fallback: 'info',
     meaning: 'Set the minimum log level: `debug`, `info`, `warn` or `error`.',
@@ -482,6 +488,7 @@ const optionDefinitions = [
     flag: 'log-format',
     env: 'SKEIN_LOG_FORMAT',
     value: 'FORMAT',
+    choices: ['pretty', 'json'],
     group: 'Logging',
     fallback: 'pretty on a terminal, otherwise json',
     meaning: 'Set the log format: `pretty`, or `json` for one object per line.',
@@ -508,7 +515,10 @@ const optionDefinitions = [
 
 type Definition = (typeof optionDefinitions)[number];
 export type OptionFlag = Exclude<Definition['flag'], ''>;
-export type OptionEnv = Definition['env'];
+/** The allowed words of each option that has `choices`. */
+export type OptionChoices = {
+  [One in Extract<Definition, { choices: unknown }> as One['flag']]: One['choices'][number];
+};
 
 export const definitions: readonly OptionDefinition[] = optionDefinitions;
 

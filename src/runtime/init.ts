@@ -123,8 +123,7 @@ export interface Timing {
   readonly diskStallMs: number;
 }
 
-export const takeovers = ['two', 'always', 'never'] as const;
-export type Takeover = (typeof takeovers)[number];
+export type Takeover = 'two' | 'always' | 'never';
 
 export interface NodeRuntimeInit {
   readonly ports: NodePorts;

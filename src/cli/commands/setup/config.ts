@@ -13,11 +13,13 @@ import {
   parseConfig,
   readConfigText,
 } from '../../../options/config-file.ts';
+import { configSchema } from '../../../options/config-schema.ts';
 import type { ConfigFile } from '../../../options/config-values.ts';
 import { definitions, type OptionDefinition } from '../../../options/definitions.ts';
 import { expandPath } from '../../../options/normalise.ts';
 import { line, type CliIo } from '../../io.ts';
 import { outputOption, repeatable } from '../../options.ts';
+import { printData } from '../../output/output.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 
@@ -125,13 +127,24 @@ const unset = defineCommand({
   },
 });
 
+const schema = defineCommand({
+  usage: 'schema',
+  summary: 'Print the JSON Schema of the configuration file',
+  examples: [
+    ['Save the schema for completion in an editor', 'skein config schema > config.schema.json'],
+  ],
+  run({ io }) {
+    printData(io, 'json', configSchema());
+  },
+});
+
 export const configCommand = defineCommand({
   usage: 'config',
   summary: 'Show and change the configuration file',
   details: [
     'The file is `$XDG_CONFIG_HOME/skein/config.yaml`, or the one that `SKEIN_CONFIG` names. A flag overrides an environment variable, which overrides the file.',
   ],
-  subcommands: [view, set, unset],
+  subcommands: [view, set, unset, schema],
 });
 
 function settingOf(option: OptionDefinition, io: CliIo, file: ConfigFile): Setting {

@@ -4,6 +4,7 @@ import { lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from '
 import { dirname, join } from 'node:path';
 import test from 'node:test';
 import type { NodeOptions } from '../../../../src/options.ts';
+import { configSchema } from '../../../../src/options/config-schema.ts';
 import { knownDataDirs, rememberDataDir } from '../../../../src/io/data-dir/known-dirs.ts';
 import { FakeNode } from '../../../support/fake-node.ts';
 import { TestBed } from '../../harness.ts';
@@ -155,4 +156,18 @@ test('a named data directory beside the numbered ones is found', (t) => {
     rememberDataDir(dataDir, env);
   }
   assert.deepEqual(knownDataDirs(env), dataDirs);
+});
+
+test('config set checks a timeout against the other keys of the file', async (t) => {
+  const bed = new TestBed(t);
+  const set = ['config', 'set', 'node-timeout', '45s'];
+  assert.match((await bed.run(set)).stderr, /Raise --quorum-timeout first/);
+  configure(bed, 'quorum-timeout: 1m\n');
+  assert.equal((await bed.run(set)).code, 0);
+  assert.equal((await optionsOf(bed)).timing.sessionTtlMs, 45_000);
+});
+
+test('config schema prints the JSON Schema', async (t) => {
+  const { stdout } = await new TestBed(t).run(['config', 'schema']);
+  assert.deepEqual(JSON.parse(stdout), configSchema());
 });
