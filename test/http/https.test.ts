@@ -191,7 +191,7 @@ test('a pinned client uploads and downloads, and skips a node with another certi
   const [{ url, pin }, other] = [await listen(t), await listen(t)];
   const client = clientOf([other.url, url], pin);
   const bytes = randomBytes(1_000_000);
-  const { cid } = await client.upload<{ cid: string }>('/api/v1/blobs', Readable.from([bytes]));
+  const { cid } = await client.upload('/api/v1/blobs', Readable.from([bytes]));
   assert.ok(bytes.equals(await buffer(await client.download(`/api/v1/blobs/${cid}/content`))));
 });
 

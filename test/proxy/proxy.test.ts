@@ -148,7 +148,7 @@ test('errors name the proxy but not its password, and are not final', async (t) 
     await errorOf('http://far.test/hush'),
     await errorOf('https://far.test/hush'),
     String(await knockWebSocket('wss://far.test')),
-    await clientOf(['http://far.test']).request('GET', '/').catch(String),
+    await clientOf(['http://far.test']).request('GET', '/').then(String, String),
   ]) {
     assert.match(error, /^(?=.*\b407\b).*the proxy http:\/\/127\.0\.0\.1:\d+ /);
     assert.doesNotMatch(error, /hush/);

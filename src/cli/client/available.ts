@@ -16,7 +16,7 @@ export async function getAvailable<N extends RunRead>(
 ): Promise<Answer<N>> {
   const get = (given: CallInput<RunRead>) =>
     client.call<RunRead>(name, given) as Promise<Answer<N>>;
-  const given = input as CallInput<RunRead>;
+  const given = input as unknown as CallInput<RunRead>;
   try {
     return await get(given);
   } catch (error) {

@@ -12,6 +12,7 @@ import { pipeline } from 'node:stream/promises';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Socket } from 'node:net';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import { STALENESS_HEADER } from '../../http/server/staleness.ts';
 import type { Endpoint } from './endpoints.ts';
@@ -78,7 +79,14 @@ type UploadState = Pick<
 export type LastParameter<T> = {} extends T ? [input?: T] : [input: T];
 
 /** The path parameters of an operation by name, beside its `query` and `body`. */
-export type OperationInput<N extends OperationName> = PathParams<N> & Omit<Input<N>, 'params'>;
+export type OperationInput<N extends OperationName> = PathParams<N> & {
+  [K in keyof Input<N> as Exclude<K, 'params'>]: Sendable<Input<N>[K]>;
+};
+
+/** Optional fields may be undefined, because they are not sent. The node validates a `spec`. */
+type Sendable<T> = {
+  [K in keyof T]: K extends 'spec' ? RunSpec : T[K] | ({} extends Pick<T, K> ? undefined : never);
+};
 
 /** A replicated write must carry a request key, because it is retried. */
 export type CallInput<N extends OperationName> = OperationInput<N> &

@@ -1,6 +1,7 @@
 /** Stores and fetches blobs through a node. */
 import path from 'node:path';
 import type { Readable } from 'node:stream';
+import type { BlobFile } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
 import { shortSize } from '../../core/text/size.ts';
 import { isSkeinError } from '../../errors.ts';
@@ -18,16 +19,12 @@ export async function waitForBlob(
   cid: string,
 ): Promise<void> {
   for (;;) {
-    const {
-      whole,
-      bytesHere,
-      size: total,
-    } = await client.call('POST /api/v1/blobs/{cid}:fetch', { cid });
+    const { whole, bytesHere, size } = await client.call('POST /api/v1/blobs/{cid}:fetch', { cid });
     if (whole) return;
     say(
-      total === 0
+      size === 0
         ? 'looking for a node that has the file'
-        : `fetched ${shortSize(bytesHere)} of ${shortSize(total)}`,
+        : `fetched ${shortSize(bytesHere)} of ${shortSize(size)}`,
     );
   }
 }
@@ -72,7 +69,8 @@ export function remoteBlobStore(client: Client, meter: UploadMeter): BlobClient 
       await waitForBlob(() => undefined, client, cid);
       return namedBlob(await client.call('GET /api/v1/blobs/{cid}', { cid }));
     },
-    files: async (cid) => (await client.call('GET /api/v1/blobs/{cid}/files', { cid })).files,
+    files: async (cid) =>
+      (await client.call('GET /api/v1/blobs/{cid}/files', { cid })).files as BlobFile[],
   };
 }
 
@@ -87,12 +85,6 @@ export async function uploading<T>(
   return use(place, meter).finally(() => meter.end());
 }
 
-export function namedBlob({
-  cid,
-  size,
-}: {
-  readonly cid: string;
-  readonly size: number;
-}): NamedBlob {
+export function namedBlob({ cid, size }: { cid: string; size: number }): NamedBlob {
   return { cid: cid as Cid, size };
 }

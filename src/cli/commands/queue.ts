@@ -57,7 +57,7 @@ const resume = defineCommand({
   examples: [['Resume after a pause', 'skein queue resume']],
   options: writeOptions,
   async run({ write, print }) {
-    const queue = await write('POST /api/v1/queue:resume', { body: {} });
+    const queue = await write('POST /api/v1/queue:resume');
     print(queue, stateOf(queue), `the queue was ${queue.changed ? 'resumed' : 'not paused'}`);
   },
 });

@@ -84,7 +84,7 @@ const resume = defineCommand({
   examples: [['Resume a run', 'skein runs resume 7f01']],
   options: writeOptions,
   async run({ write, print }, run) {
-    const found = await write('POST /api/v1/runs/{run}:resume', { run, body: {} });
+    const found = await write('POST /api/v1/runs/{run}:resume', { run });
     print(found, found.runId, `${label(found)} was ${found.changed ? 'resumed' : 'not paused'}`);
   },
 });

@@ -251,7 +251,7 @@ test('whoever has nothing to send yet is waited for; a node that takes nothing, 
     yield Buffer.from('two');
   }
   const upload = (node: Endpoint, bytes: Readable): Promise<unknown> =>
-    new Client({ endpoints: () => [node], writeMs: 500 }).upload('/x', bytes);
+    new Client({ endpoints: () => [node], writeMs: 500 }).upload('/api/v1/blobs', bytes);
   assert.deepEqual(await upload(echo, Readable.from(slowly())), { length: 6 });
   const deaf = await serve(t, (request) => void request.pause());
   const mute = await serve(t, (request) => void request.resume());

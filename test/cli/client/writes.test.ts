@@ -95,7 +95,10 @@ test('writes of secrets, tokens, receivers, triggers and workers send --request-
     const { stderr } = await bed.run([...command.split(' '), '--request-key', 'k1'], {
       stdin: 'value',
     });
-    assert.match(stderr, /Repeat the command with --request-key k1 /, command);
+    const advice = command.startsWith('worker')
+      ? /Check `skein worker list`/
+      : /Repeat the command with --request-key k1 /;
+    assert.match(stderr, advice, command);
     const sent = request.mock.calls.map((call) => call.arguments[2]?.headers);
     assert.deepEqual(sent, [{ 'idempotency-key': 'k1' }], command);
   }

@@ -31,9 +31,14 @@ const remove = defineCommand({
   details: ['The worker can register again, unless you also revoke its token.'],
   arguments: { id: 'The ID of a worker, as shown by `skein worker list`' },
   examples: [['Remove a worker', 'skein worker remove box-1']],
-  options: writeOptions,
+  options: {
+    ...writeOptions,
+    '--request-key <key>': 'Send this key; unlike other writes, a repeated removal is not detected',
+  },
   async run({ write, print }, id) {
-    const removed = await write('DELETE /api/v1/workers/{worker}', { worker: id });
+    // The node ignores the request key of this operation.
+    const advice = 'Check `skein worker list` before you repeat the command.';
+    const removed = await write('DELETE /api/v1/workers/{worker}', { worker: id, advice });
     print(removed, id, `Removed the worker ${id}`);
   },
 });
