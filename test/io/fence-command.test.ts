@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId } from '../../src/core/lib/ids.ts';
 import { fenceCommand } from '../../src/io/fence-command.ts';
+import { lives, until } from '../executor/harness.ts';
 
-function answerOf(command: string): Promise<{ isOff: boolean; said: string }> {
+function answerOf(command: string, timeoutMs?: number): Promise<{ isOff: boolean; said: string }> {
   const node = { nodeId: nodeId('12D3'), name: "o'brien $(date)", addresses: ['/ip4/10.0.0.7'] };
-  return new Promise((resolve) => fenceCommand(command)(node, resolve));
+  return new Promise((resolve) => fenceCommand(command, timeoutMs)(node, resolve));
 }
 
 test('it finds the machine in its environment, and its last line is told', async () => {
@@ -23,4 +24,11 @@ test('another exit code, and a command that there is not, prove nothing', async 
     said: 'no answer',
   });
   assert.equal((await answerOf('/nowhere/plug off')).isOff, false);
+});
+
+test('a command that times out is killed with its children [full]', async () => {
+  const { isOff, said } = await answerOf('sleep 100 & echo $!; wait', 2000);
+  assert.equal(isOff, false);
+  assert.match(said, /^\d+$/);
+  assert.ok(await until(() => !lives(Number(said))));
 });

@@ -13,6 +13,7 @@ const TIMED = [
   'test/executor/',
   'test/http/',
   'test/io/',
+  'test/process/',
   'test/proxy/',
   'test/bench.test.ts',
   'test/exported-types.test.ts',
