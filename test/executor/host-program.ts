@@ -18,6 +18,7 @@ const executor = createExecutor({
   clock: realClock,
   observer: { notify: () => {} },
   registered: functions,
+  maxLaunchers: fixture.maxLaunchers ?? Infinity,
 });
 await executor.warmUp();
 await fixture.prepare?.(executor);

@@ -144,6 +144,11 @@ export class OutputPipe {
     this.#read(streams.filter((stream) => stream !== null && stream !== undefined));
   }
 
+  /** Calls back after each read of the attached pipe, including the one that finds its end. */
+  onRead(callback: () => void): void {
+    this.#readers[0]?.on('data', callback).once('end', callback);
+  }
+
   /**
    * Use this instead of `attach` when a process will open `path` itself. The pipe stays open until
    * `release` is called.

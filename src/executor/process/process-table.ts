@@ -178,6 +178,20 @@ function readStat(pid: string): string {
   }
 }
 
+/**
+ * Returns the number of the signal that is ending a process, or 0. Only Linux reports it, from just
+ * before the process closes its files until its parent has waited for it.
+ */
+export function fatalSignalOf(pid: number): number {
+  try {
+    // Field 52 is the status that `wait` will return. Field 3 follows the name.
+    const stat = readStat(String(pid));
+    return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[52 - 3]) & 0x7f;
+  } catch {
+    return 0;
+  }
+}
+
 /** Returns the lines that `ps` prints. Throws if it fails, because they may be incomplete. */
 function runPs(...args: string[]): string[] {
   const result = runProgramSync('ps', ...args);

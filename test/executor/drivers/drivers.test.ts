@@ -253,7 +253,11 @@ test(
 
 /** Creates an executor in this process. Its `start` resolves when the action is ready. */
 async function lab(t: TestContext, fixture: Fixture, graceMs: number, warmUp = false) {
-  const tools = bench(t, { graceMs, registered: functions });
+  const tools = bench(t, {
+    graceMs,
+    registered: functions,
+    maxLaunchers: fixture.maxLaunchers ?? Infinity,
+  });
   if (warmUp) await tools.executor.warmUp();
   await fixture.prepare?.(tools.executor);
   const start = async (behaviour: Behaviour, spec: Partial<ModuleSpec> = {}) => {

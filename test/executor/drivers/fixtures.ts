@@ -47,6 +47,8 @@ export interface Fixture {
   outerPid?(pid: number, pidsFile: string): number;
   /** Where the files $PIDS and $STOPPED must be, if not in the temporary directory. */
   readonly directory?: string;
+  /** 0 makes the supervisor spawn every command itself. */
+  readonly maxLaunchers?: number;
   /** Runs before the first execution. */
   prepare?(executor: ProcessExecutor): Promise<unknown>;
 }
@@ -128,6 +130,20 @@ const sequence: Fixture = {
   execution: (behaviour, options) => steps(['true', scripts[behaviour], 'true'], options),
 };
 
+/** Returns the fixture as the supervisor spawns it, and as a launcher starts it. */
+function onBothLaunchPaths(fixture: Fixture, isSlow = false): Fixture[] {
+  return [
+    { ...fixture, maxLaunchers: 0 },
+    {
+      ...fixture,
+      name: `${fixture.name} started by a launcher`,
+      skip: hasLaunchers ? false : 'needs launchers',
+      isSlow,
+      prepare: (executor) => withLaunchers(executor, 2),
+    },
+  ];
+}
+
 /** Returns the fixture in a container, if there is an engine. `containers.e2e.ts` provides one. */
 function inContainer(fixture: Fixture): Fixture[] {
   if (boxEngine === undefined) return [];
@@ -162,19 +178,8 @@ function inSandbox(fixture: Fixture): Fixture {
 }
 
 export const fixtures: Readonly<Record<NodeAction['type'], readonly Fixture[]>> = {
-  run: [
-    shell,
-    {
-      ...shell,
-      name: 'command started by a launcher',
-      isSlow: true,
-      skip: hasLaunchers ? false : 'needs launchers',
-      prepare: (executor) => withLaunchers(executor, 2),
-    },
-    ...inContainer(shell),
-    inSandbox(shell),
-  ],
-  steps: [sequence, ...inContainer(sequence), inSandbox(sequence)],
+  run: [...onBothLaunchPaths(shell), ...inContainer(shell), inSandbox(shell)],
+  steps: [...onBothLaunchPaths(sequence, true), ...inContainer(sequence), inSandbox(sequence)],
   bundle: [
     {
       name: 'bundled function',

@@ -18,7 +18,7 @@ import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { OutputLog } from '../../process/output-log.ts';
 import { OutputPipe } from '../../process/output-pipe.ts';
 import { killQuietly } from '../../process/process-killer.ts';
-import { groupLives, recordTree } from '../../process/process-table.ts';
+import { fatalSignalOf, groupLives, recordTree } from '../../process/process-table.ts';
 import type { TreeQuery } from '../../process/process-table.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
 import { sandboxArguments, sandboxEnvironment } from './sandbox.ts';
@@ -28,6 +28,7 @@ import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
 
 /** The exit code of a shell whose last command was killed by SIGKILL. */
 const KILLED_CODE = 128 + constants.signals.SIGKILL;
+const FIRST_REAL_TIME_SIGNAL = 32;
 
 const NO_SHELL = `neither bash nor sh was found on PATH${process.platform === 'win32' ? '; install Git for Windows, which includes bash, and restart the node' : ''}`;
 
@@ -188,8 +189,22 @@ function spawned(
       pipe.close();
       onStartFailed(error);
     });
-  else child.once('exit', (code, signal) => onEnd({ code, signal, isAlone: false }));
+  else watchExit(child, pipe, onEnd);
   return child.pid;
+}
+
+/**
+ * Node.js reports a death by a real-time signal as exit code 0. It reads pending output, or its
+ * end, before it waits for the child, so the signal can still be found at that moment. It is
+ * reported as a launcher reports it. DESIGN.md lists the cases that this misses.
+ */
+function watchExit(child: ChildProcess, pipe: OutputPipe, onEnd: (end: CommandEnd) => void): void {
+  let fatal = 0;
+  pipe.onRead(() => (fatal = fatalSignalOf(child.pid!)));
+  child.once('exit', (code, signal) => {
+    const isRealTime = code === 0 && fatal >= FIRST_REAL_TIME_SIGNAL;
+    onEnd({ code: isRealTime ? 128 + fatal : code, signal, isAlone: false });
+  });
 }
 
 /** The step that decides the result of a failed module. */

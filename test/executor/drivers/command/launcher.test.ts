@@ -80,6 +80,7 @@ test('a command finds the same, whoever starts it', { skip }, async (t) => {
 
 test('signals and exit codes are told apart', { skip }, async (t) => {
   const lab = bench(t);
+  const direct = bench(t, { maxLaunchers: 0 });
   for (const [script, message, exitCode] of [
     ['exit 3', 'exit code 3', 3],
     ['exit 255', 'exit code 255', 255],
@@ -88,12 +89,17 @@ test('signals and exit codes are told apart', { skip }, async (t) => {
     ['ulimit -c 0; kill -FPE $$', 'ended by SIGFPE', null],
     ['kill -INT $$', 'ended by SIGINT', null],
     ['kill -KILL 0', 'ended by SIGKILL', null],
+    ['echo before; kill -35 $$; echo after', 'exit code 163', 163],
+    [`exec sh -c 'kill -35 $$'`, 'exit code 163', 163],
     ['kill -40 $$', 'exit code 168', 168],
     // An orphan that exits first must not be mistaken for the command.
     ['(sh -c "exit 7" &); sleep 0.1; exit 4', 'exit code 4', 4],
   ] as const) {
-    const outcome = await launched(lab, `${LAUNCHED} ${script}`);
-    assert.deepEqual([outcome.error?.message, outcome.exitCode], [message, exitCode], script);
+    for (const outcome of [
+      await launched(lab, `${LAUNCHED} ${script}`),
+      await direct.run(command(script)),
+    ])
+      assert.deepEqual([outcome.error?.message, outcome.exitCode], [message, exitCode], script);
   }
 });
 
