@@ -1,4 +1,5 @@
 /** Parses the wire format of server-sent events. This file has no side effects. */
+import { createParser } from 'eventsource-parser';
 
 export interface StreamEvent {
   readonly type: string;
@@ -8,21 +9,13 @@ export interface StreamEvent {
 
 /** An incremental parser that accepts text split at any point and returns the completed events. */
 export class EventParser {
-  #rest = '';
+  readonly #events: StreamEvent[] = [];
+  readonly #parser = createParser({
+    onEvent: ({ event = 'message', id = '', data }) => this.#events.push({ type: event, id, data }),
+  });
 
   push(text: string): StreamEvent[] {
-    const parts = (this.#rest + text).split('\n\n');
-    this.#rest = parts.pop() ?? '';
-    return parts.flatMap((part) => {
-      const fields = new Map<string, string>();
-      for (const line of part.split('\n')) {
-        const colon = line.indexOf(': ');
-        if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 2));
-      }
-      const data = fields.get('data');
-      return data === undefined
-        ? []
-        : [{ type: fields.get('event') ?? 'message', id: fields.get('id') ?? '', data }];
-    });
+    this.#parser.feed(text);
+    return this.#events.splice(0);
   }
 }

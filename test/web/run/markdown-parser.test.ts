@@ -16,6 +16,8 @@ test('Markdown is parsed into elements, and HTML and unsafe links stay text', ()
     ['- a\n  - b\n- c\n\n1. d', 'ul(li(p(a)ul(li(p(b))))li(p(c)))ol(li(p(d)))'],
     ['```sh\n# a\n```\n> b\n\n---', 'pre(# a)blockquote(p(b))hr()'],
     ['| a | b |\n|--|-:|\n| 1 | 2\\|3 |', 'table(thead(tr(th(a)th(b)))tbody(tr(td(1)td(2|3))))'],
+    ['- [x] a < b & `<c>`', 'ul(li(p([x] a < b & code(<c>))))'],
+    ['<javascript:a> [b][c]\n\n[c]: javascript:d', 'p(javascript:a b)'],
     ['<script>a</script>', 'p(<script>a</script>)'],
     ['[a](https://a.test) [b](javascript:b) [c](/api) ![d](https://a.test/d.png)', 'p(a(a) b c d)'],
   ] as const)

@@ -9,8 +9,10 @@ import { shortSize } from '../../../core/text/size.ts';
 import { apiFetch } from '../../api/api.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
+import { lazy } from '../../ui/lazy.tsx';
 import { errorText } from '../../ui/toasts.tsx';
-import { Markdown } from './markdown.tsx';
+
+const MarkdownPart = lazy(() => import('./markdown.tsx'));
 
 const TEXT_BYTES_MAX = 256_000;
 const SVG_BYTES_MAX = 4_000_000;
@@ -95,7 +97,11 @@ function Text({ file: { cid, name, size }, onError }: { file: ArtifactFile; onEr
     );
   return (
     <>
-      {/\.(?:md|markdown)$/i.test(name) ? <Markdown text={text} /> : <pre>{text}</pre>}
+      {/\.(?:md|markdown)$/i.test(name) ? (
+        <MarkdownPart>{({ Markdown }) => <Markdown text={text} />}</MarkdownPart>
+      ) : (
+        <pre>{text}</pre>
+      )}
       {length < size ? (
         <p class="browser-note">Only the first {shortSize(length)} are shown.</p>
       ) : null}
