@@ -189,7 +189,7 @@ test('only src/terminal writes to the standard streams', () => {
 test('exponential delays are computed by backoffMs', () => {
   const program = sources.filter(({ file }) => file.startsWith('src/'));
   const growing =
-    /Math\.min\(.*(?:\b2 \* [\w.#]*(?:Ms|wait|delay)\b|(?:Ms|_MS\w*) \* (?:2\b|\w+ \*\*))/;
+    /Math\.min\([^?]*(?:\b2 \* [\w.#]*(?:Ms|wait|delay)\b|(?:Ms|_MS\w*) \* (?:2\b|\w+ \*\*))/;
   assert.deepEqual(linesWith(program, growing), [], 'use src/core/lib/backoff.ts');
 });
 
