@@ -146,7 +146,7 @@ export class NodeRuntime {
     this.logs = new Logs(this.context, {
       blobs: () => this.blobs,
       readWorkerLog: (fence, offset, done) => this.httpWorkers.readLog(fence, offset, done),
-      read: this.read,
+      read: (name, argument, strong, done) => this.read(name, argument, strong, done),
     });
     this.#finder = new CellFinder(this.context, () => this);
     this.cutOff = this.#newCutOff();
@@ -680,7 +680,7 @@ export class NodeRuntime {
     this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done, isAbandoned);
   }
 
-  readonly read: Read = (name, argument, strong, done) =>
+  read: Read = (name, argument, strong, done) =>
     this.#reads.read(name, argument as Json, strong, done as GatewayDone<unknown>);
 
   // ── Event handlers ──
