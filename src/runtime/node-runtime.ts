@@ -47,7 +47,6 @@ import type { Replica } from './member/replica.ts';
 import { Notifications } from './notifications/notifications.ts';
 import { DiskSpaceWatch } from './worker/disk-space-watch.ts';
 import { SuspendWatch } from './cluster/suspend-watch.ts';
-import { nodeViews } from './client/views/node-views.ts';
 import { queryContext } from './client/views/query-context.ts';
 import { ClaimImages } from './pins/claim-images.ts';
 import { PinClient, type SessionTarget } from './pins/pin-client.ts';
@@ -359,7 +358,7 @@ export class NodeRuntime {
           this.#progress,
           this.#leaders,
         ),
-        knownNodes: () => nodeViews(this),
+        capabilitiesOf: (node) => this.discovery.node(node)?.beacon.capabilities,
       }),
       cutOff: this.cutOff,
       packs: () => this.#packs,

@@ -592,13 +592,13 @@ test('a command that is to be typed holds whatever a machine is called', () => {
 
 test('names the offline nodes that could run a module', () => {
   const { cell, run } = new Case([module('a', [], { requires: { labels: ['gpu'] } })]);
-  const { nodeId, capabilities } = cell.state.sessions.get(cell.open('x'))!;
-  const why = (labels: Record<string, string>, version: string): string => {
-    const box = { nodeId, name: 'box', version, capabilities: { ...capabilities, labels } };
-    return explain(cell.state, run, 0, { knownNodes: () => [{ ...box, state: 'dead' }] });
-  };
-  assert.match(why({ gpu: '' }, '1.0.0'), /\(box could run it, but is offline\)$/);
-  assert.match(why({}, '1.0.0'), /\(closest match: node-x lacks label gpu\)$/);
+  cell.apply({ type: 'level', level: 5 });
+  const { capabilities } = cell.state.sessions.get(cell.open('x'))!;
+  cell.apply({ type: 'sessionExpire', session: cell.open('b'), reason: 'silent' });
+  const why = (labels?: Record<string, string>): string =>
+    explain(cell.state, run, 0, { capabilitiesOf: () => labels && { ...capabilities, labels } });
+  assert.match(why({ gpu: '' }), /\(node-b could run it, but is offline\)$/);
+  assert.match(why({}), /\(closest match: node-x lacks label gpu\)$/);
   // Without a beacon, the node's labels are unknown.
-  assert.match(why({}, ''), /\(closest match: node-x lacks label gpu; box is offline\)$/);
+  assert.match(why(), /\(closest match: node-x lacks label gpu; node-b is offline\)$/);
 });

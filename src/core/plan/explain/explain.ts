@@ -31,6 +31,8 @@ import { isStopping, overdueText, stoppingText } from './grace.ts';
 import { inputLocations, missingBytes, type InputLocations } from '../locality.ts';
 import {
   assessNodes,
+  offlineCandidates,
+  type CapabilitiesOf,
   placementReason,
   type NodeExplanation,
   type SessionStatus,
@@ -60,7 +62,6 @@ import { triedNodes } from '../tried.ts';
 import { isOpen, openWaitsOf } from '../../cell/waits/status.ts';
 import { WorkerReasons, type WorkerOutlook } from './workers.ts';
 import { assessSleepers } from './sleepers.ts';
-import { offlineCandidates, type OfferedNode } from './unplaceable.ts';
 
 export type { Reason, ReasonCode } from './reason-code.ts';
 
@@ -119,8 +120,8 @@ export interface ExplainInit {
   readonly workers?: WorkerOutlook | undefined;
   /** Whether a node's address responds but rejects the handshake. */
   readonly isRejectedBy?: ((node: NodeId) => boolean) | undefined;
-  /** Lists the known nodes. The log does not keep the capabilities of those that are offline. */
-  readonly knownNodes?: () => readonly OfferedNode[];
+  /** The log does not keep the capabilities of offline nodes, so they come from gossip. */
+  readonly capabilitiesOf?: CapabilitiesOf;
 }
 
 /** Grouping one module costs 50 steps of the `Slice` work budget. */
@@ -147,12 +148,11 @@ export class Explainer {
   readonly #workers: WorkerReasons;
   readonly #keptSpec: ExplainInit['keptSpec'];
   readonly #isRejectedBy: ExplainInit['isRejectedBy'];
-  readonly #knownNodes: ExplainInit['knownNodes'];
-  #known: readonly OfferedNode[] | undefined;
+  readonly #capabilitiesOf: ExplainInit['capabilitiesOf'];
 
   constructor(state: CellState, init: ExplainInit = {}) {
     const { now, outlook, placements, progress, keptSpec, workers, isRejectedBy } = init;
-    this.#knownNodes = init.knownNodes;
+    this.#capabilitiesOf = init.capabilitiesOf;
     this.#workers = new WorkerReasons(state, workers);
     this.#progress = progress;
     this.#keptSpec = keptSpec;
@@ -311,7 +311,7 @@ export class Explainer {
         competition: this.#competition,
       }).concat(assessSleepers(this.#state, requirement, this.#now));
       const placement = placementReason(stands, this.#competition.isTruncated, () =>
-        offlineCandidates(requirement, (this.#known ??= this.#knownNodes?.() ?? [])),
+        offlineCandidates(this.#state, requirement, this.#capabilitiesOf),
       );
       this.#views.set(key, (view = { stands, placement }));
     }

@@ -10,6 +10,7 @@ import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
 import { FreeGpus } from '../gpus/free-gpus.ts';
 import {
+  fits,
   gpusOn,
   lacking,
   MILLI,
@@ -17,11 +18,12 @@ import {
   type Requirement,
 } from '../../cell/spec/matching.ts';
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
-import type { RunningClaim } from '../../cell/spec/types.ts';
+import type { Capabilities, RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
 import type { Reason } from './reason-code.ts';
 import type { Competition } from './competition.ts';
-import { isResting } from '../../cell/tables/sleepers.ts';
+import { joinedNode } from '../../cell/rules/joined-nodes.ts';
+import { isResting, sleeperOf } from '../../cell/tables/sleepers.ts';
 import { NAMES_SHOWN_MAX } from '../limits.ts';
 import { probesOf } from './probe-failures.ts';
 
@@ -247,7 +249,27 @@ function stoppingCount(state: CellState, { running = [] }: Partial<SessionStatus
 }
 
 /** The names of the offline nodes that meet a requirement, and of those that may. */
-export type OfflineCandidates = Record<'matching' | 'unknown', string[]>;
+type OfflineCandidates = Record<'matching' | 'unknown', string[]>;
+
+/** Returns the capabilities in a node's last beacon, or undefined once that is forgotten. */
+export type CapabilitiesOf = (node: NodeId) => Capabilities | undefined;
+
+export function offlineCandidates(
+  state: CellState,
+  requirement: Requirement,
+  capabilitiesOf: CapabilitiesOf | undefined,
+): OfflineCandidates {
+  const found: OfflineCandidates = { matching: [], unknown: [] };
+  if (capabilitiesOf === undefined) return found;
+  for (const node of state.tables.nodes.rows.keys() as Iterable<NodeId>) {
+    const joined = state.sessionOfNode.has(node) ? undefined : joinedNode(state, node);
+    if (joined === undefined || joined.slots === 0) continue;
+    const capabilities = capabilitiesOf(node) ?? sleeperOf(state, node)?.wakeable?.capabilities;
+    if (capabilities === undefined) found.unknown.push(joined.name);
+    else if (fits(requirement, capabilities)) found.matching.push(joined.name);
+  }
+  return found;
+}
 
 /**
  * Explains why no node takes an otherwise unblocked module, or returns undefined if a node has

@@ -3,7 +3,7 @@ import { requiresOf } from '../../cell/spec/foreach-spec.ts';
 import { fits, lacking, requirementOf, type Requirement } from '../../cell/spec/matching.ts';
 import type { Capabilities, ModuleSpec } from '../../cell/spec/types.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { placementReason, type NodeAssessment, type OfflineCandidates } from './nodes.ts';
+import { placementReason, type NodeAssessment } from './nodes.ts';
 import { EXPLAIN_GROUPS_MAX } from '../limits.ts';
 import { workerTypeOf } from '../../../records/actions.ts';
 
@@ -14,22 +14,6 @@ export interface OfferedNode {
   readonly capabilities: Capabilities;
   /** Set if the node sleeps on purpose. It then counts as available. */
   readonly asleep?: true;
-  /** It is '' if the node's last beacon has been forgotten, and most of its capabilities with it. */
-  readonly version?: string;
-}
-
-/** Returns the offline nodes that meet a requirement, and those of which that is unknown. */
-export function offlineCandidates(
-  requirement: Requirement,
-  nodes: readonly OfferedNode[],
-): OfflineCandidates {
-  const [matching, unknown]: [string[], string[]] = [[], []];
-  for (const { name, state, asleep, capabilities, version } of nodes) {
-    if ((state !== 'dead' && state !== 'suspect') || capabilities.slots === 0) continue;
-    if (fits(requirement, capabilities)) matching.push(name);
-    else if (version === '' && !asleep) unknown.push(name);
-  }
-  return { matching, unknown };
 }
 
 export interface Unplaceable {
@@ -85,5 +69,8 @@ function reasonFor(requirement: Requirement, nodes: readonly OfferedNode[]): str
               : 'room';
       return { node: name, nodeId, verdict, text: '', lacks, ahead: 0 };
     });
-  return placementReason(stands, false, () => offlineCandidates(requirement, nodes))?.text;
+  const matching = nodes
+    .filter(({ state, capabilities }) => state === 'dead' && fits(requirement, capabilities))
+    .map(({ name }) => name);
+  return placementReason(stands, false, () => ({ matching, unknown: [] }))?.text;
 }
