@@ -203,6 +203,28 @@ test('requests between nodes get their IDs from PendingRequests', () => {
   assert.deepEqual(linesWith(runtime, /(?<!(?:super|new PendingRequests)\(.*)\.firstId\(/), []);
 });
 
+test('only src/core/text formats sizes, counts, lists and shell words', () => {
+  // The wrapper runs on old versions of Node.js, so it imports almost nothing.
+  const files = read('src/**/*.{ts,tsx}').filter(
+    ({ file }) => !file.startsWith('src/core/text/') && file !== 'src/cli/reexecute.ts',
+  );
+  const copies = [
+    /'\\+''/,
+    /'Ki?B', 'Mi?B'/,
+    /\$\{([\w.]+)\} [\w ]+\$\{\1 === 1 \? '' : 's'\}/,
+    /=== 1 \? '1 \w+' :/,
+    /\.slice\(0, -1\)\.join\(', '\)/,
+    /\.toLocaleString\('en'\)/,
+  ];
+  const isComment = (_: Source, line: string): boolean => code(line) === '';
+  for (const copy of copies) assert.deepEqual(linesWith(files, copy, isComment), []);
+});
+
+test('the web UI calls the API only through its typed client', () => {
+  const files = read('src/web/**/*.{ts,tsx}').filter(({ file }) => file !== 'src/web/api/api.ts');
+  assert.deepEqual(linesWith(files, /['"`]\/api\/v1\/[\w$]|\.json\(\)/), []);
+});
+
 /** What each room may import besides itself. `node.ts` and `index.ts` are doors: they may import anything below them. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/errors.ts': [],

@@ -3,9 +3,10 @@
  * and `curl` command of each operation.
  */
 import { useSignal } from '@preact/signals';
-import { useEffect, useMemo, useRef } from 'preact/hooks';
-import { apiFetch } from './api/api.ts';
+import { useMemo, useRef } from 'preact/hooks';
+import { apiUrl } from './api/api.ts';
 import { runs, status } from './api/cluster.ts';
+import { useQuery } from './api/use-query.ts';
 import { copyText } from './ui/copy.ts';
 import {
   curlOf,
@@ -20,7 +21,6 @@ import {
 import { InlineCodeText } from './ui/components.tsx';
 import { Icon, type Tone } from './ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from './ui/layout.tsx';
-import { errorText } from './ui/toasts.tsx';
 import { query, setQuery } from './route.ts';
 
 /** Longer responses are truncated to this many characters. */
@@ -29,20 +29,12 @@ const SHOWN_MAX = 20_000;
 const methodTones: Readonly<Record<string, Tone>> = { GET: 'run', POST: 'ok', DELETE: 'bad' };
 
 export function ApiPage() {
-  const document = useSignal<ApiDocument | string | undefined>(undefined);
-  useEffect(() => {
-    void apiFetch('openapi.json')
-      .then((response) => response.json() as Promise<ApiDocument>)
-      .then(
-        (found) => (document.value = found),
-        (error: unknown) => (document.value = errorText(error)),
-      );
-  }, []);
-  const found = document.value;
+  const { value, error } = useQuery('openapi.json', {});
+  const found = error || (value as ApiDocument | undefined);
   return (
     <Page class="api">
       <PageHeader title="API reference" note="Any node serves the API for the whole cluster">
-        <a class="button" href="/api/v1/openapi.json" download="skein-openapi.json">
+        <a class="button" href={apiUrl('openapi.json', {})} download="skein-openapi.json">
           <Icon name="download" />
           OpenAPI document
         </a>

@@ -4,7 +4,7 @@
  */
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
-import { apiPost } from './api/api.ts';
+import { call } from './api/api.ts';
 import { Logo } from './ui/icon.tsx';
 
 /** The error message of the last login attempt. */
@@ -15,7 +15,7 @@ export function Login() {
     event.preventDefault();
     const field = event.currentTarget.elements.namedItem('token') as HTMLInputElement;
     try {
-      await apiPost('session', { token: field.value.trim() });
+      await call('POST', 'session', { body: { token: field.value.trim() } });
       location.reload();
     } catch (error) {
       loginError.value = error instanceof Error ? error.message : String(error);

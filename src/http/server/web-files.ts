@@ -117,8 +117,8 @@ const runParts = [
 ] as const;
 
 /**
- * Returns a `Link` header that makes the browser fetch the run's table (`paths.table` in
- * src/web/api/api.ts) while it is still loading the scripts.
+ * Returns a `Link` header that makes the browser fetch the run's table (see
+ * src/web/run/run-store.ts) while it is still loading the scripts.
  */
 function askedAhead(run: string, url: string, names: ReadonlySet<string>): string {
   const table = `/api/v1/runs/${encodeURIComponent(run)}/table`;

@@ -1,93 +1,26 @@
 /**
- * The web UI's HTTP client for the node that serves it. The response types are shared with the
- * server.
+ * The web UI's HTTP client for the node that serves it. Its paths, fields and responses are typed by
+ * the server's table of operations.
  */
-import type { TriggerListJson } from '../../http/automation/trigger-views.ts';
-import type { BlobFilesJson } from '../../http/views/blobs.ts';
-import type {
-  ActivityJson,
-  JoinJson,
-  NodeHistoryJson,
-  NodeListJson,
-  NodeLossJson,
-  NodeWorkJson,
-  StatusJson,
-} from '../../http/views/cluster.ts';
-import type { RunProgressJson } from '../../http/views/events.ts';
-import type { ModuleExecutionsJson, ModuleJson, RunTableJson } from '../../http/views/runs.ts';
-import type { ModuleDefinitionJson, RunPipelineJson } from '../../http/views/specs.ts';
-import type { RunResultsJson } from '../../http/views/results.ts';
+import { targetOf, type Method } from '../../api/target.ts';
+import type { Input, OperationName, Operations } from '../../http/operations.ts';
 import type { ProblemJson } from '../../http/views/common.ts';
-import type { RunListJson } from '../../http/views/run-lists.ts';
-import type {
-  ModuleExplanationJson,
-  QueueExplanationJson,
-  QueueJson,
-  RunExplanationJson,
-} from '../../http/views/queue.ts';
 
-/** The response type of each endpoint in `paths`. */
-export interface ApiResponses {
-  readonly status: StatusJson;
-  readonly nodes: NodeListJson;
-  readonly work: NodeWorkJson;
-  readonly history: NodeHistoryJson;
-  readonly activity: ActivityJson;
-  readonly loss: NodeLossJson;
-  readonly join: JoinJson;
-  readonly runs: RunListJson;
-  readonly triggers: TriggerListJson;
-  readonly table: RunTableJson;
-  readonly progress: RunProgressJson;
-  readonly results: RunResultsJson;
-  readonly module: ModuleJson;
-  readonly executions: ModuleExecutionsJson;
-  readonly explanation: ModuleExplanationJson;
-  readonly kept: RunExplanationJson;
-  readonly queue: QueueJson;
-  readonly waits: QueueExplanationJson;
-  readonly files: BlobFilesJson;
-  readonly told: ModuleDefinitionJson;
-  readonly pipeline: RunPipelineJson;
-}
+/** The paths below `/api/v1/` that have a method, such as `runs/{run}:cancel` for POST. */
+export type Path<M extends Method, N = OperationName> = N extends `${M} /api/v1/${infer P}`
+  ? P
+  : never;
 
-export const paths = {
-  status: () => 'status',
-  nodes: () => 'nodes',
-  work: (node: string) => `nodes/${encodeURIComponent(node)}/modules`,
-  history: (node: string) => `nodes/${encodeURIComponent(node)}/history`,
-  activity: () => 'activity',
-  loss: (node: string) => `nodes/${encodeURIComponent(node)}/loss`,
-  join: () => 'join',
-  triggers: () => 'triggers',
-  runs: () => 'runs?limit=50',
-  table: (run: string) => `runs/${encodeURIComponent(run)}/table`,
-  results: (run: string) => `runs/${encodeURIComponent(run)}/results?partial=true`,
-  progress: (run: string) => `runs/${encodeURIComponent(run)}/progress`,
-  module: (run: string, module: string) =>
-    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}?partial=true`,
-  executions: (run: string, module: string) =>
-    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/executions`,
-  explanation: (run: string, module: string) =>
-    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/explain`,
-  kept: (run: string) => `runs/${encodeURIComponent(run)}/explain`,
-  queue: () => 'queue',
-  waits: () => 'queue/explain',
-  files: (cid: string) => `blobs/${cid}/files`,
-  told: (run: string, module: string) =>
-    `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/spec`,
-  pipeline: (run: string) => `runs/${encodeURIComponent(run)}/pipeline`,
-} as const satisfies { readonly [name in keyof ApiResponses]: (...names: string[]) => string };
+type Name<M extends Method, P extends string> = Extract<`${M} /api/v1/${P}`, OperationName>;
+type FieldsOf<N extends OperationName> = Operations[N]['params'] &
+  (Operations[N]['query'] extends object ? Operations[N]['query'] : unknown) &
+  Omit<Input<N>, 'params' | 'query'>;
 
-/**
- * The timeout for status requests. It is short, so that the web UI reports an unresponsive node
- * quickly instead of showing stale data.
- */
-const SILENT_MS = 1500;
-/**
- * The timeout for all requests except status requests. Some are forwarded to the leader and may
- * have to wait for an election.
- */
+/** The path parameters, the query parameters and the `body` of a request, side by side. */
+export type Fields<M extends Method, P extends string> = FieldsOf<Name<M, P>>;
+export type AnswerOf<M extends Method, P extends string> = Operations[Name<M, P>]['answer'];
+
+/** The timeout for reads. Some are forwarded to the leader and may have to wait for an election. */
 const ANSWER_MS = 20_000;
 
 /** An error response from the node, with the node's message. */
@@ -125,6 +58,14 @@ export function apiErrorOf(
   return new ApiError(problem ?? { status, detail: text });
 }
 
+/** Returns the message of a failed request, with the node's hint. */
+export function errorText(error: unknown): string {
+  if (error instanceof ApiError)
+    return error.hint === '' ? error.message : `${error.message.replace(/\.$/, '')}. ${error.hint}`;
+  if (error instanceof TypeError) return 'The node did not respond. Try again.';
+  return error instanceof Error ? error.message : String(error);
+}
+
 /**
  * How far the node's clock is ahead of the browser's, in ms. Relative times such as "5 s ago" use
  * the node's clock.
@@ -139,8 +80,8 @@ export function nodeNow(): number {
  * Sends a request to the node's API.
  * @throws ApiError on an error response, or TypeError if the node does not respond.
  */
-export async function apiFetch(path: string, init: RequestInit = {}): Promise<Response> {
-  const response = await fetch(`/api/v1/${path}`, init);
+export async function apiFetch(url: string, init: RequestInit = {}): Promise<Response> {
+  const response = await fetch(url, init);
   const date = Date.parse(response.headers.get('date') ?? '');
   // The Date header has a resolution of one second, so small differences are ignored.
   if (Math.abs(date - Date.now() - ahead) > 1500) ahead = date + 500 - Date.now();
@@ -149,31 +90,39 @@ export async function apiFetch(path: string, init: RequestInit = {}): Promise<Re
   throw apiErrorOf(response.status, problem, response.statusText);
 }
 
-export async function get<Name extends keyof ApiResponses>(
-  name: Name,
-  ...names: Parameters<(typeof paths)[Name]>
-): Promise<ApiResponses[Name]> {
-  const pathOf: (...parts: string[]) => string = paths[name];
-  const response = await apiFetch(pathOf(...names), {
-    signal: AbortSignal.timeout(name === 'status' ? SILENT_MS : ANSWER_MS),
-  });
-  return (await response.json()) as ApiResponses[Name];
+/** Returns the URL of a GET operation, for a link, a stream or a download. */
+export function apiUrl<P extends Path<'GET'>>(path: P, fields: Fields<'GET', P>): string {
+  return urlOf(path, fields);
 }
 
-/** Sends a POST request, such as `runs/RUN:cancel`, and returns the parsed response. */
-export async function apiPost(
-  path: string,
-  body?: unknown,
-  headers: Readonly<Record<string, string>> = {},
-): Promise<unknown> {
-  const response = await apiFetch(path, {
-    method: 'POST',
-    ...(body === undefined
-      ? { headers }
-      : {
-          headers: { 'content-type': 'application/json', ...headers },
-          body: JSON.stringify(body),
-        }),
-  });
-  return response.json();
+/** Fields that the path does not name become the query, unless they are empty. */
+export function urlOf(path: string, fields: object): string {
+  const query = Object.entries(fields).filter(
+    ([name, value]) => value !== '' && name !== 'body' && !path.includes(`{${name}}`),
+  );
+  return targetOf(`GET /api/v1/${path}`, { params: fields, query: Object.fromEntries(query) }).path;
+}
+
+/** Calls an operation and returns the parsed response. It throws as `apiFetch` does. */
+export async function call<M extends Method, P extends Path<M>>(
+  method: M,
+  path: P,
+  fields: Fields<M, P>,
+  init: { readonly headers?: Record<string, string>; readonly signal?: AbortSignal } = {},
+): Promise<AnswerOf<M, P>> {
+  const { body } = fields as { readonly body?: object };
+  const content = body && {
+    headers: { 'content-type': 'application/json', ...init.headers },
+    body: JSON.stringify(body),
+  };
+  const response = await apiFetch(urlOf(path, fields), { ...init, method, ...content });
+  return (await response.json()) as AnswerOf<M, P>;
+}
+
+export function get<P extends Path<'GET'>>(
+  path: P,
+  fields: Fields<'GET', P>,
+  signal = AbortSignal.timeout(ANSWER_MS),
+): Promise<AnswerOf<'GET', P>> {
+  return call('GET', path, fields, { signal });
 }

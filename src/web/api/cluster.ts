@@ -5,7 +5,7 @@
 import { computed, signal } from '@preact/signals';
 import type { NodeChangesJson, NodeListJson, StatusJson } from '../../http/views/cluster.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
-import { get, nodeNow } from './api.ts';
+import { get, nodeNow, apiUrl } from './api.ts';
 import type { StreamEvent } from './event-parser.ts';
 import { followEvents } from './event-stream.ts';
 
@@ -50,7 +50,7 @@ export function watchCluster(): void {
       unresponsiveSince.value = nodeNow() - (performance.now() - heardAt);
   };
   const follow = (): (() => void) =>
-    followEvents('events?cluster=true', {
+    followEvents(apiUrl('events', { cluster: 'true' }), {
       after: '',
       events: (events) => tell(events),
       begun: () => void refresh(),
@@ -84,7 +84,7 @@ export function watchCluster(): void {
       const isNews = hasEvents;
       hasEvents = false;
       // If the request fails, keep the old list. The next event triggers a retry.
-      const list = (await get('runs').catch(() => undefined))?.runs ?? runs.value;
+      const list = (await get('runs', { limit: 50 }).catch(() => undefined))?.runs ?? runs.value;
       // Other lists reload when this one is replaced, and a polling tab reconnects twice a second.
       if (isNews || JSON.stringify(list) !== JSON.stringify(runs.value)) runs.value = list;
       await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));

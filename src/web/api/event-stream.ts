@@ -52,14 +52,14 @@ const AGAIN_MS = 500;
 
 /** Subscribes to an event stream and returns a function that unsubscribes. */
 export function followEvents(
-  path: string,
+  url: string,
   { after, events, last = '', failed, begun, asked, heard, lost }: StreamInit,
 ): () => void {
   const ended = new AbortController();
   const place = holdStream();
   let id = after;
   const read = async (turn: Turn): Promise<boolean> => {
-    const response = await apiFetch(path, {
+    const response = await apiFetch(url, {
       signal: turn.signal,
       headers: { accept: 'text/event-stream', ...(id === '' ? {} : { 'last-event-id': id }) },
     });

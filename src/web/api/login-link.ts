@@ -1,8 +1,8 @@
+import { call } from './api.ts';
 /**
  * Handles single-use login links. The secret is in the URL fragment (`#login=…`), so it never
  * appears in server logs.
  */
-import { apiPost } from './api.ts';
 
 /**
  * Logs in with the link in the URL. Returns an error message, or '' if the login succeeded or the
@@ -13,7 +13,7 @@ export async function logInByLink(): Promise<string> {
   if (login === undefined) return '';
   // Remove the secret from the URL so that it is not kept in the history or in copied links.
   history.replaceState(null, '', location.pathname + location.search);
-  return apiPost('session', { login }).then(
+  return call('POST', 'session', { body: { login } }).then(
     () => '',
     (error: unknown) => (error instanceof Error ? error.message : String(error)),
   );

@@ -18,7 +18,7 @@ export function watchQueuedCount(): void {
     if (!isPartial) queuedCount.value = live.reduce((sum, { modules }) => sum + modules.ready, 0);
     else if (now.value - requestedAt >= POLL_MS) {
       requestedAt = now.value;
-      get('queue').then(
+      get('queue', {}).then(
         ({ modules }) => isPartial && (queuedCount.value = modules.ready),
         // The sidebar already reports an unresponsive node.
         () => undefined,

@@ -1,20 +1,10 @@
 /** Submits runs with an idempotency key, so that repeated clicks create only one run. */
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
-import { nodeNow, apiPost } from './api.ts';
+import { nodeNow, call, type Fields } from './api.ts';
 import { go } from '../route.ts';
 
-export interface Submission {
-  readonly pipeline: string;
-  readonly file?: string;
-  readonly params?: Readonly<Record<string, unknown>>;
-  /**
-   * The ID of an earlier run. The new run reuses the files that were submitted along with that
-   * run's pipeline file.
-   */
-  readonly from?: string;
-  /** The Python files and source files from a directory that the user chose. */
-  readonly local?: object;
-}
+/** A pipeline with its parameters, and the earlier run or the directory that has its files. */
+export type Submission = Fields<'POST', 'triggers:compile'>['body'];
 
 /** Submits the contents of one form. Submitting the same contents again returns the same run. */
 export class Submitter {
@@ -31,9 +21,8 @@ export class Submitter {
       this.#sent = content;
       this.#key = uuidV7(nodeNow(), crypto.getRandomValues(new Uint8Array(10)));
     }
-    const answer = (await apiPost('runs', submission, { 'idempotency-key': this.#key })) as {
-      readonly runId: string;
-    };
+    const headers = { 'idempotency-key': this.#key };
+    const answer = await call('POST', 'runs', { body: submission }, { headers });
     go(`/runs/${answer.runId}`);
   }
 }

@@ -1,20 +1,13 @@
 /** Uploads files to the node. An interrupted upload resumes when the node responds again. */
-import { apiFetch, ApiError, apiErrorOf } from './api.ts';
+import { ApiError, apiErrorOf, get, urlOf, type AnswerOf, type Fields } from './api.ts';
 import type { ProblemJson } from '../../http/views/common.ts';
 
 const RETRY_MS = 1000;
 /** An upload fails after this long without progress. */
 const PATIENCE_MS = 60_000;
 
-interface Stored {
-  readonly cid: string;
-}
-
-interface UploadState {
-  readonly received: number;
-  readonly finishing: boolean;
-  readonly stored: Stored | null;
-}
+type Stored = Pick<AnswerOf<'POST', 'blobs'>, 'cid'>;
+type UploadState = Pick<AnswerOf<'GET', 'uploads/{upload}'>, 'received' | 'finishing' | 'stored'>;
 
 export interface UploadOptions {
   /** Called with the number of bytes sent so far. */
@@ -35,7 +28,7 @@ export async function upload(file: Blob, { sent, signal }: UploadOptions): Promi
   let end = Date.now() + PATIENCE_MS;
   for (let offset = 0; ;) {
     try {
-      return await send(`upload=${key}&offset=${offset}`, file.slice(offset), signal, (bytes) =>
+      return await send({ upload: key, offset }, file.slice(offset), signal, (bytes) =>
         sent(offset + bytes),
       );
     } catch (error) {
@@ -60,7 +53,7 @@ export async function upload(file: Blob, { sent, signal }: UploadOptions): Promi
 /** Returns the state of an upload on the node, or undefined if the node does not respond. */
 async function stateOf(key: string): Promise<UploadState | undefined> {
   try {
-    return (await (await apiFetch(`uploads/${key}`)).json()) as UploadState;
+    return await get('uploads/{upload}', { upload: key });
   } catch (error) {
     if (!(error instanceof ApiError)) return undefined;
     // The node has no record of the upload, for example after a restart, so start from the
@@ -72,7 +65,7 @@ async function stateOf(key: string): Promise<UploadState | undefined> {
 
 /** Sends the body with XMLHttpRequest, because `fetch` does not report upload progress. */
 function send(
-  query: string,
+  query: Fields<'POST', 'blobs'>,
   body: Blob,
   signal: AbortSignal,
   sent: (bytes: number) => void,
@@ -80,7 +73,7 @@ function send(
   return new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();
     const abort = (): void => request.abort();
-    request.open('POST', `/api/v1/blobs?${query}`);
+    request.open('POST', urlOf('blobs', query));
     request.setRequestHeader('content-type', 'application/octet-stream');
     request.responseType = 'json';
     request.upload.addEventListener('progress', ({ loaded }) => sent(loaded));

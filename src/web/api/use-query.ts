@@ -1,34 +1,82 @@
-/** A hook that loads API data into a component. */
-import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import { get, type ApiResponses, type paths } from './api.ts';
+/** Hooks that load API data into a component, and keep it up to date. */
+import { signal, useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import { errorText, get, type AnswerOf, type Fields, type Path } from './api.ts';
+
+const REST_MS_MAX = 15_000;
+
+/** Counts the calls of `reloadAll`. */
+const reloads = signal(0);
+
+export interface Loaded<T> {
+  /** The latest response, or undefined until one arrives. It is kept while later requests fail. */
+  readonly value?: T | undefined;
+  /** Why the latest request failed, or ''. */
+  readonly error: string;
+}
+
+interface LoadOptions {
+  /** The delay between a response and the next request. By default, there is only one request. */
+  readonly everyMs?: number;
+  /** The delay is at least this many times the duration of the request, which bounds the load. */
+  readonly restFactor?: number;
+  /** A change repeats the request. The previous value stays until the new one arrives. */
+  readonly version?: string | number;
+}
+
+/** Repeats the requests for everything on screen, after a change. */
+export function reloadAll(): void {
+  reloads.value++;
+}
 
 /**
- * Fetches an endpoint and returns the response, or undefined until it arrives.
- * @param everyMs The polling interval, or 0 to fetch once.
+ * Loads the response of a GET operation.
+ * @param fields False loads nothing.
  */
-export function useQuery<Name extends keyof ApiResponses>(
-  name: Name,
-  names: Parameters<(typeof paths)[Name]>,
-  everyMs = 0,
-): ApiResponses[Name] | undefined {
-  const answer = useSignal<ApiResponses[Name] | undefined>(undefined);
+export function useQuery<P extends Path<'GET'>>(
+  path: P,
+  fields: Fields<'GET', P> | false,
+  options: LoadOptions = {},
+): Loaded<AnswerOf<'GET', P>> {
+  // A poll keeps the usual timeout, so that a request that hangs does not stop the polling.
+  const load = async (left: AbortSignal) =>
+    fields === false ? undefined : get(path, fields, options.everyMs ? undefined : left);
+  return useLoaded(load, { ...options, key: JSON.stringify([path, fields]) });
+}
+
+/**
+ * Calls `load`, and polls while the tab is visible. Slow requests never pile up.
+ * @param options `key` identifies what is loaded. A change discards the previous value.
+ */
+export function useLoaded<T>(
+  load: (left: AbortSignal, previous: T | undefined) => Promise<T | undefined>,
+  { key = '', everyMs = 0, restFactor = 0, version }: LoadOptions & { readonly key?: string },
+): Loaded<T> {
+  const state = useSignal<Loaded<T> & { readonly key: string }>({ key, error: '' });
+  const current = (): Loaded<T> => (state.value.key === key ? state.value : { error: '' });
+  const latest = useRef(load);
+  latest.current = load;
   useEffect(() => {
-    let isWanted = true;
-    const look = (): void =>
-      void get(name, ...names).then(
-        (found) => {
-          if (isWanted) answer.value = found;
-        },
-        // Ignore the error, because the page header already reports an unresponsive node.
-        () => undefined,
+    const left = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const poll = async (): Promise<void> => {
+      const [began, before] = [performance.now(), current()];
+      const next = await latest.current(left.signal, before.value).then(
+        (value) => ({ key, value, error: '' }),
+        (error: unknown) => ({ key, value: before.value, error: errorText(error) }),
       );
-    look();
-    const timer = everyMs === 0 ? undefined : setInterval(look, everyMs);
-    return () => {
-      isWanted = false;
-      clearInterval(timer);
+      if (left.signal.aborted) return;
+      if (next.value !== before.value || next.error !== before.error) state.value = next;
+      if (everyMs > 0) wait(Math.min(restFactor * (performance.now() - began), REST_MS_MAX));
     };
-  }, [name, ...names, everyMs]);
-  return answer.value;
+    const wait = (restMs = 0): void => {
+      timer = setTimeout(() => (document.hidden ? wait() : void poll()), Math.max(everyMs, restMs));
+    };
+    void poll();
+    return () => {
+      left.abort();
+      clearTimeout(timer);
+    };
+  }, [key, everyMs, version, reloads.value]);
+  return current();
 }

@@ -1,17 +1,14 @@
 /** The name and role of the logged-in user. The node enforces roles; the UI only disables controls. */
 import { signal } from '@preact/signals';
-import type { ViewerJson } from '../../http/routes/session.ts';
-import { apiFetch } from './api.ts';
+import { get, type AnswerOf } from './api.ts';
 
 const roles = ['viewer', 'runner', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
-export const viewer = signal<ViewerJson | undefined>(undefined);
+export const viewer = signal<AnswerOf<'GET', 'session'> | undefined>(undefined);
 
 export async function loadViewer(): Promise<void> {
-  viewer.value = await apiFetch('session')
-    .then((response) => response.json() as Promise<ViewerJson>)
-    .catch(() => undefined);
+  viewer.value = await get('session', {}).catch(() => undefined);
 }
 
 /** Whether the user has at least this role. It is true while the role is unknown. */

@@ -2,10 +2,13 @@
  * Sends state-changing requests with an idempotency key, so that repeating one is harmless. It also
  * shows the warning that the node returns for such a request during a network partition.
  */
+import type { Method } from '../../api/target.ts';
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
 import type { WarningJson } from '../../http/views/common.ts';
+import { go } from '../route.ts';
 import { toast } from '../ui/toasts.tsx';
-import { nodeNow, ApiError, apiPost } from './api.ts';
+import { nodeNow, ApiError, call, urlOf, type AnswerOf, type Fields, type Path } from './api.ts';
+import { reloadAll } from './use-query.ts';
 
 /**
  * A repeated click reuses the idempotency key for this long. A later click is a new request,
@@ -25,13 +28,17 @@ const unconfirmed = new Map<
 
 /**
  * Sends a POST request with an idempotency key, and returns the parsed response.
- * @param path `TARGET:VERB`, such as `runs/RUN:cancel`.
+ * @param path `TARGET:VERB`, such as `runs/{run}:cancel`.
  * @param intent Distinguishes requests that look the same, such as a first and a second cancel.
  * @throws ApiError on an error response, or TypeError if the node does not respond.
  */
-export async function write(path: string, body?: unknown, intent = ''): Promise<unknown> {
-  const target = path.slice(0, path.lastIndexOf(':'));
-  const request = JSON.stringify([path, body, intent]);
+export async function write<P extends Path<'POST'>>(
+  path: P,
+  fields: Fields<'POST', P>,
+  intent = '',
+): Promise<AnswerOf<'POST', P>> {
+  const target = urlOf(path.slice(0, path.lastIndexOf(':')), fields);
+  const request = JSON.stringify([path, fields, intent]);
   const earlier = unconfirmed.get(target);
   const key =
     earlier?.request === request && Date.now() - earlier.at < REPEAT_MS
@@ -42,12 +49,34 @@ export async function write(path: string, body?: unknown, intent = ''): Promise<
     if (unconfirmed.get(target)?.key === key) unconfirmed.delete(target);
   };
   try {
-    const answer = (await apiPost(path, body, { 'idempotency-key': key })) as WarningJson;
+    const answer = await call('POST', path, fields, { headers: { 'idempotency-key': key } });
     settle();
-    if (answer.warning) toast(answer.warning.message, 'warning');
+    const { warning } = answer as WarningJson;
+    if (warning) toast(warning.message, 'warning');
     return answer;
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) settle();
     throw error;
   }
+}
+
+/**
+ * Changes a named resource, such as a trigger or a secret. It then reloads the data on screen,
+ * because even a failed request may have had effect.
+ */
+export function change<M extends Method, P extends Path<M>>(
+  method: M,
+  path: P,
+  fields: Fields<M, P>,
+): Promise<AnswerOf<M, P>> {
+  return call(method, path, fields).finally(reloadAll);
+}
+
+/** Starts a new run from an earlier one, and navigates to it. */
+export async function rerun(
+  run: string,
+  body?: Fields<'POST', 'runs/{run}:rerun'>['body'],
+): Promise<void> {
+  const { runId } = await write('runs/{run}:rerun', { run, body });
+  go(`/runs/${runId}`);
 }

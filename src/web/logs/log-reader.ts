@@ -4,7 +4,7 @@
  */
 import { signal } from '@preact/signals';
 import type { LogEventJson } from '../../http/views/events.ts';
-import { apiFetch, ApiError } from '../api/api.ts';
+import { apiFetch, ApiError, apiUrl, type Fields } from '../api/api.ts';
 import { EventParser } from '../api/event-parser.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { LogWindow, type Execution, type LogBlock } from './log-window.ts';
@@ -70,7 +70,7 @@ export class LogReader {
     this.#window = new LogWindow();
     this.view.value = nothing;
     this.isAtEnd = place === '';
-    if (place === '') this.#follow({ tail: String(LINES), after: this.#source.from }, Infinity);
+    if (place === '') this.#follow({ tail: LINES, after: this.#source.from }, Infinity);
     else
       void this.#before(place, LINES / 4).then((turn) => {
         if (turn === this.#turn) this.#follow({ after: place }, LINES);
@@ -115,8 +115,8 @@ export class LogReader {
     const turn = this.#turn;
     this.#change({ isLoading: true });
     try {
-      const range = { after: this.#source.from, before: place, tail: String(lines) };
-      const response = await apiFetch(logPath(this.#source, { ...range, timestamps: 'true' }), {
+      const range = { after: this.#source.from, before: place, tail: lines };
+      const response = await apiFetch(logUrl(this.#source, { ...range, timestamps: 'true' }), {
         headers: { accept: 'text/event-stream' },
       });
       const events = new EventParser()
@@ -151,8 +151,8 @@ export class LogReader {
     let isCaughtUp = false;
     this.#change({ isLive: true, isOver: false });
     const { to } = this.#source;
-    const end = to === undefined ? { follow: 'true' } : { before: to };
-    const stop = followEvents(logPath(this.#source, { ...query, ...end, timestamps: 'true' }), {
+    const end: LogQuery = to === undefined ? { follow: 'true' } : { before: to };
+    const stop = followEvents(logUrl(this.#source, { ...query, ...end, timestamps: 'true' }), {
       after: '',
       last: 'final',
       events: (events) => {
@@ -186,16 +186,8 @@ function textOf(error: unknown): string {
   return error instanceof ApiError ? error.message : 'The node did not respond.';
 }
 
-type LogQuery = Readonly<Record<string, string | undefined>>;
+type LogQuery = Partial<Fields<'GET', 'runs/{run}/modules/{module}/log'>>;
 
-/** Returns the API path of a log, or of its search results or outline. */
-export function logPath(
-  { run, module, service }: LogSource,
-  query: LogQuery = {},
-  route: '' | '/hits' | '/outline' = '',
-): string {
-  const search = new URLSearchParams();
-  for (const [name, value = ''] of Object.entries({ service, ...query }))
-    if (value !== '') search.set(name, value);
-  return `runs/${encodeURIComponent(run)}/modules/${encodeURIComponent(module)}/log${route}?${search.toString()}`;
+export function logUrl({ run, module, service }: LogSource, query: LogQuery = {}): string {
+  return apiUrl('runs/{run}/modules/{module}/log', { run, module, service, ...query });
 }

@@ -5,16 +5,16 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { LogHitsJson } from '../../http/views/events.ts';
-import { apiFetch } from '../api/api.ts';
+import { get } from '../api/api.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
-import { logPath, type LogSource } from './log-reader.ts';
+import { type LogSource } from './log-reader.ts';
 import { query, setQuery } from '../route.ts';
 
 /** Debounce delay between the last keystroke and the search request. */
 const TYPING_MS = 250;
 
-export function LogSearch({ source }: { source: LogSource }) {
+export function LogSearch({ source: { run, module, service } }: { source: LogSource }) {
   const text = query('text');
   const line = query('line');
   const found = useSignal<LogHitsJson | undefined>(undefined);
@@ -26,10 +26,8 @@ export function LogSearch({ source }: { source: LogSource }) {
     const wanted = new AbortController();
     const look = async (): Promise<void> => {
       try {
-        const response = await apiFetch(logPath(source, { text }, '/hits'), {
-          signal: wanted.signal,
-        });
-        const hits = (await response.json()) as LogHitsJson;
+        const fields = { run, module, service, text };
+        const hits = await get('runs/{run}/modules/{module}/log/hits', fields, wanted.signal);
         found.value = hits;
         const last = hits.places.at(-1);
         if (last !== undefined && !hits.places.includes(query('line'))) setQuery({ line: last });
@@ -43,7 +41,7 @@ export function LogSearch({ source }: { source: LogSource }) {
       clearTimeout(timer);
       wanted.abort();
     };
-  }, [source.run, source.module, source.service, text]);
+  }, [run, module, service, text]);
   const { count = 0, lines = 0, places = [] } = found.value ?? {};
   const at = places.indexOf(line);
   const go = (step: number): void => {

@@ -3,14 +3,14 @@ import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { shortDuration } from '../../core/text/duration.ts';
-import type { LogEventJson, LogOutlineJson } from '../../http/views/events.ts';
-import { apiFetch } from '../api/api.ts';
+import type { LogEventJson } from '../../http/views/events.ts';
+import { get } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
 import { clock } from '../ui/format.ts';
 import { Icon, StatusIcon, type Status } from '../ui/icon.tsx';
 import { outlineOf, sectionToOpen, type LogOutline, type LogSection } from './log-outline.ts';
-import { logPath, type LogSource } from './log-reader.ts';
+import { logUrl, type LogSource } from './log-reader.ts';
 import { LogSearch } from './log-search.tsx';
 import { LogView } from './log-view.tsx';
 
@@ -62,7 +62,7 @@ export function ModuleLog({ run, module, title, isRunning, failedStep, inputs }:
         {outline && <LogSearch source={source} />}
         <a
           class="button square quiet small"
-          href={`/api/v1/${logPath(source)}`}
+          href={logUrl(source)}
           download={`${service === '' ? module : `${module}-${service}`}.log`}
           aria-label="Download log"
           title="Download log"
@@ -86,9 +86,8 @@ function useOutline(run: string, module: string, isRunning: boolean): LogOutline
     let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = async (): Promise<void> => {
       try {
-        const path = logPath({ run, module, service: '' }, { after }, '/outline');
-        const response = await apiFetch(path, { signal: wanted.signal });
-        const found = (await response.json()) as LogOutlineJson;
+        const fields = { run, module, after };
+        const found = await get('runs/{run}/modules/{module}/log/outline', fields, wanted.signal);
         const all = after === '' ? found.events : [...events, ...found.events];
         events = [...new Map(all.map((event) => [JSON.stringify(event), event])).values()];
         outline.value = outlineOf(events);

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { grouped } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
+import { apiUrl } from '../api/api.ts';
 import { query, setQuery } from '../route.ts';
 import { ordered } from '../run/orders.ts';
 import { stateOf, type RunModel } from '../run/run-model.ts';
@@ -55,7 +56,7 @@ export function RunLogs({ model }: { model: RunModel }) {
             </label>
             <a
               class="button square quiet small"
-              href={`/api/v1/runs/${run}/log`}
+              href={apiUrl('runs/{run}/log', { run })}
               download={`${run}.log`}
               aria-label="Download all logs"
               title="Download all logs"

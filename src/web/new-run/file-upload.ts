@@ -1,6 +1,6 @@
 /** Uploads the files of a parameter and tracks the progress. */
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
-import { apiPost } from '../api/api.ts';
+import { call } from '../api/api.ts';
 import { upload } from '../api/upload.ts';
 
 /** Maximum number of concurrent uploads. */
@@ -105,7 +105,7 @@ export async function uploadAll(
 async function listOf(
   files: readonly { readonly path: string; readonly cid: string }[],
 ): Promise<{ readonly cid: string }> {
-  const { cid } = (await apiPost('blobs:list', { files })) as { readonly cid: string };
+  const { cid } = await call('POST', 'blobs:list', { body: { files } });
   return { cid };
 }
 

@@ -1,5 +1,6 @@
 /** A directory that the user chose, and the `local` field of the requests that send its files. */
 import type { PipelineCheckJson } from '../../http/views/pipelines.ts';
+import type { Submission } from '../api/submit.ts';
 import { pathOf, uploadAll } from './file-upload.ts';
 import { SourceDirectory, type SelectedSource } from './source-directory.ts';
 
@@ -69,7 +70,7 @@ export class LocalProject {
   async upload(
     source: SelectedSource<File> | undefined,
     sent: (bytes: number) => void,
-  ): Promise<object> {
+  ): Promise<Submission['local']> {
     if (source === undefined) return this.local;
     const described = [];
     for (const [path, file] of source.files)

@@ -50,7 +50,7 @@ export function AddNode({ onClose }: { onClose: () => void }) {
 }
 
 function JoinCommand() {
-  const [command] = useQuery('join', [])?.commands ?? [];
+  const [command] = useQuery('join', {}).value?.commands ?? [];
   return command === undefined ? null : (
     <>
       <p class="sub">If you already have the key, this replaces both steps:</p>

@@ -1,15 +1,15 @@
 /** The programs that claim modules over HTTP. Nothing is shown if none is registered. */
 import { groupedCount } from '../../core/text/count.ts';
-import type { WorkerJson, WorkerListJson } from '../../http/workers/schemas.ts';
-import { apiFetch } from '../api/api.ts';
+import type { WorkerJson } from '../../http/workers/schemas.ts';
 import { now } from '../api/cluster.ts';
+import { useQuery } from '../api/use-query.ts';
+import { change } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { Link, Params } from '../ui/components.tsx';
 import { ago } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { Slots } from './slots.tsx';
-import { usePolled } from './use-polled.ts';
 
 const POLL_MS = 5000;
 const WORKERS_SHOWN = 100;
@@ -21,10 +21,7 @@ const states = {
 } as const;
 
 export function HttpWorkers() {
-  const { value, refresh } = usePolled(
-    async () => (await (await apiFetch('workers')).json()) as WorkerListJson,
-    POLL_MS,
-  );
+  const { value } = useQuery('workers', {}, { everyMs: POLL_MS, restFactor: 10 });
   if (value === undefined || value.count === 0) return null;
   return (
     <Card title="HTTP workers" count={value.count}>
@@ -44,7 +41,7 @@ export function HttpWorkers() {
           </thead>
           <tbody>
             {value.workers.slice(0, WORKERS_SHOWN).map((worker) => (
-              <Row key={worker.workerId} worker={worker} refresh={refresh} />
+              <Row key={worker.workerId} worker={worker} />
             ))}
           </tbody>
         </table>
@@ -56,7 +53,7 @@ export function HttpWorkers() {
   );
 }
 
-function Row({ worker, refresh }: { worker: WorkerJson; refresh: () => void }) {
+function Row({ worker }: { worker: WorkerJson }) {
   const { workerId, types, labels, slots, claims, lastSeenAt } = worker;
   const [state, text] = states[worker.state];
   const [first] = claims;
@@ -101,9 +98,7 @@ function Row({ worker, refresh }: { worker: WorkerJson; refresh: () => void }) {
             action: 'Remove',
           }}
           done={`Removed ${workerId}.`}
-          onClick={() =>
-            apiFetch(`workers/${encodeURIComponent(workerId)}`, { method: 'DELETE' }).then(refresh)
-          }
+          onClick={() => change('DELETE', 'workers/{worker}', { worker: workerId })}
         />
       </td>
     </tr>

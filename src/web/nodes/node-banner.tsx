@@ -59,7 +59,7 @@ function ConfirmLoss({ names }: { names: string }) {
         action: 'Continue all runs',
       }}
       done="All runs continue here."
-      onClick={() => write('cluster:recover')}
+      onClick={() => write('cluster:recover', {})}
     >
       Confirm permanent loss…
     </Button>

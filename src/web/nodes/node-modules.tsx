@@ -13,7 +13,7 @@ const POLL_MS = 2000;
 
 /** @param onChange Called when the number of modules changes, so that other figures can follow. */
 export function NodeModules({ nodeId, onChange }: { nodeId: string; onChange: () => void }) {
-  const work = useQuery('work', [nodeId], POLL_MS);
+  const work = useQuery('nodes/{node}/modules', { node: nodeId }, { everyMs: POLL_MS }).value;
   useEffect(() => {
     if (work !== undefined) onChange();
   }, [work?.count]);

@@ -12,8 +12,11 @@ export function currentStatus(node: NodeJson): ReturnType<typeof statusOf> {
   return statusOf(node, lastSeen(node), now.peek());
 }
 
-function writeNode({ nodeId }: NodeJson, verb: string): Promise<unknown> {
-  return write(`nodes/${encodeURIComponent(nodeId)}:${verb}`);
+function writeNode(
+  { nodeId }: NodeJson,
+  verb: 'drain' | 'undrain' | 'remove' | 'wake',
+): Promise<unknown> {
+  return write(`nodes/{node}:${verb}`, { node: nodeId });
 }
 
 export function NodeButtons({ node }: { node: NodeJson }) {

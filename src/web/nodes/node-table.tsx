@@ -136,7 +136,8 @@ function SlotsCell({ node }: { node: NodeJson }) {
 
 function SelectedRunCount({ nodeId }: { nodeId: string }) {
   const everyMs = Math.max(POLL_MS_MIN, POLL_MS_PER_NODE * nodes.value.length);
-  const modules = useQuery('work', [nodeId], everyMs)?.modules ?? [];
+  const modules =
+    useQuery('nodes/{node}/modules', { node: nodeId }, { everyMs }).value?.modules ?? [];
   const count = modules.filter(({ shortId }) => shortId === query('run')).length;
   return count === 0 ? null : (
     <span class="sub toned run">{groupedCount(count, 'module')} of the selected run</span>

@@ -10,7 +10,7 @@ type Samples = readonly (number | null)[];
 
 export function NodeUsage({ node }: { node: NodeJson }) {
   const { nodeId, load, capabilities, memoryUsed, diskFree, diskTotal = 0 } = node;
-  const history = useQuery('history', [nodeId], HISTORY_MS);
+  const history = useQuery('nodes/{node}/history', { node: nodeId }, { everyMs: HISTORY_MS }).value;
   const { memory } = capabilities;
   return (
     <div class="usage">

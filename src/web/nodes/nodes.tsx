@@ -1,8 +1,10 @@
 /** The Nodes page: a table of all nodes, and the details of the one selected by `?machine=`. */
+import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeJson } from '../../http/views/cluster.ts';
 import { get } from '../api/api.ts';
 import { isUnresponsive, nodes, runs, status } from '../api/cluster.ts';
+import { useLoaded } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
 import { healthSentence } from '../shell/health-banner.tsx';
 import { Button } from '../ui/button.tsx';
@@ -14,7 +16,6 @@ import { NodeBanner } from './node-banner.tsx';
 import { FailureCard, NodeCard } from './node-details.tsx';
 import { isOnline } from './node-status.ts';
 import { NodeTable } from './node-table.tsx';
-import { usePolled } from './use-polled.ts';
 
 const PREDICTION_MS = 3000;
 /** A prediction scans every module, so a larger cluster gets one only for the selected node. */
@@ -56,11 +57,13 @@ function Nodes({ selected }: { selected: NodeJson }) {
   const predicted = online.filter(
     (node) => online.length <= PREDICTED_NODES_MAX || node === selected,
   );
-  const { value, error, refresh } = usePolled(
-    () => predict(predicted),
-    PREDICTION_MS,
-    [status.value?.leaderId, ...[selected, ...predicted].map(({ nodeId }) => nodeId)].join(' '),
-  );
+  const ids = [selected, ...predicted].map(({ nodeId }) => nodeId);
+  const workChanges = useSignal(0);
+  const { value, error } = useLoaded(() => predict(predicted), {
+    everyMs: PREDICTION_MS,
+    restFactor: 10,
+    version: [status.value?.leaderId, workChanges.value, ...ids].join(' '),
+  });
   const costs = error === '' ? value : undefined;
   const details = useRef<HTMLDivElement>(null);
   const named = query('machine');
@@ -71,7 +74,7 @@ function Nodes({ selected }: { selected: NodeJson }) {
     <>
       <NodeTable selected={selected} costs={costs} />
       <div class={isOnline(selected) ? 'columns even' : ''} ref={details}>
-        <NodeCard key={selected.nodeId} node={selected} onWorkChange={refresh} />
+        <NodeCard key={selected.nodeId} node={selected} onWorkChange={() => workChanges.value++} />
         {isOnline(selected) ? (
           <FailureCard node={selected} cost={costs?.get(selected.nodeId)} error={error} />
         ) : null}
@@ -82,7 +85,9 @@ function Nodes({ selected }: { selected: NodeJson }) {
 
 /** Returns the consequences of each node's failure, by node ID. */
 async function predict(predicted: readonly NodeJson[]): Promise<Map<string, Consequence[]>> {
-  const losses = await Promise.all(predicted.map(({ nodeId }) => get('loss', nodeId)));
+  const losses = await Promise.all(
+    predicted.map(({ nodeId }) => get('nodes/{node}/loss', { node: nodeId })),
+  );
   const members = nodes.value.filter((node) => isOnline(node) && node.role !== 'worker');
   const { standbys = [], health } = status.value ?? {};
   const takeoverMs = standbys.some(({ alive }) => alive) ? health?.takeoverMs : undefined;

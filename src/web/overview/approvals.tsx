@@ -36,7 +36,7 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
   const { module, message, expiresAt } = approval;
   const comment = useSignal('');
   const encoded = encodeURIComponent(module);
-  const target = `runs/${run.runId}/modules/${encoded}`;
+  const target = { run: run.runId, module };
   const subject = `${module} in ${run.name} ${run.shortId}`;
   return (
     <section class="card ask approval" aria-label={`Approval of ${subject}`}>
@@ -68,7 +68,7 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
             class="primary small"
             role="runner"
             done={`Approved ${subject}`}
-            onClick={() => write(`${target}:approve`, {})}
+            onClick={() => write('runs/{run}/modules/{module}:approve', { ...target, body: {} })}
           >
             Approve
           </Button>
@@ -93,7 +93,12 @@ function ApprovalCard({ run, approval }: { run: RunSummaryJson; approval: Approv
                 </div>
               ),
             }}
-            onClick={() => write(`${target}:reject`, { comment: comment.value })}
+            onClick={() =>
+              write('runs/{run}/modules/{module}:reject', {
+                ...target,
+                body: { comment: comment.value },
+              })
+            }
           >
             Reject
           </Button>

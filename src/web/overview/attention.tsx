@@ -8,8 +8,7 @@ import { shortSize } from '../../core/text/size.ts';
 import type { QueueExplanationJson } from '../../http/views/queue.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { nodes, now, status } from '../api/cluster.ts';
-import { write } from '../api/writes.tsx';
-import { go } from '../route.ts';
+import { write, rerun } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { ago } from '../ui/format.ts';
@@ -112,7 +111,7 @@ function pausedQueue(): Problem[] {
           class="small"
           role="admin"
           done="Resumed the queue"
-          onClick={() => write('queue:resume')}
+          onClick={() => write('queue:resume', {})}
         >
           Resume
         </Button>
@@ -132,7 +131,7 @@ function Drain({ nodeId, name }: { nodeId: string; name: string }) {
         text: 'It finishes its running modules and takes no new ones.',
         action: 'Drain',
       }}
-      onClick={() => write(`nodes/${nodeId}:drain`)}
+      onClick={() => write('nodes/{node}:drain', { node: nodeId })}
     >
       Drain
     </Button>
@@ -177,7 +176,7 @@ function fullDisks(): Problem[] {
             text: 'Files that retained runs use are kept.',
             action: 'Delete',
           }}
-          onClick={() => write('blobs:gc', {})}
+          onClick={() => write('blobs:gc', { body: {} })}
         >
           Delete unused files
         </Button>
@@ -228,7 +227,11 @@ function failures(runs: readonly RunSummaryJson[]): Problem[] {
       ),
       actions: (
         <>
-          <Button class="small" role="runner" onClick={() => rerunFailed(run)}>
+          <Button
+            class="small"
+            role="runner"
+            onClick={() => rerun(run.runId, { failedOnly: true })}
+          >
             Re-run failed
           </Button>
           <Button class="small quiet" onClick={() => dismiss(run.runId)}>
@@ -237,9 +240,4 @@ function failures(runs: readonly RunSummaryJson[]): Problem[] {
         </>
       ),
     }));
-}
-
-async function rerunFailed({ runId }: RunSummaryJson): Promise<void> {
-  const rerun = (await write(`runs/${runId}:rerun`, { failedOnly: true })) as { runId: string };
-  go(`/runs/${rerun.runId}`);
 }

@@ -106,6 +106,8 @@ function timeText(run: RunSummaryJson): string {
 }
 
 function Estimate({ run }: { run: RunSummaryJson }) {
-  const etaMs = useQuery('progress', [run.runId], ESTIMATE_EVERY_MS)?.etaMs ?? 0;
+  const etaMs =
+    useQuery('runs/{run}/progress', { run: run.runId }, { everyMs: ESTIMATE_EVERY_MS }).value
+      ?.etaMs ?? 0;
   return <>{etaMs < 1000 ? timeText(run) : `~${roughDuration(etaMs)} left`}</>;
 }

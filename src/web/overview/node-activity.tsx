@@ -17,7 +17,7 @@ const NODES_SHOWN = 12;
 const HEIGHT = 44;
 
 export function NodeActivity() {
-  const activity = useQuery('activity', [], POLL_MS);
+  const activity = useQuery('activity', {}, { everyMs: POLL_MS }).value;
   const all = nodes.value;
   const [since, until] = [Date.parse(activity?.since ?? ''), Date.parse(activity?.now ?? '')];
   return (
@@ -129,7 +129,7 @@ function Lane({ node, activity }: { node: NodeJson; activity: ActivityJson | und
 
 function Outage({ nodeId, activity }: { nodeId: string; activity: ActivityJson }) {
   // The event stream does not update `lastSeenMs`, so it is requested once for each outage.
-  const listed = useQuery('nodes', [])?.nodes.find((node) => node.nodeId === nodeId);
+  const listed = useQuery('nodes', {}).value?.nodes.find((node) => node.nodeId === nodeId);
   const seenAt = useMemo(() => listed && nodeNow() - listed.lastSeenMs, [listed]);
   if (seenAt === undefined) return null;
   const [since, until] = [Date.parse(activity.since!), Date.parse(activity.now!)];

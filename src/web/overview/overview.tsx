@@ -24,17 +24,17 @@ const FINISHED_SHOWN = 6;
 const UPCOMING_SHOWN = 4;
 const POLL_MS = 5000;
 /** The overview loads at most this many of the last day's runs, and as many runs in progress. */
-const RUNS_LOADED = '300';
+const RUNS_LOADED = 300;
 
 const WelcomePart = lazy(() => import('./welcome.tsx'));
 
 export function Overview() {
   const newest = runs.value;
-  const waits = useQuery('waits', [], POLL_MS);
+  const waits = useQuery('queue/explain', {}, { everyMs: POLL_MS }).value;
   const blocked = (waits?.groups ?? [])
     .filter(needsOfflineNode)
     .reduce((sum, { count }) => sum + count, 0);
-  const triggers = useQuery('triggers', [], POLL_MS)?.triggers;
+  const triggers = useQuery('triggers', {}, { everyMs: POLL_MS }).value?.triggers;
   const day = useRunList({ limit: RUNS_LOADED }, { periodMs: DAY_MS, pauseMs: POLL_MS }).list;
   // A long run, such as one that waits for approval, may be older than all of the newest runs.
   const liveCount = status.value?.runs.live ?? 0;

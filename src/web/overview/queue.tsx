@@ -4,19 +4,18 @@ import type { ComponentChildren } from 'preact';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
-import { get } from '../api/api.ts';
+import { get, errorText } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
+import { reloadAll, useLoaded } from '../api/use-query.ts';
 import { write } from '../api/writes.tsx';
 import { nameList } from '../nodes/node-status.ts';
 import { Slots } from '../nodes/slots.tsx';
-import { usePolled } from '../nodes/use-polled.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link } from '../ui/components.tsx';
 import { Dialog } from '../ui/dialog.tsx';
 import { ago } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
-import { errorText } from '../ui/toasts.tsx';
 import { groupText, waitingText, type WaitingRun } from './queue-text.ts';
 import { RunLink } from './run-link.tsx';
 
@@ -24,10 +23,8 @@ const POLL_MS = 2000;
 const RUNS_SHOWN = 5;
 
 export function Queue() {
-  const { value, error, refresh } = usePolled(
-    () => Promise.all([get('queue'), get('waits')]),
-    POLL_MS,
-  );
+  const load = () => Promise.all([get('queue', {}), get('queue/explain', {})]);
+  const { value, error } = useLoaded(load, { everyMs: POLL_MS, restFactor: 10 });
   const isPausing = useSignal(false);
   const [queue, waits] = value ?? [];
   return (
@@ -44,7 +41,7 @@ export function Queue() {
           {error}
         </Banner>
       )}
-      {queue?.paused && <PausedBanner paused={queue.paused} refresh={refresh} />}
+      {queue?.paused && <PausedBanner paused={queue.paused} />}
       {queue && waits ? (
         <>
           <Totals queue={queue} />
@@ -52,7 +49,7 @@ export function Queue() {
             <div class="stack">
               <QueuedModules waits={waits} oldest={queue.oldest} />
               <WaitingRuns queue={queue} />
-              <PausedRuns queue={queue} refresh={refresh} />
+              <PausedRuns queue={queue} />
             </div>
             <div class="stack">
               <Limits queue={queue} />
@@ -63,22 +60,20 @@ export function Queue() {
       ) : (
         error === '' && <p class="muted">Loading…</p>
       )}
-      {isPausing.value ? (
-        <PauseDialog onClose={() => (isPausing.value = false)} refresh={refresh} />
-      ) : null}
+      {isPausing.value ? <PauseDialog onClose={() => (isPausing.value = false)} /> : null}
     </Page>
   );
 }
 
-function PauseDialog({ onClose, refresh }: { onClose: () => void; refresh: () => void }) {
+function PauseDialog({ onClose }: { onClose: () => void }) {
   const reason = useSignal('');
   const error = useSignal('');
   const pause = async (event: Event): Promise<void> => {
     event.preventDefault();
     const text = reason.value.trim();
     try {
-      await write('queue:pause', text === '' ? {} : { reason: text });
-      refresh();
+      await write('queue:pause', { body: text === '' ? {} : { reason: text } });
+      reloadAll();
       onClose();
     } catch (failure) {
       error.value = errorText(failure);
@@ -113,13 +108,7 @@ function PauseDialog({ onClose, refresh }: { onClose: () => void; refresh: () =>
   );
 }
 
-function PausedBanner({
-  paused,
-  refresh,
-}: {
-  paused: NonNullable<QueueJson['paused']>;
-  refresh: () => void;
-}) {
+function PausedBanner({ paused }: { paused: NonNullable<QueueJson['paused']> }) {
   return (
     <Banner
       state="paused"
@@ -130,7 +119,7 @@ function PausedBanner({
           icon="play"
           role="admin"
           done="Resumed the queue."
-          onClick={() => write('queue:resume').then(refresh)}
+          onClick={() => write('queue:resume', {}).then(reloadAll)}
         >
           Resume
         </Button>
@@ -281,7 +270,7 @@ function Waiting({ run }: { run: WaitingRun }) {
   );
 }
 
-function PausedRuns({ queue, refresh }: { queue: QueueJson; refresh: () => void }) {
+function PausedRuns({ queue }: { queue: QueueJson }) {
   const { pausedRuns, pausedRunsCount } = queue;
   if (pausedRuns.length === 0) return null;
   return (
@@ -301,7 +290,7 @@ function PausedRuns({ queue, refresh }: { queue: QueueJson; refresh: () => void 
               class="small"
               role="runner"
               done={`Resumed ${run.name}.`}
-              onClick={() => write(`runs/${run.runId}:resume`).then(refresh)}
+              onClick={() => write('runs/{run}:resume', { run: run.runId }).then(reloadAll)}
             >
               Resume
             </Button>

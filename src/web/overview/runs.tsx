@@ -3,6 +3,7 @@ import { grouped, groupedCount } from '../../core/text/count.ts';
 import { shortDuration } from '../../core/text/duration.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
+import { type Fields } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
@@ -15,8 +16,8 @@ import { causeOf, elapsedMs, paramsOf } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
 import { useRunList } from './use-run-list.tsx';
 
-const PAGE_SIZE = '50';
-const PIPELINES_MAX = '200';
+const PAGE_SIZE = 50;
+const PIPELINES_MAX = 200;
 const PARAMS_SHOWN = 2;
 
 const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
@@ -49,8 +50,10 @@ export function Runs() {
     phase: query('phase'),
     trigger: query('trigger'),
   };
+  // The values come from the address bar, and the node validates them.
+  const fields = { ...filter, cursor, limit: PAGE_SIZE } as Fields<'GET', 'runs'>;
   const periodMs = periods.get(query('since'))?.[1] ?? 0;
-  const { list, error } = useRunList({ ...filter, cursor, limit: PAGE_SIZE }, { periodMs });
+  const { list, error } = useRunList(fields, { periodMs });
   const groups =
     useRunList({ group: 'name', limit: PIPELINES_MAX }, { pauseMs: 2000 }).list?.groups ?? [];
   const hasHistory = query('pipelines') === 'all';

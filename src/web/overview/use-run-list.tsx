@@ -2,9 +2,8 @@
 import { effect, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RunListJson } from '../../http/views/run-lists.ts';
-import { ApiError, apiFetch, nodeNow } from '../api/api.ts';
+import { ApiError, nodeNow, errorText, get, type Fields } from '../api/api.ts';
 import { runs } from '../api/cluster.ts';
-import { errorText } from '../ui/toasts.tsx';
 
 /** The pause between two requests is at least this many times as long as the last one took. */
 const PAUSE_FACTOR = 3;
@@ -22,13 +21,12 @@ interface Loaded {
  * @param options `periodMs` limits the list to recent runs, and `pauseMs` spaces the requests.
  */
 export function useRunList(
-  filter: Readonly<Record<string, string>> | undefined,
+  filter: Fields<'GET', 'runs'> | undefined,
   { periodMs = 0, pauseMs = 500 } = {},
 ): Loaded {
   const loaded = useSignal<Loaded>({});
   useEffect(() => {
     if (filter === undefined) return undefined;
-    const query = new URLSearchParams(Object.entries(filter).filter(([, value]) => value !== ''));
     const ended = new AbortController();
     let isLoading = false;
     let isOutdated = false;
@@ -39,10 +37,9 @@ export function useRunList(
       while (isOutdated && !ended.signal.aborted) {
         isOutdated = false;
         const began = performance.now();
-        if (periodMs > 0) query.set('since', new Date(nodeNow() - periodMs).toISOString());
+        const since = periodMs > 0 ? new Date(nodeNow() - periodMs).toISOString() : undefined;
         try {
-          const response = await apiFetch(`runs?${query}`, { signal: ended.signal });
-          loaded.value = { list: (await response.json()) as RunListJson };
+          loaded.value = { list: await get('runs', { ...filter, since }, ended.signal) };
         } catch (error) {
           if (ended.signal.aborted) return;
           const isRefused = error instanceof ApiError && error.status < 500;

@@ -9,7 +9,7 @@ type Row = readonly [name: string, value: unknown];
 
 export function Parameters({ table }: { table: RunTableJson }) {
   const { run } = table;
-  const pipeline = useQuery('pipeline', [run.runId]);
+  const pipeline = useQuery('runs/{run}/pipeline', { run: run.runId }).value;
   // The pipeline's values keep the spelling of numbers such as 3.10.
   const values = Object.entries(shownParams(table)).map(([name, value]): Row => {
     const spelled = typeof value === 'number' ? pipeline?.params[name] : undefined;

@@ -2,8 +2,8 @@
 import { signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
-import { write } from '../api/writes.tsx';
-import { go } from '../route.ts';
+import { apiUrl } from '../api/api.ts';
+import { write, rerun } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
 
@@ -17,9 +17,8 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
   const { runId, finishedAt, phase, paused } = run;
   const isCleaning = cleansUp || cancelled.value === runId;
   const cancelText = isCleaning ? 'Cancel cleanup' : 'Cancel run';
-  const act = (verb: string, body?: unknown) => async (): Promise<void> => {
-    const answer = (await write(`runs/${runId}:${verb}`, body, cancelText)) as RunSummaryJson;
-    if (verb === 'rerun') go(`/runs/${answer.runId}`);
+  const act = (verb: 'pause' | 'resume' | 'cancel') => async (): Promise<void> => {
+    const answer = await write(`runs/{run}:${verb}`, { run: runId }, cancelText);
     if (verb === 'cancel' && answer.finishedAt === null) cancelled.value = runId;
   };
   const menu = useRef<HTMLDetailsElement>(null);
@@ -45,7 +44,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
           Edit and re-run
         </Button>
         {isSuccess ? null : (
-          <Button class={look} role="runner" done="Started a new run" onClick={act('rerun')}>
+          <Button class={look} role="runner" done="Started a new run" onClick={() => rerun(runId)}>
             Re-run all
           </Button>
         )}
@@ -85,7 +84,7 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
           class="primary"
           role="runner"
           done="Started a new run"
-          onClick={act('rerun', isSuccess ? undefined : { failedOnly: true })}
+          onClick={() => rerun(runId, isSuccess ? undefined : { failedOnly: true })}
         >
           {isSuccess ? 'Re-run all' : 'Re-run failed'}
         </Button>
@@ -98,17 +97,21 @@ export function RunActions({ run, cleansUp }: { run: RunSummaryJson; cleansUp: b
           {secondary('quiet narrow-only')}
           {finishedAt === null ? null : (
             <>
-              <a class="button quiet" href={`/api/v1/runs/${runId}/files?layout=final`} download>
+              <a
+                class="button quiet"
+                href={apiUrl('runs/{run}/files', { run: runId, layout: 'final' })}
+                download
+              >
                 Download results
               </a>
-              <a class="button quiet" href={`/api/v1/runs/${runId}/files`} download>
+              <a class="button quiet" href={apiUrl('runs/{run}/files', { run: runId })} download>
                 Download all artifacts
               </a>
               <Button
                 class="quiet"
                 role="runner"
                 done="Started a new run"
-                onClick={act('rerun', { noCache: true })}
+                onClick={() => rerun(runId, { noCache: true })}
               >
                 Re-run without cache
               </Button>

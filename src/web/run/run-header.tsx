@@ -136,7 +136,8 @@ function Trigger({ run: { trigger, startedBy } }: { run: RunSummaryJson }) {
 }
 
 function Estimate({ run }: { run: string }) {
-  const leftMs = useQuery('progress', [run], ESTIMATE_EVERY_MS)?.etaMs ?? 0;
+  const leftMs =
+    useQuery('runs/{run}/progress', { run }, { everyMs: ESTIMATE_EVERY_MS }).value?.etaMs ?? 0;
   if (leftMs < 1000) return null;
   return (
     <Fact name="Estimated finish">

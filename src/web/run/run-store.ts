@@ -5,7 +5,7 @@
 import { effect, signal } from '@preact/signals';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
-import { get, ApiError } from '../api/api.ts';
+import { get, ApiError, apiUrl } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { RedrawScheduler } from '../ui/redraw.ts';
@@ -47,7 +47,7 @@ export function watchRun(run: string): () => void {
       const began = performance.now();
       try {
         live.beginFetch();
-        const table = await get('table', run);
+        const table = await get('runs/{run}/table', { run });
         if (ended.signal.aborted) return;
         const { model, isStale } = live.endFetch(table);
         isOutdated ||= isStale;
@@ -75,7 +75,7 @@ export function watchRun(run: string): () => void {
       endEvents = undefined;
       void load();
     };
-    endEvents = followEvents(`runs/${runId}/events?final=summary`, {
+    endEvents = followEvents(apiUrl('runs/{run}/events', { run: runId, final: 'summary' }), {
       after: String(sequence),
       last: 'final',
       failed: restart,

@@ -5,10 +5,9 @@ import type {
   TriggerJson,
   TriggerSummaryJson,
 } from '../../http/automation/trigger-views.ts';
-import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
-import { useResource } from '../api/resources.tsx';
+import { useQuery } from '../api/use-query.ts';
 import { causeOf } from '../overview/run-facts.ts';
 import { statuses, type Status, type Tone } from '../ui/icon.tsx';
 
@@ -38,17 +37,19 @@ export function settingsOf({ on }: TriggerSummaryJson): TriggerSettings {
   return on as unknown as TriggerSettings;
 }
 
-export function pathOf({ id, name, sameName }: TriggerSummaryJson): string {
-  return `triggers/${encodeURIComponent(sameName.length === 0 ? name : id)}`;
+/** Returns the path parameter that identifies a trigger. */
+export function triggerParam({ id, name, sameName }: TriggerSummaryJson): { trigger: string } {
+  return { trigger: sameName.length === 0 ? name : id };
 }
 
 export function useHistory(trigger: TriggerSummaryJson): History {
   const version = JSON.stringify([trigger.version, trigger.last, trigger.liveRuns, trigger.next]);
-  const { value: detail, error } = useResource<TriggerJson>(pathOf(trigger), REFRESH_MS, version);
-  const list = useResource<RunListJson>(
-    detail ? `runs?limit=${RUNS_MAX}&name=${encodeURIComponent(detail.pipeline)}` : '',
-    trigger.liveRuns.length > 0 ? REFRESH_MS / 10 : REFRESH_MS,
-    version,
+  const polling = { everyMs: REFRESH_MS, version };
+  const { value: detail, error } = useQuery('triggers/{trigger}', triggerParam(trigger), polling);
+  const list = useQuery(
+    'runs',
+    detail !== undefined && { limit: RUNS_MAX, name: detail.pipeline },
+    trigger.liveRuns.length > 0 ? { everyMs: REFRESH_MS / 10, version } : polling,
   );
   if (list.value === undefined && list.error === '') return { detail, outcomes: undefined, error };
   const runs = new Map(list.value?.runs.map((run) => [run.runId, run]));

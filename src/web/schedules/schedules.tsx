@@ -1,8 +1,8 @@
 /** The Schedules page: schedules, webhooks and watched folders. */
 import { useSignal } from '@preact/signals';
 import { grouped } from '../../core/text/count.ts';
-import type { TriggerListJson, TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
-import { useResource } from '../api/resources.tsx';
+import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
+import { useQuery } from '../api/use-query.ts';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { Banner, Card, Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
@@ -28,7 +28,7 @@ export function Schedules() {
 }
 
 function TriggerList() {
-  const { value, error } = useResource<TriggerListJson>('triggers', REFRESH_MS);
+  const { value, error } = useQuery('triggers', {}, { everyMs: REFRESH_MS });
   const all = value?.triggers ?? [];
   const of = (kind: TriggerKind) => all.filter((trigger) => kind.includes(settingsOf(trigger)));
   const kind =

@@ -8,9 +8,8 @@ import type {
   TriggerJson,
   TriggerSummaryJson,
 } from '../../http/automation/trigger-views.ts';
-import type { TriggerPipelineJson } from '../../http/automation/triggers.ts';
 import { now } from '../api/cluster.ts';
-import { useResource } from '../api/resources.tsx';
+import { useQuery } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link, Params } from '../ui/components.tsx';
@@ -19,7 +18,7 @@ import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
-import { pathOf, settingsOf, useHistory, type Outcome } from './history.tsx';
+import { triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
 
@@ -218,11 +217,10 @@ function Configuration({ kind, trigger }: { kind: TriggerKind; trigger: TriggerJ
 }
 
 function PipelineText({ trigger, onClose }: { trigger: TriggerJson; onClose: () => void }) {
-  const { value, error } = useResource<TriggerPipelineJson>(
-    `${pathOf(trigger)}/pipeline`,
-    PIPELINE_REFRESH_MS,
-    trigger.version,
-  );
+  const { value, error } = useQuery('triggers/{trigger}/pipeline', triggerParam(trigger), {
+    everyMs: PIPELINE_REFRESH_MS,
+    version: trigger.version,
+  });
   return (
     <Dialog title={trigger.pipeline} class="pipeline-text" onClose={onClose}>
       <pre class="snippet">

@@ -2,20 +2,19 @@
 import { groupedCount } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import type { TriggerSummaryJson } from '../../http/automation/trigger-views.ts';
-import type { AcceptedJson } from '../../http/views/runs.ts';
-import { ApiError } from '../api/api.ts';
+import { ApiError, errorText } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
-import { change, reloadResources } from '../api/resources.tsx';
+import { reloadAll } from '../api/use-query.ts';
 import { whyNot } from '../api/viewer.ts';
-import { write } from '../api/writes.tsx';
+import { write, change } from '../api/writes.tsx';
 import { isUnmodifiedClick, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { when } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
-import { errorText, toast } from '../ui/toasts.tsx';
+import { toast } from '../ui/toasts.tsx';
 import { cronText } from './cron-text.ts';
-import { pathOf, settingsOf, useHistory, type Outcome } from './history.tsx';
+import { triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
 
@@ -104,12 +103,12 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
 function PauseSwitch({ trigger }: { trigger: TriggerSummaryJson }) {
   const isOn = trigger.paused === null;
   const toggle = (): void =>
-    void write(`${pathOf(trigger)}:${isOn ? 'pause' : 'resume'}`)
+    void write(`triggers/{trigger}:${isOn ? 'pause' : 'resume'}`, triggerParam(trigger))
       .then(
         () => toast(`${isOn ? 'Paused' : 'Resumed'} ${trigger.name}`),
         (error: unknown) => toast(errorText(error), 'failed'),
       )
-      .finally(reloadResources);
+      .finally(reloadAll);
   return (
     <button
       type="button"
@@ -230,18 +229,18 @@ function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFil
   const { name } = trigger;
   const run = async (): Promise<void> => {
     try {
-      const { runId } = (await write(`${pathOf(trigger)}:run`)) as AcceptedJson;
+      const { runId } = await write('triggers/{trigger}:run', triggerParam(trigger));
       toast(`Started run ${runId.split('-')[0]} of ${name}`);
     } catch (error) {
       // A skipped run is no failure, and the node's general hint does not apply to it.
       if (!(error instanceof ApiError) || error.status !== 409) throw error;
       toast(error.message.replace(/^trigger /, ''), 'warning');
     } finally {
-      reloadResources();
+      reloadAll();
     }
   };
   const remove = async (): Promise<void> => {
-    const { warning } = await change('DELETE', pathOf(trigger));
+    const { warning } = await change('DELETE', 'triggers/{trigger}', triggerParam(trigger));
     if (warning) toast(warning.message, 'warning');
   };
   return (

@@ -1,9 +1,10 @@
 /** The channels that receive the cluster's notifications. The API calls them receivers. */
 import { useSignal } from '@preact/signals';
 import { groupedCount } from '../../core/text/count.ts';
-import type { ReceiverListJson, ReceiverTestedJson } from '../../http/automation/receivers.ts';
+import type { ReceiverListJson } from '../../http/automation/receivers.ts';
 import { nodeNow } from '../api/api.ts';
-import { change, useResource } from '../api/resources.tsx';
+import { useQuery } from '../api/use-query.ts';
+import { change } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { when } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
@@ -33,16 +34,16 @@ const events: Readonly<Record<Receiver['on'][number], string>> = {
 const formats = { json: 'Webhook', ntfy: 'ntfy', slack: 'Slack', email: 'Email' };
 
 export function Notifications() {
-  const { value, error } = useResource<ReceiverListJson>('receivers', REFRESH_MS);
+  const { value, error } = useQuery('receivers', {}, { everyMs: REFRESH_MS });
   const isAdding = useSignal(false);
   const add = async (fields: FormData): Promise<void> => {
-    const { name, url, pipeline } = Object.fromEntries(fields) as Record<string, string>;
-    const on = fields.getAll('on');
+    const { name = '', url, pipeline } = Object.fromEntries(fields) as Record<string, string>;
+    const on = fields.getAll('on') as Receiver['on'];
     if (on.length === 0) throw new Error('Choose at least one event.');
     if (value?.receivers.some((receiver) => receiver.name === name))
       throw new Error(`${name} already exists. Remove it first, or choose another name.`);
     const body = { name, url: url!.trim(), on, ...(pipeline && { pipeline }) };
-    report(`Added ${name}`, await change('POST', 'receivers', body));
+    report(`Added ${name}`, await change('POST', 'receivers', { body }));
   };
   return (
     <Section
@@ -108,7 +109,9 @@ function eventsText(on: Receiver['on']): string {
 function Row({ receiver }: { receiver: Receiver }) {
   const { name, address, format, on, pipeline } = receiver;
   const test = async (): Promise<void> => {
-    const { delivered, error } = await change<ReceiverTestedJson>('POST', `receivers/${name}:test`);
+    const { delivered, error } = await change('POST', 'receivers/{receiver}:test', {
+      receiver: name,
+    });
     if (!delivered) throw new Error(`The test to ${name} failed: ${error}`);
   };
   return (
@@ -142,7 +145,7 @@ function Row({ receiver }: { receiver: Receiver }) {
         <RemoveButton
           name={name}
           noun="channel"
-          path={`receivers/${name}`}
+          remove={() => change('DELETE', 'receivers/{receiver}', { receiver: name })}
           consequence="Its undelivered notifications are dropped."
         />
       </td>

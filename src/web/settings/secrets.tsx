@@ -2,8 +2,9 @@
 import { useSignal } from '@preact/signals';
 import type { SecretListJson } from '../../http/automation/secrets.ts';
 import { nodeNow } from '../api/api.ts';
-import { change, useResource } from '../api/resources.tsx';
+import { useQuery } from '../api/use-query.ts';
 import { can } from '../api/viewer.ts';
+import { change } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon } from '../ui/icon.tsx';
@@ -24,15 +25,15 @@ const problems = {
 };
 
 export function Secrets() {
-  const { value, error } = useResource<SecretListJson>(can('runner') ? 'secrets' : '', REFRESH_MS);
+  const { value, error } = useQuery('secrets', can('runner') && {}, { everyMs: REFRESH_MS });
   // The name of the secret whose dialog is open, or '' for a new one.
   const edited = useSignal<string | undefined>(undefined);
   const save = async (fields: FormData): Promise<void> => {
     const name = edited.value || (fields.get('name') as string);
     if (edited.value === '' && value?.secrets.some((secret) => secret.name === name))
       throw new Error(`${name} already exists. Use Replace to change its value.`);
-    const body = { value: fields.get('value') };
-    report(`Saved ${name}`, await change('PUT', `secrets/${encodeURIComponent(name)}`, body));
+    const body = { value: fields.get('value') as string };
+    report(`Saved ${name}`, await change('PUT', 'secrets/{secret}', { secret: name, body }));
   };
   return (
     <Section
@@ -117,7 +118,7 @@ function Row({
         <RemoveButton
           name={name}
           noun="secret"
-          path={`secrets/${name}?id=${encodeURIComponent(id)}`}
+          remove={() => change('DELETE', 'secrets/{secret}', { secret: name, id })}
           consequence={`Modules that need it and have not started will fail.${users ? ` It is used by ${users}.` : ''}`}
         />
       </td>

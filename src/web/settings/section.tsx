@@ -2,14 +2,14 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { WarningJson } from '../../http/views/common.ts';
-import { change } from '../api/resources.tsx';
+import { errorText } from '../api/api.ts';
 import { can, type Role, whyNot } from '../api/viewer.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { Dialog } from '../ui/dialog.tsx';
 import { StatusIcon, type IconName } from '../ui/icon.tsx';
 import { Empty } from '../ui/layout.tsx';
-import { errorText, toast } from '../ui/toasts.tsx';
+import { toast } from '../ui/toasts.tsx';
 
 export const REFRESH_MS = 5000;
 
@@ -105,14 +105,14 @@ export function report(text: string, { warning }: WarningJson): void {
   else toast(text);
 }
 
-/** Deletes the resource at the API path `path`, after a confirmation that states the consequence. */
+/** Deletes a resource, after a confirmation that states the consequence. */
 export function RemoveButton(props: {
   name: string;
   noun: string;
-  path: string;
+  remove: () => Promise<WarningJson>;
   consequence: string;
 }) {
-  const { name, noun, path, consequence } = props;
+  const { name, noun, remove, consequence } = props;
   return (
     <Button
       class="small square quiet danger"
@@ -120,7 +120,7 @@ export function RemoveButton(props: {
       role="admin"
       label={`Remove ${name}`}
       confirm={{ title: `Remove ${name}?`, text: consequence, action: `Remove ${noun}` }}
-      onClick={async () => report(`Removed ${name}`, await change('DELETE', path))}
+      onClick={async () => report(`Removed ${name}`, await remove())}
     />
   );
 }

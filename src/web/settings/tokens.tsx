@@ -3,8 +3,9 @@ import { signal, useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { TokenCreatedJson, TokenListJson } from '../../http/routes/access.ts';
 import { nodeNow } from '../api/api.ts';
-import { change, useResource } from '../api/resources.tsx';
-import { can, viewer } from '../api/viewer.ts';
+import { useQuery } from '../api/use-query.ts';
+import { type Role, can, viewer } from '../api/viewer.ts';
+import { change } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { copyText } from '../ui/copy.ts';
 import { Dialog } from '../ui/dialog.tsx';
@@ -25,11 +26,12 @@ const access: Readonly<Record<Token['role'], string>> = {
 const incomplete = signal<readonly { id: string; name: string; warning: string }[]>([]);
 
 export function Tokens() {
-  const { value, error } = useResource<TokenListJson>(can('admin') ? 'tokens' : '', REFRESH_MS);
+  const { value, error } = useQuery('tokens', can('admin') && {}, { everyMs: REFRESH_MS });
   const isAdding = useSignal(false);
   const created = useSignal<TokenCreatedJson | undefined>(undefined);
   const create = async (fields: FormData): Promise<void> => {
-    created.value = await change<TokenCreatedJson>('POST', 'tokens', Object.fromEntries(fields));
+    const body = { name: fields.get('name') as string, role: fields.get('role') as Role };
+    created.value = await change('POST', 'tokens', { body });
   };
   return (
     <Section
@@ -78,7 +80,7 @@ export function Tokens() {
 
 function Row({ token: { name, id, role, createdAt, createdBy } }: { token: Token }) {
   const revoke = async (): Promise<void> => {
-    const answer = await change('DELETE', `tokens/${name}?id=${encodeURIComponent(id)}`);
+    const answer = await change('DELETE', 'tokens/{token}', { token: name, id });
     if (answer.warning)
       incomplete.value = [...incomplete.value, { id, name, warning: answer.warning.message }];
     report(`Revoked ${name}`, answer);

@@ -5,9 +5,8 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
-import { apiFetch } from '../api/api.ts';
+import { get } from '../api/api.ts';
 import { nodes, now, runs } from '../api/cluster.ts';
 import { statusOf } from '../overview/run-link.tsx';
 import { Dialog } from '../ui/dialog.tsx';
@@ -124,14 +123,10 @@ function useRuns(text: string): readonly RunSummaryJson[] {
     const left = new AbortController();
     if (text === '') found.value = { text, runs: runs.peek() ?? [] };
     else
-      void apiFetch(`runs?limit=${OF_EACH}&find=${encodeURIComponent(text)}`, {
-        signal: left.signal,
-      })
-        .then((response) => response.json() as Promise<RunListJson>)
-        .then(
-          (list) => (found.value = { text, runs: list.runs }),
-          () => undefined,
-        );
+      void get('runs', { limit: OF_EACH, find: text }, left.signal).then(
+        (list) => (found.value = { text, runs: list.runs }),
+        () => undefined,
+      );
     return () => left.abort();
   }, [text]);
   // Until the response arrives, Enter must not open a run that only matched the previous text.

@@ -115,7 +115,9 @@ export function ConfirmOff({ nodeId, name }: { nodeId: string; name: string }) {
         action: 'It is off',
       }}
       done={`Confirmed that ${name} is off.`}
-      onClick={() => write(`nodes/${nodeId}:vouch`, { by: viewer.value?.name })}
+      onClick={() =>
+        write('nodes/{node}:vouch', { node: nodeId, body: { by: viewer.value?.name } })
+      }
     >
       Confirm {name} is off…
     </Button>

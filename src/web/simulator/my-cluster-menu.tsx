@@ -17,8 +17,8 @@ export function MyClusterMenu({ player }: { player: Player }) {
     box.current!.open = false;
     try {
       const [{ nodes }, ...tables] = await Promise.all([
-        get('nodes'),
-        ...chosen.map((id) => get('table', id)),
+        get('nodes', {}),
+        ...chosen.map((id) => get('runs/{run}/table', { run: id })),
       ]);
       await openClusterCopy(player, copyCluster(nodes, tables, dies, nodeNow()));
       player.isPlaying.value = true;
@@ -60,6 +60,6 @@ export function MyClusterMenu({ player }: { player: Player }) {
 }
 
 async function liveRuns(): Promise<string[]> {
-  const { runs } = await get('runs');
+  const { runs } = await get('runs', { limit: 50 });
   return runs.filter(({ finishedAt }) => finishedAt === null).map(({ runId }) => runId);
 }

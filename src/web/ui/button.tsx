@@ -1,11 +1,12 @@
 /** A button that checks the user's role, can ask for confirmation, and reports its outcome. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { errorText } from '../api/api.ts';
 import { whyNot, type Role } from '../api/viewer.ts';
 import { follow } from '../route.ts';
 import { Dialog } from './dialog.tsx';
 import { Icon, type IconName } from './icon.tsx';
-import { errorText, toast } from './toasts.tsx';
+import { toast } from './toasts.tsx';
 
 interface ButtonProps {
   /** Any of `primary`, `danger`, `quiet`, `small` and `square`. */

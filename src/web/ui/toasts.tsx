@@ -1,6 +1,5 @@
 /** Short messages that report the outcome of an action. */
 import { signal } from '@preact/signals';
-import { ApiError } from '../api/api.ts';
 import { Icon, statuses, StatusIcon } from './icon.tsx';
 
 const SUCCESS_MS = 5000;
@@ -22,14 +21,6 @@ export function toast(text: string, state: Toast['state'] = 'succeeded'): void {
 
 function dismiss(gone: Toast): void {
   toasts.value = toasts.peek().filter((one) => one !== gone);
-}
-
-/** Returns the message of a failed request, with the node's hint. */
-export function errorText(error: unknown): string {
-  if (error instanceof ApiError)
-    return error.hint === '' ? error.message : `${error.message.replace(/\.$/, '')}. ${error.hint}`;
-  if (error instanceof TypeError) return 'The node did not respond. Try again.';
-  return error instanceof Error ? error.message : String(error);
 }
 
 export function Toasts() {

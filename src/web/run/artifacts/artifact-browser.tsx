@@ -3,9 +3,9 @@ import { useSignal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
 import { grouped, groupedCount } from '../../../core/text/count.ts';
 import { shortSize } from '../../../core/text/size.ts';
-import type { BlobFilesJson } from '../../../http/views/blobs.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
-import { useJson } from '../../api/use-json.tsx';
+import { apiUrl } from '../../api/api.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { query, setQuery } from '../../route.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
@@ -136,8 +136,7 @@ function Directory({
   startsOpen: boolean;
 }) {
   const isOpen = useSignal(startsOpen);
-  const zip = new URLSearchParams({ name: output, as: 'zip' });
-  if (details !== undefined) zip.set('details', details.cid);
+  const zip = { cid, name: output, as: 'zip', details: details?.cid } as const;
   return (
     <>
       <div class="browser-directory">
@@ -155,7 +154,7 @@ function Directory({
         </button>
         <a
           class="button square quiet small"
-          href={`/api/v1/blobs/${cid}/content?${zip.toString()}`}
+          href={apiUrl('blobs/{cid}/content', zip)}
           download
           aria-label={`Download ${output}.zip`}
           title={`Download ${output}.zip`}
@@ -183,9 +182,9 @@ function DirectoryFiles({
   cid: string;
   selection: Selection;
 }) {
-  const { value, problem } = useJson<BlobFilesJson>(`blobs/${cid}/files`);
+  const { value, error } = useQuery('blobs/{cid}/files', { cid });
   const shown = useSignal(PAGE);
-  if (value === undefined) return <p class="browser-note">{problem ?? 'Loading…'}</p>;
+  if (value === undefined) return <p class="browser-note">{error || 'Loading…'}</p>;
   const { files } = value;
   // Selecting a directory selects its first file.
   const selected = selection.id === id ? `${id}/${files[0]?.path}` : selection.id;

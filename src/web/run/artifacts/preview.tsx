@@ -4,13 +4,12 @@
  * is shown as source text, and SVG only as an image.
  */
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { shortSize } from '../../../core/text/size.ts';
-import { apiFetch } from '../../api/api.ts';
+import { apiFetch, apiUrl } from '../../api/api.ts';
+import { useLoaded } from '../../api/use-query.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import { lazy } from '../../ui/lazy.tsx';
-import { errorText } from '../../ui/toasts.tsx';
 
 const MarkdownPart = lazy(() => import('./markdown.tsx'));
 
@@ -25,8 +24,7 @@ export interface ArtifactFile {
 }
 
 export function contentUrl({ cid, name }: ArtifactFile): string {
-  const query = new URLSearchParams({ name: name.slice(name.lastIndexOf('/') + 1) });
-  return `/api/v1/blobs/${cid}/content?${query.toString()}`;
+  return apiUrl('blobs/{cid}/content', { cid, name: name.slice(name.lastIndexOf('/') + 1) });
 }
 
 export function isImage({ name }: ArtifactFile): boolean {
@@ -77,17 +75,12 @@ function Content({ file }: { file: ArtifactFile }) {
 function Text({ file: { cid, name, size }, onError }: { file: ArtifactFile; onError: () => void }) {
   const isSvg = /\.svg$/i.test(name) && size <= SVG_BYTES_MAX;
   const length = isSvg ? size : Math.min(size, TEXT_BYTES_MAX);
-  const loaded = useSignal<{ readonly text?: string; readonly problem?: string }>({});
-  useEffect(() => {
-    const wanted = new AbortController();
+  const load = async (signal: AbortSignal): Promise<string> => {
     const headers = { range: `bytes=0-${length - 1}` };
-    void apiFetch(`blobs/${cid}/content`, { headers, signal: wanted.signal })
-      .then(async (response) => (loaded.value = { text: await response.text() }))
-      .catch((error: unknown) => (loaded.value = { problem: errorText(error) }));
-    return () => wanted.abort();
-  }, [cid, length]);
-  const { text, problem } = loaded.value;
-  if (problem !== undefined) return <NoPreview reason={problem} />;
+    return (await apiFetch(apiUrl('blobs/{cid}/content', { cid }), { headers, signal })).text();
+  };
+  const { value: text, error } = useLoaded(load, { key: `${cid} ${length}` });
+  if (error !== '') return <NoPreview reason={error} />;
   if (text === undefined) return <p class="browser-note">Loading…</p>;
   if (text.includes('\0')) return <NoPreview reason="This is a binary file." />;
   // Unlike an object URL, a data URL does not have the UI's origin if it is opened in a tab.

@@ -3,7 +3,8 @@ import { useRef } from 'preact/hooks';
 import { grouped, groupedCount } from '../../../core/text/count.ts';
 import { shortSize } from '../../../core/text/size.ts';
 import type { RunArtifactsJson } from '../../../http/views/artifacts.ts';
-import { useJson } from '../../api/use-json.tsx';
+import { apiUrl } from '../../api/api.ts';
+import { useQuery, type Loaded } from '../../api/use-query.ts';
 import { query, setQuery } from '../../route.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
@@ -20,16 +21,16 @@ export function RunArtifacts({ model }: { model: RunModel }) {
   const { running, ready, waiting, done, failed } = model.counts;
   const isOver = running + ready + waiting === 0;
   const version = isOver ? -1 : Math.floor(((done + failed) * RELOADS_MAX) / model.size);
-  const path = `runs/${model.runId}`;
-  const { value, problem } = usePage(model, version);
+  const run = model.runId;
+  const { value, error } = usePage(model, version);
   const groups = (value?.modules ?? []).map((module) => ({
     ...module,
     title: model.titles[model.positionOf(module.name) ?? -1] ?? module.name,
   }));
-  if (problem !== undefined)
+  if (error !== '')
     return (
       <Empty icon="warning" title="The artifacts could not be loaded">
-        {problem}
+        {error}
       </Empty>
     );
   if (value === undefined) return <p aria-busy="true" />;
@@ -46,10 +47,14 @@ export function RunArtifacts({ model }: { model: RunModel }) {
           {groupedCount(value.files, 'file')}, {shortSize(value.size)}
         </span>
         {groups.length < value.count ? <Pages page={value} /> : null}
-        <a class="button small" href={`/api/v1/${path}/files?layout=final`} download>
+        <a
+          class="button small"
+          href={apiUrl('runs/{run}/files', { run, layout: 'final' })}
+          download
+        >
           Download results
         </a>
-        <a class="button small" href={`/api/v1/${path}/files`} download>
+        <a class="button small" href={apiUrl('runs/{run}/files', { run })} download>
           <Icon name="download" />
           Download all artifacts
         </a>
@@ -64,7 +69,7 @@ export function RunArtifacts({ model }: { model: RunModel }) {
 }
 
 /** Loads the page that has the selected file. Selecting another file on it loads nothing. */
-function usePage(model: RunModel, version: number): ReturnType<typeof useJson<RunArtifactsJson>> {
+function usePage(model: RunModel, version: number): Loaded<RunArtifactsJson> {
   const parts = query('file').split('/', NAME_PARTS_MAX);
   // The name of a module may itself contain slashes.
   const wanted = parts
@@ -78,8 +83,8 @@ function usePage(model: RunModel, version: number): ReturnType<typeof useJson<Ru
       ? page.value?.offset === 0
       : page.value?.modules.some(({ name }) => name === wanted) === true;
   if (!isLoaded) page.module = wanted ?? '';
-  const search = new URLSearchParams({ module: page.module }).toString();
-  const loaded = useJson<RunArtifactsJson>(`runs/${model.runId}/artifacts?${search}`, version);
+  const fields = { run: model.runId, module: page.module };
+  const loaded = useQuery('runs/{run}/artifacts', fields, { version });
   page.value = loaded.value;
   return loaded;
 }

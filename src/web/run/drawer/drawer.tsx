@@ -1,9 +1,6 @@
 /** The module drawer: a module's logs, artifacts, outputs, command and node. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { ModuleJson, RunSummaryJson } from '../../../http/views/runs.ts';
-import type { ModuleDefinitionJson } from '../../../http/views/specs.ts';
-import { paths } from '../../api/api.ts';
-import { useJson } from '../../api/use-json.tsx';
+import { useQuery } from '../../api/use-query.ts';
 import { write } from '../../api/writes.tsx';
 import { ModuleLog } from '../../logs/module-log.tsx';
 import { go, query } from '../../route.ts';
@@ -14,6 +11,7 @@ import { Empty, Tabs } from '../../ui/layout.tsx';
 import { ArtifactBrowser } from '../artifacts/artifact-browser.tsx';
 import { stateOf, type RunModel } from '../run-model.ts';
 import { changes, openRun } from '../run-store.ts';
+import { useModule } from '../use-module.ts';
 import { CommandPane } from './command-pane.tsx';
 import { CloseButton, closeDrawer, DrawerHead } from './drawer-head.tsx';
 import { NodePane } from './node-pane.tsx';
@@ -65,8 +63,8 @@ export function Drawer({ model, name }: { model: RunModel; name: string }) {
 
 /** A link may have the name that an earlier release gave to a module, which only the node knows. */
 function RenamedModule({ model, name }: { model: RunModel; name: string }) {
-  const { value, problem } = useJson<ModuleJson>(paths.module(model.runId, name));
-  if (value === undefined && problem === undefined) return null;
+  const { value, error } = useModule(model.runId, name);
+  if (value === undefined && error === '') return null;
   const position = value && model.positionOf(value.name);
   if (position === undefined) return <NotFound name={name} />;
   return <Module key={name} model={model} position={position} />;
@@ -92,8 +90,8 @@ function Module({ model, position }: { model: RunModel; position: number }) {
   const [run, name] = [model.runId, model.names[position]!];
   const state = stateOf(model.phases[position]!);
   const version = `${state} ${model.attempts[position]}`;
-  const loaded = useJson<ModuleJson>(paths.module(run, name), version);
-  const spec = useJson<ModuleDefinitionJson>(paths.told(run, name), version);
+  const loaded = useModule(run, name, version);
+  const spec = useQuery('runs/{run}/modules/{module}/spec', { run, module: name }, { version });
   const module = loaded.value;
   const pane = Object.hasOwn(panes, query('pane')) ? query('pane') : 'logs';
   const [files, values] = [Object.keys(module?.files ?? {}), Object.entries(module?.values ?? {})];
@@ -115,11 +113,11 @@ function Module({ model, position }: { model: RunModel; position: number }) {
           inputs={{ at: model.startedAt[position]!, ms: model.filesMs[position]! }}
         />
       );
-    const { problem } = pane === 'command' ? spec : loaded;
-    if (problem !== undefined)
+    const { error } = pane === 'command' ? spec : loaded;
+    if (error !== '')
       return (
         <Empty icon="warning" title="This could not be loaded">
-          {problem}
+          {error}
         </Empty>
       );
     if (pane === 'outputs' && module?.valuesUnavailable === true)
@@ -182,7 +180,7 @@ function Footer({ run, name }: { run: string; name: string }) {
     if (!isCopied) throw new Error('The browser refused to copy. Copy the address bar instead.');
   };
   const rerun = async (): Promise<void> => {
-    const { runId } = (await write(`runs/${run}:rerun`, { modules: [name] })) as RunSummaryJson;
+    const { runId } = await write('runs/{run}:rerun', { run, body: { modules: [name] } });
     go(`/runs/${runId}`, { module: name });
   };
   return (

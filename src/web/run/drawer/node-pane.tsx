@@ -1,9 +1,8 @@
 /** Shows where a module ran: each execution, its memory use, and which nodes hold its artifacts. */
 import { memoryAdvice, memoryCell } from '../../../core/lib/memory-text.ts';
 import { shortDuration } from '../../../core/text/duration.ts';
-import type { ModuleExecutionsJson, ModuleJson } from '../../../http/views/runs.ts';
-import { paths } from '../../api/api.ts';
-import { useJson } from '../../api/use-json.tsx';
+import type { ModuleJson } from '../../../http/views/runs.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { clock } from '../../ui/format.ts';
 import { Empty } from '../../ui/layout.tsx';
 import { Values } from './values.tsx';
@@ -12,8 +11,9 @@ const outcomes: Readonly<Record<string, string>> = { lost: 'node lost', returned
 
 export function NodePane({ run, module }: { run: string; module: ModuleJson }) {
   const { name, node, phase, fence, holders, copy, error, limits } = module;
-  const path = paths.executions(run, name);
-  const { executions = [] } = useJson<ModuleExecutionsJson>(path, `${phase} ${fence}`).value ?? {};
+  const [fields, version] = [{ run, module: name }, `${phase} ${fence}`];
+  const { value } = useQuery('runs/{run}/modules/{module}/executions', fields, { version });
+  const executions = value?.executions ?? [];
   if (node === '' && executions.length === 0)
     return <Empty icon="nodes" title="This module has not run on a node" />;
   return (

@@ -7,7 +7,11 @@ const WHY_EVERY_MS = 3000;
 const PROGRESS_EVERY_MS = 1000;
 
 export function WaitingReason({ run, module }: { run: string; module: string }) {
-  const known = useQuery('explanation', [run, module], WHY_EVERY_MS);
+  const known = useQuery(
+    'runs/{run}/modules/{module}/explain',
+    { run, module },
+    { everyMs: WHY_EVERY_MS },
+  ).value;
   if (known === undefined) return null;
   return (
     <div class="drawer-notice idle">
@@ -25,7 +29,7 @@ export function WaitingReason({ run, module }: { run: string; module: string }) 
 }
 
 export function Progress({ run, module }: { run: string; module: string }) {
-  const progress = useQuery('progress', [run], PROGRESS_EVERY_MS);
+  const progress = useQuery('runs/{run}/progress', { run }, { everyMs: PROGRESS_EVERY_MS }).value;
   const own = progress?.modules.find((each) => each.module === module);
   if (own === undefined || (own.fraction === null && own.message === '')) return null;
   const percent = own.fraction === null ? '' : `${Math.round(own.fraction * 100)}%`;

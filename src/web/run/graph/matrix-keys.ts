@@ -1,8 +1,6 @@
 /** Loads the keys of a run's matrices, which the run's table does not include. */
-import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import type { RunResultsJson } from '../../../http/views/results.ts';
-import { apiFetch } from '../../api/api.ts';
+import { useMemo } from 'preact/hooks';
+import { useQuery } from '../../api/use-query.ts';
 import type { RunModel } from '../run-model.ts';
 
 /** The response has a row for every module, which costs too much for larger runs. */
@@ -13,26 +11,22 @@ export function useMatrixKeys(
   model: RunModel,
   isWanted: boolean,
 ): ReadonlyMap<string, readonly string[]> | undefined {
-  const keys = useSignal<ReadonlyMap<string, readonly string[]> | undefined>(undefined);
-  useEffect(() => {
-    if (!isWanted || model.size > MODULES_MAX) return;
-    const load = async (): Promise<void> => {
-      const response = await apiFetch(`runs/${model.runId}/results`);
-      const { itemKeys, rows } = (await response.json()) as RunResultsJson;
-      keys.value = new Map(
-        rows.map(({ name, item }) => {
-          const own = itemKeys.filter((key) => key in item);
-          const title = model.titles[model.positionOf(name) ?? -1] ?? '';
-          // Another matrix may list the same keys in a different order. Show no keys in that case.
-          const isInOrder = title.endsWith(
-            `(${own.map((key) => item[key] as string | number).join(', ')})`,
-          );
-          return [name, isInOrder && own.length > 1 ? own : []];
-        }),
-      );
-    };
-    // The grid is readable without its keys.
-    load().catch(() => undefined);
-  }, [model.names, isWanted]);
-  return keys.value;
+  const fields = isWanted && model.size <= MODULES_MAX && { run: model.runId };
+  // An error is ignored, because the grid is readable without its keys.
+  const { value } = useQuery('runs/{run}/results', fields, { version: model.names.length });
+  return useMemo(() => {
+    if (value === undefined) return undefined;
+    const { itemKeys, rows } = value;
+    return new Map(
+      rows.map(({ name, item }) => {
+        const own = itemKeys.filter((key) => key in item);
+        const title = model.titles[model.positionOf(name) ?? -1] ?? '';
+        // Another matrix may list the same keys in a different order. Show no keys in that case.
+        const isInOrder = title.endsWith(
+          `(${own.map((key) => item[key] as string | number).join(', ')})`,
+        );
+        return [name, isInOrder && own.length > 1 ? own : []];
+      }),
+    );
+  }, [value, model.names]);
 }

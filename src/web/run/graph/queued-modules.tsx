@@ -11,7 +11,8 @@ const EVERY_MS = 3000;
 const GROUPS_SHOWN = 5;
 
 export function QueuedModules({ model }: { model: RunModel }) {
-  const groups = useQuery('kept', [model.runId], EVERY_MS)?.groups ?? [];
+  const groups =
+    useQuery('runs/{run}/explain', { run: model.runId }, { everyMs: EVERY_MS }).value?.groups ?? [];
   if (groups.length === 0) return null;
   return (
     <Card title="Queued" count={groups.reduce((sum, { count }) => sum + count, 0)}>

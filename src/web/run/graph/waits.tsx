@@ -59,8 +59,9 @@ function expiryOf({ submittedAt }: RunModel, { endsAfterMs }: Wait): string {
 export function Approval({ model, wait }: { model: RunModel; wait: Wait }) {
   const [runId, name] = [model.runId, model.names[wait.module]!];
   const comment = useSignal('');
-  const answer = (verb: string) => () =>
-    write(`runs/${runId}/modules/${encodeURIComponent(name)}:${verb}`, { comment: comment.value });
+  const target = { run: runId, module: name };
+  const answer = (verb: 'approve' | 'reject') => () =>
+    write(`runs/{run}/modules/{module}:${verb}`, { ...target, body: { comment: comment.value } });
   return (
     <section class="card ask approval run-approval">
       <header class="card-head">

@@ -1,8 +1,9 @@
 /** The Results tab of a sweep: a table, a plot and a matrix that share one selection. */
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { grouped, groupedCount } from '../../../core/text/count.ts';
 import type { RunResultsJson } from '../../../http/views/results.ts';
 import { get } from '../../api/api.ts';
+import { useLoaded } from '../../api/use-query.ts';
 import { query, setQuery } from '../../route.ts';
 import { Empty } from '../../ui/layout.tsx';
 import { Icon } from '../../ui/icon.tsx';
@@ -72,40 +73,16 @@ export function ResultsView({
 }
 
 /** Fetches the results, and fetches them again after the run has changed or a request has failed. */
-function useResults(model: RunModel): { results?: RunResultsJson; problem: string } {
-  const [state, setState] = useState<ReturnType<typeof useResults>>({ problem: '' });
-  const latest = useRef(model);
-  latest.current = model;
-  useEffect(() => {
-    let isWanted = true;
-    let loaded = -1;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const look = async (): Promise<void> => {
-      const { sequence, runId } = latest.current;
-      const began = performance.now();
-      try {
-        if (sequence !== loaded) {
-          const results = await get('results', runId);
-          loaded = sequence;
-          if (isWanted) setState({ results, problem: '' });
-        }
-      } catch (error) {
-        if (isWanted) setState((before) => ({ ...before, problem: (error as Error).message }));
-      }
-      if (isWanted)
-        timer = setTimeout(
-          () => void look(),
-          Math.max(AGAIN_MS, AGAIN_SHARE * (performance.now() - began)),
-        );
-    };
-    setState({ problem: '' });
-    void look();
-    return () => {
-      isWanted = false;
-      clearTimeout(timer);
-    };
-  }, [model.runId]);
-  return state;
+function useResults(model: RunModel): { results: RunResultsJson | undefined; problem: string } {
+  const { value, error } = useLoaded<{ sequence: RunModel['sequence']; results: RunResultsJson }>(
+    async (_left, previous) => {
+      const { sequence, runId: run } = model;
+      if (previous?.sequence === sequence) return previous;
+      return { sequence, results: await get('runs/{run}/results', { run, partial: 'true' }) };
+    },
+    { key: model.runId, everyMs: AGAIN_MS, restFactor: AGAIN_SHARE },
+  );
+  return { results: value?.results, problem: error };
 }
 
 function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: string }) {

@@ -1,18 +1,17 @@
 /** The card of the selected item, which opens it and downloads its artifacts. */
 import { groupedCount } from '../../../core/text/count.ts';
 import { shortSize } from '../../../core/text/size.ts';
-import type { ModuleJson } from '../../../http/views/runs.ts';
-import { paths } from '../../api/api.ts';
-import { useJson } from '../../api/use-json.tsx';
+import { apiUrl } from '../../api/api.ts';
 import { setQuery } from '../../route.ts';
 import { Icon } from '../../ui/icon.tsx';
+import { useModule } from '../use-module.ts';
 import { ItemIcon, statusOf, type Items } from './item-status.tsx';
 import type { Row } from './sweep.ts';
 
 export function SelectedItem({ row, items }: { row: Row; items: Items }) {
   const { runId, titles } = items.model;
   const { status, word } = statusOf(items, row);
-  const { value } = useJson<ModuleJson>(paths.module(runId, row.name), status);
+  const { value } = useModule(runId, row.name, status);
   const artifacts = Object.values(value?.files ?? {});
   const [first] = artifacts;
   const file = artifacts.length === 1 && first?.kind !== 'tree' ? first : undefined;
@@ -20,8 +19,8 @@ export function SelectedItem({ row, items }: { row: Row; items: Items }) {
   const size = artifacts.reduce((sum, each) => sum + each.size, 0);
   const href =
     file === undefined
-      ? `runs/${runId}/files?module=${encodeURIComponent(row.name)}`
-      : `blobs/${file.cid}/content?name=${encodeURIComponent(file.name)}`;
+      ? apiUrl('runs/{run}/files', { run: runId, module: row.name })
+      : apiUrl('blobs/{cid}/content', { cid: file.cid, name: file.name });
   return (
     <section class="card card-body row roomy" aria-label="Selected item">
       <ItemIcon row={row} items={items} />
@@ -42,7 +41,7 @@ export function SelectedItem({ row, items }: { row: Row; items: Items }) {
       {first === undefined ? null : (
         <a
           class="button square small"
-          href={`/api/v1/${href}`}
+          href={href}
           download
           aria-label={`Download ${what}`}
           title={`Download ${what}`}
