@@ -39,11 +39,12 @@ async function hostileCluster(t: TestContext) {
   api.explanation = { ...api.explanation, summary: HOSTILE };
   const { runId } = await api.submit(fakeSpec({ a: [], [HOSTILE]: ['a'] }, HOSTILE));
   await api.pauseQueue(HOSTILE);
-  // The fake node runs nothing, so `bench` would wait 20 seconds for its run.
+  // The fake node runs nothing, so `bench` would wait 20 seconds for its run. The test server
+  // compiles any pipeline text to `four-modules`.
   const submit = api.submit.bind(api);
   api.submit = async (spec, options) => {
     const answer = await submit(spec, options);
-    if (spec.name === 'skein-bench') api.finish(answer.runId, 'failed', HOSTILE);
+    if (spec.name === 'four-modules') api.finish(answer.runId, 'failed', HOSTILE);
     return answer;
   };
   const bytes = Buffer.from(`${HOSTILE.replace('\u001b[8m', '').replace('\r', '')}\n`);
