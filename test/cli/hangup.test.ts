@@ -21,7 +21,7 @@ function said(script: string): string {
 }
 
 test(
-  'nohup and scripts that ignore SIGHUP are noticed, all else ends with its terminal',
+  'nohup and scripts that ignore SIGHUP are noticed, all else ends with its terminal [full]',
   { skip },
   () => {
     assert.equal(said('RUN; true'), 'false');

@@ -178,7 +178,7 @@ test('the pipelines on the pages load and compile', async () => {
   for (const { text } of pipelines) await compileRun(await loadPipeline({ text }), {});
 });
 
-test('the embedding example runs', async (t) => {
+test('the embedding example runs [full]', async (t) => {
   const programs =
     pages
       .find(({ file }) => file === 'docs/pipelines/embedding.md')

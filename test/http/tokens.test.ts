@@ -83,7 +83,7 @@ test('sessions and login links have the role of their token, and end with it', a
   assert.equal(await statusOf(call, '', 'POST /api/v1/session', { payload: unused }), 403);
 });
 
-test('revoking a token through another node closes its stream, and no other', async (t) => {
+test('revoking a token through another node closes its stream, and no other [full]', async (t) => {
   const { cluster, servers } = accessCluster('streams', 2);
   const { app } = nodeServer(cluster.nodes[1]!);
   const url = await app.listen({ host: '127.0.0.1', port: 0 });

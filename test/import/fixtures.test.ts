@@ -8,7 +8,7 @@ import { outline } from '../../src/core/plan/preview/schedule.ts';
 import { imported, needsOf, readFixture, references, skip } from './support.ts';
 
 test(
-  'all visible graphs: tasks, edges, run times and critical path are those of the reference, there and back',
+  'all visible graphs: tasks, edges, run times and critical path are those of the reference, there and back [full]',
   { skip },
   async (t) => {
     const all = references();

@@ -226,7 +226,7 @@ test('combinations that cannot be meant', () => {
   ]);
 });
 
-test('any text as a value gives options or OPTION_INVALID', () => {
+test('any text as a value gives options or OPTION_INVALID [full]', () => {
   const flag = fc.constantFrom(
     'bootstrap',
     'name',

@@ -65,7 +65,7 @@ test('every example file has a unique name', () => {
   assert.ok(files.length >= 10 && blocks.length - files.length >= 5);
 });
 
-test('each pipeline loads and compiles, or is invalid on purpose', async (t) => {
+test('each pipeline loads and compiles, or is invalid on purpose [full]', async (t) => {
   const folder = await folderWith(
     t,
     // The examples also refer to two files that the pages do not show.
@@ -100,7 +100,7 @@ test('each pipeline loads and compiles, or is invalid on purpose', async (t) => 
   }
 });
 
-test('each command prints what the page shows', async (t) => {
+test('each command prints what the page shows [full]', async (t) => {
   const folder = await folderWith(
     t,
     Object.fromEntries(files.map(({ name, text }) => [name, text])),
@@ -125,7 +125,7 @@ test('each command prints what the page shows', async (t) => {
   }
 });
 
-test('the TypeScript on the page type-checks', async (t) => {
+test('the TypeScript on the page type-checks [full]', async (t) => {
   const scripts = files.filter(({ name }) => name.endsWith('.ts'));
   const folder = await folderWith(
     t,

@@ -203,7 +203,7 @@ test('aliases of aliases do not multiply', async () => {
   assert.match(problem?.message ?? '', /^aliases add more than 100000 values/);
 });
 
-test('deep nesting', async () => {
+test('deep nesting [full]', async () => {
   assert.match(
     (await problemsOf(`modules: ${'['.repeat(70)}${']'.repeat(70)}`))[0]?.message ?? '',
     /nested deeper than 64/,
@@ -242,7 +242,7 @@ test('a builder given values that contain themselves, functions and instances', 
   }
 });
 
-test('a chain of 4,000 modules, and the circle that it makes', async () => {
+test('a chain of 4,000 modules, and the circle that it makes [full]', async () => {
   const chain = Array.from(
     { length: 4000 },
     (_, index) => `  m${index}: { run: a, needs: [${index === 0 ? '' : `m${index - 1}`}] }`,

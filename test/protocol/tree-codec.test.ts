@@ -22,7 +22,7 @@ const cid = cidOf('raw', new Uint8Array(32));
 const entry = (path: string): BlobFile => ({ path, cid, size: 1, executable: false });
 const isInvalid = (error: unknown): boolean => isSkeinError(error, 'BLOB_INVALID');
 
-test('as many files as there may be, under their paths', () => {
+test('as many files as there may be, under their paths [full]', () => {
   const files = Array.from({ length: FILES_COUNT_MAX }, (_, i) =>
     entry(`folder ${i % 100}/\u00fc ${String(i).padStart(6, '0')}\n`),
   );

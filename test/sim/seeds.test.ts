@@ -54,7 +54,7 @@ test('clusters that part and meet under faults [full]', () => {
   assert.ok(counts.parted > 0 && counts.merges > 0, JSON.stringify(counts));
 });
 
-test('the same seed gives the same history, another seed another one', () => {
+test('the same seed gives the same history, another seed another one [full]', () => {
   const run = (seed: string): ReturnType<typeof simulate> =>
     simulate({ seed, nodes: 3, minutes: 0.2 });
   const [first, again, other] = [run('same'), run('same'), run('other')];

@@ -19,7 +19,7 @@ async function documented(): Promise<ApiDocument> {
   return (await testServer().request({ url: '/api/v1/openapi.json' })).json<ApiDocument>();
 }
 
-test('the node accepts every example request body', async () => {
+test('the node accepts every example request body [full]', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const { request } = testServer();

@@ -162,7 +162,7 @@ test('a file whose connection breaks is the fault of the network, and said so [f
   );
 });
 
-test('a stream that had nothing to say for long is looked for as long as any other', async (t) => {
+test('a stream that had nothing to say for long is looked for as long as any other [full]', async (t) => {
   let left = 0;
   const quiet = await serve(t, (request, response) => {
     if (left++ === 1) return void request.socket.destroy();
@@ -238,7 +238,7 @@ test('a file is not given up because its reader is slow, though it is when the n
   );
 });
 
-test('whoever has nothing to send yet is waited for; a node that takes nothing, or says nothing at the end, is not', async (t) => {
+test('whoever has nothing to send yet is waited for; a node that takes nothing, or says nothing at the end, is not [full]', async (t) => {
   const echo = await serve(t, (request, response) => {
     let length = 0;
     request

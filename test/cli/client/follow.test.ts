@@ -192,7 +192,7 @@ test('TERM=dumb and CI get plain lines', async (t) => {
   assert.ok(coloured.stdout.includes('\u001b[32mSuccess'));
 });
 
-test('Ctrl-C detaches and prints how to watch; the run goes on', async (t) => {
+test('Ctrl-C detaches and prints how to watch; the run goes on [full]', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

@@ -24,7 +24,7 @@ const commands = [
   ['recoverCluster', 'cluster recover --vouch', false],
 ] as const;
 
-test('each write has its own key, keeps it for a retry, and warns during a partition', async (t) => {
+test('each write has its own key, keeps it for a retry, and warns during a partition [full]', async (t) => {
   const bed = new TestBed(t);
   const api = Object.assign(new FakeNode(), {
     partitionWarning: () => ({ nodes: [], message: 'far is unreachable' }),

@@ -80,7 +80,7 @@ async function withLarge(
   return { bed, file, url: listener.url, bytes };
 }
 
-test('blob put goes on where it was when the connection broke', async (t) => {
+test('blob put goes on where it was when the connection broke [full]', async (t) => {
   const { bed, url, bytes } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 2);
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -93,7 +93,7 @@ test('blob put goes on where it was when the connection broke', async (t) => {
   assert.ok(Buffer.concat(await content.toArray()).equals(bytes));
 });
 
-test('what takes its time says how far it is: on a terminal in one line, elsewhere now and then', async (t) => {
+test('what takes its time says how far it is: on a terminal in one line, elsewhere now and then [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   writeFileSync(
     join(bed.home, 'p.yaml'),
@@ -120,7 +120,7 @@ test('what takes its time says how far it is: on a terminal in one line, elsewhe
   assert.equal((await bed.run(put)).stderr, '', 'what is quick is not spoken of');
 });
 
-test('so do the files of a run', async (t) => {
+test('so do the files of a run [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   writeFileSync(
     join(bed.home, 'p.yaml'),
@@ -140,7 +140,7 @@ test('so do the files of a run', async (t) => {
   assert.deepEqual([line.cuts, line.bytes < 2 * SIZE], [1, true]);
 });
 
-test('a file that changes on the way is not sent half old, half new', async (t) => {
+test('a file that changes on the way is not sent half old, half new [full]', async (t) => {
   const { bed, url, file } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, () => appendFileSync(file, 'more'));
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -171,7 +171,7 @@ test('a node without room says so, however early it hangs up; standard input can
   assert.match(piped.stderr, /^error API_UNREACHABLE: The connection broke during an upload/);
 });
 
-test('the next node is sent all of it when the first one does not take the connection', async (t) => {
+test('the next node is sent all of it when the first one does not take the connection [full]', async (t) => {
   const { bed, url, bytes } = await withLarge(t);
   for (const argv of [
     ['blob', 'put', 'large'],
@@ -189,7 +189,7 @@ test('the next node is sent all of it when the first one does not take the conne
   }
 });
 
-test('when no node was reached ever it is said at once, and nothing of a connection that broke', async (t) => {
+test('when no node was reached ever it is said at once, and nothing of a connection that broke [full]', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'small'), 'x');
   writeFileSync(
@@ -209,7 +209,7 @@ test('when no node was reached ever it is said at once, and nothing of a connect
   assert.ok(performance.now() - before < 20_000);
 });
 
-test('a node that is away for a while is waited for, and asked how much it has: one word for one break', async (t) => {
+test('a node that is away for a while is waited for, and asked how much it has: one word for one break [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, (server) => {
     const { port } = server.address() as AddressInfo;

@@ -10,7 +10,7 @@ for (const [policies, files] of [
   [true, false],
   [true, true],
 ] as const) {
-  test(`claims and results follow the rules of a slow obvious model, command by command${policies ? ', with limits, pauses and barriers' : ''}${files ? ', and files that are lost' : ''}`, () => {
+  test(`claims and results follow the rules of a slow obvious model, command by command${policies ? ', with limits, pauses and barriers' : ''}${files ? ', and files that are lost' : ''} [full]`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(

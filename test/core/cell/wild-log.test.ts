@@ -133,11 +133,11 @@ function follow(
 }
 
 for (const [conditions, level, title] of [
-  [false, 0, ' [full]'],
+  [false, 0, ''],
   [true, 0, ', with conditions'],
-  [true, LEVEL, ', with conditions and per-item cache keys [full]'],
+  [true, LEVEL, ', with conditions and per-item cache keys'],
 ] as const)
-  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${title}`, () => {
+  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${title} [full]`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(

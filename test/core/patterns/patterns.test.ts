@@ -85,7 +85,7 @@ test('the table holds for the Python client', async (t) => {
   await checkTable({ dot: true }, (pattern) => selected[pattern]!);
 });
 
-test('the table holds for bash', async (t) => {
+test('the table holds for bash [full]', async (t) => {
   const options = { cwd: treeOf(t, table.files), env: { ...process.env, LC_ALL: 'C.UTF-8' } };
   const bash = (script: string) => spawnSync('bash', ['-O', 'globstar', '-c', script], options);
   if (bash('[[ é == ? ]]').status !== 0) return t.skip('bash 4 with UTF-8 is not installed');

@@ -132,7 +132,7 @@ function check(state: CellState, seen: Set<ReasonCode>): void {
     );
 }
 
-test('explanations agree with the rule for claims after every command of random logs', () => {
+test('explanations agree with the rule for claims after every command of random logs [full]', () => {
   const seen = new Set<ReasonCode>();
   fc.assert(
     fc.property(steps(100), (list) => {

@@ -69,7 +69,7 @@ test('a node that fails all at once does not get all', () => {
   assert.deepEqual(flock.failing, ['a']);
 });
 
-test('it is tried with one module at a time, at intervals that double up to a bound, and comes back with a success', () => {
+test('it is tried with one module at a time, at intervals that double up to a bound, and comes back with a success [full]', () => {
   const flock = new Flock({ a: broken, b: well, c: well }, 1);
   flock.add('work', 5_000, 3);
   flock.run(30_000);

@@ -357,7 +357,7 @@ const rounds = fc.array(
   { minLength: 1, maxLength: 30 },
 );
 
-test('whatever becomes of results and claims: nothing that was foreseen stays, and the plan is that of a planner that looks at the state only', () => {
+test('whatever becomes of results and claims: nothing that was foreseen stays, and the plan is that of a planner that looks at the state only [full]', () => {
   fc.assert(
     fc.property(
       fc.array(graph, { minLength: 1, maxLength: 3 }),

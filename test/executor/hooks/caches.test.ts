@@ -86,7 +86,7 @@ const ends: readonly (readonly [keep: ExecutionCache['keep'], exit: number, kept
   ['always', 3, true],
   [undefined, 0, false],
 ];
-test('it is kept after the ends that `when` names', async (t) => {
+test('it is kept after the ends that `when` names [full]', async (t) => {
   const { run } = caching(t);
   for (const [keep, exit, kept] of ends) {
     const { outcome, archive } = await run(`mkdir deps; exit ${exit}`, { keep });
@@ -95,7 +95,7 @@ test('it is kept after the ends that `when` names', async (t) => {
   }
 });
 
-test('a pattern, and outputs that lie in the same folder', async (t) => {
+test('a pattern, and outputs that lie in the same folder [full]', async (t) => {
   const { run } = caching(t);
   const files = { inputs: [], outputs: [{ name: 'o', pattern: 'deps/app' }] };
   const { outcome, archive } = await run(
@@ -108,7 +108,7 @@ test('a pattern, and outputs that lie in the same folder', async (t) => {
   assert.equal(next.outcome.tail, '1\n2\nx.lib\n');
 });
 
-test('where nothing is there the module succeeds, and it is said why nothing is kept', async (t) => {
+test('where nothing is there the module succeeds, and it is said why nothing is kept [full]', async (t) => {
   const { run } = caching(t);
   const { outcome, archive, problem } = await run('true');
   assert.equal(outcome.ok, true);
@@ -116,7 +116,7 @@ test('where nothing is there the module succeeds, and it is said why nothing is 
   assert.equal(problem, 'no file matches deps');
 });
 
-test('half of a cache is worse than none: then only the files beside the pipeline are there', async (t) => {
+test('half of a cache is worse than none: then only the files beside the pipeline are there [full]', async (t) => {
   const { run, shelf, folder } = caching(t);
   const put = async (name: string, text: Uint8Array | string): Promise<Cid> => {
     writeFileSync(join(folder, name), text);
@@ -140,7 +140,7 @@ test('half of a cache is worse than none: then only the files beside the pipelin
   assert.match(problem, /^the archive could not be unpacked: /);
 });
 
-test('one that cannot be unpacked is replaced, and one that can is not', async (t) => {
+test('one that cannot be unpacked is replaced, and one that can is not [full]', async (t) => {
   const { run, shelf, folder } = caching(t);
   writeFileSync(join(folder, 'broken'), 'no archive');
   const [broken] = await shelf.takeFiles([join(folder, 'broken')]);
@@ -162,7 +162,7 @@ test('a tar that ends before all was written to it has unpacked all the same', a
   await assert.doesNotReject(unpackCache(folder, join(folder, 'padded'), t.signal));
 });
 
-test('functions have caches, too', async (t) => {
+test('functions have caches, too [full]', async (t) => {
   const { folder } = caching(t);
   const { run } = bench(t, { files: executorFileStore(testBlobs(join(folder, 'others')).store) });
   const source = `import { existsSync, mkdirSync } from 'node:fs'; import { join } from 'node:path';

@@ -73,7 +73,7 @@ const counting = (end: number): string => `
   cd "$SKEIN_CHECKPOINT_DIR"; n=$(cat n 2>/dev/null || echo 0); echo "from $n"
   while [ "$n" -lt ${end} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.01; done; echo "to $n"`;
 
-test('what an execution had got is kept while it runs, and the next one goes on from there', async (t) => {
+test('what an execution had got is kept while it runs, and the next one goes on from there [full]', async (t) => {
   const one = lab(t);
   const first = one.start(counting(1_000_000));
   assert.ok(await until(() => one.kept.length >= 2), 'two checkpoints');
@@ -152,7 +152,7 @@ test('a function has the same folder', async (t) => {
   assert.deepEqual((await run(await one.node.files(one.kept[0]!.cid))).values, { from: 1 });
 });
 
-test('a checkpoint that cannot be stored does not end the module', async (t) => {
+test('a checkpoint that cannot be stored does not end the module [full]', async (t) => {
   const one = lab(t, { takeFiles: () => Promise.reject(new Error('no room')) });
   const { ended } = one.start(`echo x > "$SKEIN_CHECKPOINT_DIR/x"; ${waits(one)}; echo done`);
   await openWhen(
@@ -164,7 +164,7 @@ test('a checkpoint that cannot be stored does not end the module', async (t) => 
   assert.deepEqual([outcome.ok, outcome.tail, one.kept.length], [true, 'done\n', 0]);
 });
 
-test('a checkpoint that cannot be copied is told, once for each reason; the module goes on', async (t) => {
+test('a checkpoint that cannot be copied is told, once for each reason; the module goes on [full]', async (t) => {
   const one = lab(t);
   // Block the path of the copies before there is anything to copy.
   const script =
@@ -184,7 +184,7 @@ test('a checkpoint that cannot be copied is told, once for each reason; the modu
   assert.equal(new Set(told).size, told.length);
 });
 
-test('a module without a checkpoint has no such folder', async (t) => {
+test('a module without a checkpoint has no such folder [full]', async (t) => {
   const one = lab(t);
   const action: ModuleAction = { type: 'run', command: 'echo "[${SKEIN_CHECKPOINT_DIR-}]"' };
   assert.equal((await one.run(command(action.command))).tail, '[]\n');

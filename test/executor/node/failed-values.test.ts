@@ -23,7 +23,7 @@ test('values are reported after an exit code, a signal and an invalid entry', as
   assert.deepEqual((await run(command('exit 1'))).values, {});
 });
 
-test('values are reported after a timeout and a cancel', async (t) => {
+test('values are reported after a timeout and a cancel [full]', async (t) => {
   const { run, executor } = bench(t);
   for (const code of ['MODULE_TIMEOUT', 'MODULE_CANCELLED'] as const) {
     const ready = join(await folderWith(t, {}), 'ready');

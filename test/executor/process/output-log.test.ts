@@ -87,7 +87,7 @@ test('a reader that keeps up takes whole characters past the end of each file', 
   await log.finish();
 });
 
-test('any output: whole up to the bound; beyond it beginning, one line, and the end from a whole line on', async (t) => {
+test('any output: whole up to the bound; beyond it beginning, one line, and the end from a whole line on [full]', async (t) => {
   await fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 2049, max: 40_000 }),
@@ -273,7 +273,7 @@ async function readUntil(
   return text;
 }
 
-test('a command is read while it runs, and its whole output is a blob, also when it fails', async (t) => {
+test('a command is read while it runs, and its whole output is a blob, also when it fails [full]', async (t) => {
   const shelf = new Shelf();
   const { executor, run } = bench(t, { files: shelf });
   const gate = join(temporaryFolder(t), 'go');
@@ -296,7 +296,7 @@ test('a command is read while it runs, and its whole output is a blob, also when
   assert.equal(await read(executor, execution.fence, 0), undefined, 'it is over');
 });
 
-test('a function is read while it runs: what it logs, what it writes, what its processes write', async (t) => {
+test('a function is read while it runs: what it logs, what it writes, what its processes write [full]', async (t) => {
   const shelf = new Shelf();
   const { executor, run } = bench(t, { files: shelf });
   const gate = join(temporaryFolder(t), 'go');
@@ -328,7 +328,7 @@ test('a function is read while it runs: what it logs, what it writes, what its p
   assert.equal(outcome.log?.size, Buffer.byteLength(text));
 });
 
-test('what prints nothing, or little and ends, leaves no file and no blob', async (t) => {
+test('what prints nothing, or little and ends, leaves no file and no blob [full]', async (t) => {
   const shelf = new Shelf();
   const { run, workDir } = bench(t, { files: shelf });
   assert.deepEqual(

@@ -31,7 +31,7 @@ function pidsIn(file: string): number[] {
 
 for (const mode of ['grace', 'now'] as const) {
   test(
-    `cancel (${mode}) kills background processes, sessions of their own, and daemons`,
+    `cancel (${mode}) kills background processes, sessions of their own, and daemons [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t, { graceMs: 200 });
@@ -49,7 +49,7 @@ for (const mode of ['grace', 'now'] as const) {
 }
 
 test(
-  'what a command leaves behind when it ends by itself does not outlive it for long',
+  'what a command leaves behind when it ends by itself does not outlive it for long [full]',
   { skip },
   async (t) => {
     const { run } = bench(t);
@@ -67,7 +67,7 @@ test(
   },
 );
 
-test('a fork storm ends', { skip }, async (t) => {
+test('a fork storm ends [full]', { skip }, async (t) => {
   const { run } = bench(t, { graceMs: 200 });
   // Each child starts its successor in a new session and ends: never more than a few alive, never the same.
   const storm = `storm() { while true; do ${SETSID} sh -c "sleep 0.02; ${SETSID} sleep 0.3" & sleep 0.01; done; }; storm & storm & wait`;

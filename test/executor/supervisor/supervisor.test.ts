@@ -23,7 +23,7 @@ function pidFile(t: TestContext): string {
   return file;
 }
 
-test('the deadline can be moved on; after it no effectful module starts', async (t) => {
+test('the deadline can be moved on; after it no effectful module starts [full]', async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   executor.setFenceDeadline(performance.now() + 1_500);
@@ -70,7 +70,7 @@ test(
 );
 
 test(
-  'the supervisor is killed: its modules die and say so, and the next one starts a new supervisor',
+  'the supervisor is killed: its modules die and say so, and the next one starts a new supervisor [full]',
   { skip },
   async (t) => {
     const { run, executor, notes } = bench(t);
@@ -94,7 +94,7 @@ test(
 );
 
 test(
-  'what is started while a dead supervisor is cleared away waits, and can be cancelled',
+  'what is started while a dead supervisor is cleared away waits, and can be cancelled [full]',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -112,7 +112,7 @@ test(
 );
 
 test(
-  'signals of a terminal and of a service manager do not end the supervisor',
+  'signals of a terminal and of a service manager do not end the supervisor [full]',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -134,7 +134,7 @@ test('a work folder that cannot be made is a reason, not a crash', async (t) => 
 });
 
 test(
-  'the work folder is removed: what fails for it is handed back, but an effectful module is not done again',
+  'the work folder is removed: what fails for it is handed back, but an effectful module is not done again [full]',
   { skip },
   async (t) => {
     const workDir = temporaryFolder(t);
@@ -155,7 +155,7 @@ test(
 );
 
 test(
-  'whoever stops a service signals all of its processes: what ends by that is handed back, and functions go on',
+  'whoever stops a service signals all of its processes: what ends by that is handed back, and functions go on [full]',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -193,7 +193,7 @@ test(
 );
 
 test(
-  'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start',
+  'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start [full]',
   {
     skip:
       spawnSync('prlimit', ['--pid', String(process.pid)]).status !== 0 &&

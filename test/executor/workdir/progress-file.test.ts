@@ -60,7 +60,7 @@ test('whatever is written, what is taken from it is bounded', () => {
   );
 });
 
-test('commands, functions in processes and functions of the program say how far they are', async (t) => {
+test('commands, functions in processes and functions of the program say how far they are [full]', async (t) => {
   const { executor, run } = bench(t, {
     registered: {
       wait: async ({ progress, signal }) => {

@@ -121,13 +121,13 @@ test(
   },
 );
 
-test('a cache neither overwrites a changed source nor brings back a removed one', async (t) => {
+test('a cache neither overwrites a changed source nor brings back a removed one [full]', async (t) => {
   const project = new Project(t);
   await project.run('echo 1 > made/own', { 'made/a': 'old\n', 'made/gone': '' });
   assert.equal(await project.run('cat made/a; ls made', { 'made/a': 'new\n' }), 'new a own');
 });
 
-test('an archive with a record of several megabytes unpacks completely', async (t) => {
+test('an archive with a record of several megabytes unpacks completely [full]', async (t) => {
   const [work, target] = [temporaryFolder(t), temporaryFolder(t)];
   const [archive, content] = [join(work, 'archive'), randomBytes(3e6)];
   writeFileSync(join(work, 'made'), content);
@@ -166,7 +166,7 @@ test('a cache that mentions its directory gets that path again, or is replaced o
   assert.equal(await run(), 'true');
 });
 
-test('while its path is in use, such a cache is a miss and is not replaced', async (t) => {
+test('while its path is in use, such a cache is a miss and is not replaced [full]', async (t) => {
   const project = new Project(t);
   await project.run(checkPath);
   const { archive } = project;

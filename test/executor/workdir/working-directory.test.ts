@@ -47,7 +47,7 @@ test('what a module was told is gone at once, its folders soon after, whatever i
   rmSync(root, { recursive: true });
 });
 
-test('a spare folder is used again only when it is as good as new', async (t) => {
+test('a spare folder is used again only when it is as good as new [full]', async (t) => {
   const root = temporaryFolder(t);
   const removed: string[] = [];
   const spare = new DirectoryPool(['in'], (path) => removed.push(path));

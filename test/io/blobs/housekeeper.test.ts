@@ -83,7 +83,7 @@ function lab(
   };
 }
 
-test('what nobody needs any more goes when its time is over; live, pinned, and young ones stay, with the files of lists', async (t) => {
+test('what nobody needs any more goes when its time is over; live, pinned, and young ones stay, with the files of lists [full]', async (t) => {
   const first = lab(t);
   const old = 2 * RETENTION_MS;
   const [gone, pinned, live, ended, member, young] = await Promise.all(
@@ -243,7 +243,7 @@ test('when the cell does not answer nothing goes', async (t) => {
   assert.deepEqual([...(await second.node.standings())], []);
 });
 
-test('an answer that is none removes nothing', async (t) => {
+test('an answer that is none removes nothing [full]', async (t) => {
   const needs = [null, 7, [[0]], [[99, true, 0, false]], [['0', true, 0, false]]].map((wrong) => ({
     cell: 'cell',
     founded: 1,
@@ -338,7 +338,7 @@ test('sweeps follow each other, also one that is asked for when another has just
   assert.equal(most, 1);
 });
 
-test('more blobs than one question holds', async (t) => {
+test('more blobs than one question holds [full]', async (t) => {
   const first = lab(t);
   const cids: Cid[] = [];
   for (let i = 0; i < NEEDS_PER_QUERY_MAX + 5; i += 1) {

@@ -65,7 +65,7 @@ function bed(t: TestContext): Bed {
   };
 }
 
-test('what looks as it did is not read, what the node has is not sent', async (t) => {
+test('what looks as it did is not read, what the node has is not sent [full]', async (t) => {
   const { folder, has, sent, put, local } = bed(t);
   writeFileSync(path.join(folder, 'small'), 'a');
   writeFileSync(path.join(folder, 'same'), 'a');
@@ -83,7 +83,7 @@ test('what looks as it did is not read, what the node has is not sent', async (t
   assert.equal(sent(), 1, 'the node had lost it');
 });
 
-test('a file that was changed and given its old time is read', async (t) => {
+test('a file that was changed and given its old time is read [full]', async (t) => {
   const { folder, put, local } = bed(t);
   const file = path.join(folder, 'a');
   writeFileSync(file, 'a');

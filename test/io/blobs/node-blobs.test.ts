@@ -443,7 +443,7 @@ test('what a module left takes the place of a small blob that is not synced yet'
   assert.equal(store.isDurable(cid), true);
 });
 
-test('many small blobs at once are all synced, with few files open', async (t) => {
+test('many small blobs at once are all synced, with few files open [full]', async (t) => {
   const { store } = testBlobs(folder(t));
   const all = Array.from({ length: 1000 }, (_, i) => Buffer.from(`blob ${i}`));
   const cids = all.map((bytes) => cidOf('raw', createHash('sha256').update(bytes).digest()));

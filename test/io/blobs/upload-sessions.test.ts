@@ -141,7 +141,7 @@ test('why it was refused is told again, and nothing is left of it', async (t) =>
   );
 });
 
-test('of many that broke off the oldest goes, of many that come none', async (t) => {
+test('of many that broke off the oldest goes, of many that come none [full]', async (t) => {
   const one = lab(t);
   await assert.rejects(one.sessions.put('first', 0, breaking(randomBytes(10))), /aborted/);
   const coming = Array.from({ length: UPLOADS_MAX }, (_, i) => {

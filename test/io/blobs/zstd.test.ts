@@ -46,7 +46,7 @@ const anyBytes = fc.oneof(
 );
 
 test(
-  'whatever is compressed comes back as it was, also by way of a message',
+  'whatever is compressed comes back as it was, also by way of a message [full]',
   { skip },
   async () => {
     await fc.assert(
@@ -127,7 +127,7 @@ test(
   },
 );
 
-test('arbitrary bytes, as if they had been compressed', { skip }, () => {
+test('arbitrary bytes, as if they had been compressed [full]', { skip }, () => {
   fc.assert(
     fc.property(
       fc.boolean(),

@@ -175,7 +175,7 @@ test('a stopped process still holds its directory', async (t) => {
   await assert.rejects(acquireDataDir({ dataDir }), isLocked);
 });
 
-test('of several processes that start at once exactly one wins, over a stale lock or none, round after round', async (t) => {
+test('of several processes that start at once exactly one wins, over a stale lock or none, round after round [full]', async (t) => {
   const dataDir = temporaryFolder(t);
   let all = await starters(t, 4);
   for (let round = 0; round < 12; round++) {
@@ -193,7 +193,7 @@ test('of several processes that start at once exactly one wins, over a stale loc
   }
 });
 
-test('several that start at once with plain options get a slot each', async (t) => {
+test('several that start at once with plain options get a slot each [full]', async (t) => {
   const env = { ...process.env, XDG_DATA_HOME: temporaryFolder(t) };
   const all = await starters(t, 4, env);
   const answers = await Promise.all(all.map((starter) => starter.ask({ type: 'acquire' })));

@@ -135,7 +135,7 @@ test('a damaged key file is an error that names it, and is left alone', (t) => {
   );
 });
 
-test('processes that start at the same moment agree on one key', async (t) => {
+test('processes that start at the same moment agree on one key [full]', async (t) => {
   const env = { XDG_CONFIG_HOME: folder(t) };
   const module = new URL('../../../src/io/key/cluster-key.ts', import.meta.url).href;
   const script = `const { loadClusterKey } = await import(${JSON.stringify(module)}); const k = loadClusterKey(); console.log(k.source, k.text)`;

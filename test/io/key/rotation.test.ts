@@ -113,7 +113,7 @@ async function admits({ transport }: Node, key: string): Promise<boolean> {
   return typeof reply !== 'string';
 }
 
-test('a rotation keeps the connections, and a repeated request changes nothing', async (t) => {
+test('a rotation keeps the connections, and a repeated request changes nothing [full]', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   const request = { ...plain, requestKey: 'once' };

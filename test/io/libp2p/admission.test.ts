@@ -162,7 +162,7 @@ test('garbage from a peer with the right key ends its streams, and the node live
   await until(() => heard === 1, 'and is heard');
 });
 
-test('a peer with the right key that speaks a newer version is refused with both versions', async (t) => {
+test('a peer with the right key that speaks a newer version is refused with both versions [full]', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const newer = await stranger();

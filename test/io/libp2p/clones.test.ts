@@ -63,7 +63,7 @@ test('a node that reaches itself through a forwarded port is no clone', async (t
   );
 });
 
-test('clones find each other by mDNS', { skip: noOwnNetwork }, () => {
+test('clones find each other by mDNS [full]', { skip: noOwnNetwork }, () => {
   const stopped = inOwnNetwork(
     ['10.9.0.1/24', '10.9.0.2/24'],
     `const { generateKeyPair } = await import('@libp2p/crypto/keys');

@@ -113,7 +113,7 @@ test('blob data takes the fast path, even if every record arrives in three parts
   for (const { mock } of longWays) assert.ok(mock.callCount() < 200, `${mock.callCount()}`);
 });
 
-test('small and large frames of all channels keep their order, wherever the line cuts them', async (t) => {
+test('small and large frames of all channels keep their order, wherever the line cuts them [full]', async (t) => {
   const world = await pair(t);
   // Hold back the end of each piece until the next turn, so that reads end inside lengths, headers
   // and tags.

@@ -21,7 +21,7 @@ async function remote(t: TestContext): Promise<Remote> {
   return { child, ...hello };
 }
 
-test('a peer killed with SIGKILL is down at once, and redial finds its port closed at once', async (t) => {
+test('a peer killed with SIGKILL is down at once, and redial finds its port closed at once [full]', async (t) => {
   const peer = await remote(t);
   const transport = await makeTransport();
   t.after(() => stopAll([transport]));
@@ -51,7 +51,7 @@ test('a peer killed with SIGKILL is down at once, and redial finds its port clos
   );
 });
 
-test('a stopped peer stays connected, redial calls it unreachable, and after SIGCONT it is well again', async (t) => {
+test('a stopped peer stays connected, redial calls it unreachable, and after SIGCONT it is well again [full]', async (t) => {
   const peer = await remote(t);
   const transport = await makeTransport();
   t.after(() => stopAll([transport]));
@@ -65,7 +65,7 @@ test('a stopped peer stays connected, redial calls it unreachable, and after SIG
   assert.equal(await redialUntilReached(transport, peer.id, peer.bootId), 'connected');
 });
 
-test('a process whose transport stopped ends by itself', async (t) => {
+test('a process whose transport stopped ends by itself [full]', async (t) => {
   const peer = await remote(t);
   const exited = once(peer.child, 'exit');
   peer.child.send('stop');

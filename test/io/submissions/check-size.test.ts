@@ -31,7 +31,7 @@ test('the largest run has no more parts and bytes than a cell takes', () => {
   assert.ok(SUBMIT_PART_BYTES <= PART_BYTES_MAX && RUN_BYTES_MAX <= SUBMIT_BYTES_MAX);
 });
 
-test('a run over that is refused with its size', () => {
+test('a run over that is refused with its size [full]', () => {
   assert.throws(
     () => checkSize(runWithCommands(700, 50_000)),
     (error) =>

@@ -125,7 +125,7 @@ test('who is drained or silent now is told apart from who lacks something', asyn
   assert.equal(await text(all('dead')), 'no node is connected');
 });
 
-test('of 3,000 modules some are named, and all are counted', async () => {
+test('of 3,000 modules some are named, and all are counted [full]', async () => {
   const lines = Array.from(
     { length: 3000 },
     (_, i) => `  m${i}: { run: x, requires: { labels: [rocket] } }`,
@@ -135,7 +135,7 @@ test('of 3,000 modules some are named, and all are counted', async () => {
   assert.deepEqual([found.unplaced[0]?.count, found.unplaced[0]?.modules.length], [3000, 10]);
 });
 
-test('a thread answers the same; a body that is no pipeline text is refused', async () => {
+test('a thread answers the same; a body that is no pipeline text is refused [full]', async () => {
   const threads = new SubmissionThreads({ place });
   try {
     const given = { pipeline: 'modules: { a: { run: x } }' };

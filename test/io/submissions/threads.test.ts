@@ -30,7 +30,7 @@ const readHere = async (bytes: Uint8Array): Promise<RunSpec> =>
 const withFile =
   'params: { src: { type: file } }\nmodules: { a: { run: a, inputs: { SRC: "${{ params.src }}" } } }\n';
 
-test('a thread reads what the node would have read', async () => {
+test('a thread reads what the node would have read [full]', async () => {
   const threads = new SubmissionThreads({ place });
   const bodies: readonly unknown[] = [
     { spec: fakeSpec() },

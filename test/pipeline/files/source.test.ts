@@ -104,7 +104,7 @@ test('a folder comes along without what its ignore files leave out, .git and .en
   );
 });
 
-test('ignore files are read as git reads them', { skip: lacks('git') }, async (t) => {
+test('ignore files are read as git reads them [full]', { skip: lacks('git') }, async (t) => {
   const { folder, along } = await bed(t, {
     '.gitignore': 'dist\nlog/*\n!log/keep\n*.[ab]\n/only-here\nspace\\ \n\\#hash\ndeep/**/x\n',
     'web/.gitignore': '/top\nname/\n',
@@ -140,7 +140,7 @@ test('ignore files are read as git reads them', { skip: lacks('git') }, async (t
   assert.deepEqual(await along('.'), expected.filter((file) => file !== 'p.yaml').toSorted());
 });
 
-test('paths, patterns and folders above; what is named comes along all the same', async (t) => {
+test('paths, patterns and folders above; what is named comes along all the same [full]', async (t) => {
   const { along } = await bed(t, project);
   for (const [source, files] of [
     ['src', ['src/a.c', 'src/deep/.gitignore', 'src/deep/b.c', 'src/deep/keep.o']],
@@ -257,7 +257,7 @@ test('what cannot be found is said, and what most of the files are', async (t) =
   assert.equal(largestDirectory([...many('a', 1), ...many('c', 1)]), '');
 });
 
-test('a command that begins with a file that stays away is refused, with the line to add', async (t) => {
+test('a command that begins with a file that stays away is refused, with the line to add [full]', async (t) => {
   const { compile } = await bed(t, { ...project, 'train.py': '', 'notes.txt': '' });
   const says = async (source: string, module: string): Promise<string> =>
     (await failure(compile(source, `modules: { a: { ${module} } }`), 'PIPELINE_INVALID')).message;
@@ -296,7 +296,7 @@ for (const [command, files] of commands)
   test(`what a command reads first: ${JSON.stringify(command)}`, () =>
     assert.deepEqual(filesReadFirst(command), files));
 
-test("a module's own patterns select its files, and other files do not change it", async (t) => {
+test("a module's own patterns select its files, and other files do not change it [full]", async (t) => {
   const files = { 'train.py': '', 'plot.py': '', 'lib/a.py': '', 'lib/[id].txt': '' };
   const { folder, place, trees, compile } = await bed(t, files);
   const only = (source: string, run = 'a'): Promise<RunSpec> =>

@@ -33,7 +33,7 @@ function assertAgree(work: string, original: string, ...commands: string[]): voi
     assert.equal(git(work, ...args), git(original, ...args), args.join(' '));
 }
 
-test('git answers as in the original worktree', { skip }, async (t) => {
+test('git answers as in the original worktree [full]', { skip }, async (t) => {
   const parent = await home(t);
   const main = project(parent);
   git(main, 'config', 'remote.origin.url', 'https://user:made-up@example.org/r');
@@ -81,7 +81,7 @@ test('history is limited as by `git clone --depth` [full]', { skip }, async (t) 
   }
 });
 
-test('the same checkout gives the same source tree', { skip }, async (t) => {
+test('the same checkout gives the same source tree [full]', { skip }, async (t) => {
   const parent = await home(t);
   const top = project(parent);
   const params = async (source: string, directory = top): Promise<unknown> => {

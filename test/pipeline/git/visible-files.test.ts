@@ -85,25 +85,35 @@ test('random checkouts give the files that `git ls-files` lists [both]', { skip 
   }
 });
 
-test('submodules follow their own rules, and empty ones are reported', { skip }, async (t) => {
-  const parent = await home(t);
-  const library = checkout(parent, 'library', { '.gitignore': '*.tmp', 'a.gen': '', 'b.tmp': '' });
-  const top = checkout(parent, 'top', { '.gitignore': '*.gen\nvendor' });
-  git(top, 'submodule', 'add', '-f', library, 'vendor/lib');
-  write(top, { 'vendor/lib/src/c.gen': '', 'vendor/lib/src/d.tmp': '', 'vendor/junk': '' });
-  const inside = ['.gitignore', 'a.gen', 'b.tmp', 'src/c.gen'].map((name) => `vendor/lib/${name}`);
-  assert.deepEqual(await sent(top), ['.gitignore', '.gitmodules', ...inside]);
-  assert.deepEqual(await sent(top, ['vendor/lib/src']), ['vendor/lib/src/c.gen']);
-  rmSync(path.join(top, 'vendor/lib'), { recursive: true });
-  mkdirSync(path.join(top, 'vendor/lib'));
-  write(top, {
-    'big.bin': `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 9\n`,
-  });
-  assert.match(await warned(top), /LFS pointers.*`big.bin`.*\n.*empty submodules: `vendor\/lib`/);
-});
+test(
+  'submodules follow their own rules, and empty ones are reported [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const library = checkout(parent, 'library', {
+      '.gitignore': '*.tmp',
+      'a.gen': '',
+      'b.tmp': '',
+    });
+    const top = checkout(parent, 'top', { '.gitignore': '*.gen\nvendor' });
+    git(top, 'submodule', 'add', '-f', library, 'vendor/lib');
+    write(top, { 'vendor/lib/src/c.gen': '', 'vendor/lib/src/d.tmp': '', 'vendor/junk': '' });
+    const inside = ['.gitignore', 'a.gen', 'b.tmp', 'src/c.gen'].map(
+      (name) => `vendor/lib/${name}`,
+    );
+    assert.deepEqual(await sent(top), ['.gitignore', '.gitmodules', ...inside]);
+    assert.deepEqual(await sent(top, ['vendor/lib/src']), ['vendor/lib/src/c.gen']);
+    rmSync(path.join(top, 'vendor/lib'), { recursive: true });
+    mkdirSync(path.join(top, 'vendor/lib'));
+    write(top, {
+      'big.bin': `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 9\n`,
+    });
+    assert.match(await warned(top), /LFS pointers.*`big.bin`.*\n.*empty submodules: `vendor\/lib`/);
+  },
+);
 
 test(
-  '`.skeinignore` and named paths override git, also in a sparse worktree',
+  '`.skeinignore` and named paths override git, also in a sparse worktree [full]',
   { skip },
   async (t) => {
     const parent = await home(t);
@@ -127,25 +137,29 @@ test(
   },
 );
 
-test('the ignore files decide, with a warning, if git fails or is missing', { skip }, async (t) => {
-  const parent = await home(t);
-  const top = checkout(parent, 'top', { '.gitignore': '*.log', 'a.log': '' });
-  write(parent, { '.config/git/ignore': '.envrc', 'plain/.envrc': '', 'plain/b': '' });
-  write(top, { '.envrc': '' });
-  assert.deepEqual(await sent(path.join(parent, 'plain')), ['b']);
-  process.env['GIT_INDEX_FILE'] = path.join(parent, 'other');
-  assert.deepEqual(await sent(top), ['.gitignore', 'a.log'], 'variables of a hook are ignored');
-  delete process.env['GIT_INDEX_FILE'];
-  write(top, { '.git/index': 'damaged' });
-  assert.deepEqual(await sent(top), ['.gitignore']);
-  assert.match(await warned(top), /may lack tracked files, because git failed in .*index/);
-  await assert.rejects(findSource(['.'], top, { isFetched: true }), /cannot be listed/);
-  const { PATH } = process.env;
-  t.after(() => void (process.env['PATH'] = PATH));
-  process.env['PATH'] = parent;
-  assert.deepEqual(await sent(top), ['.gitignore']);
-  assert.match(await warned(top), /may lack tracked files, because git is not installed/);
-});
+test(
+  'the ignore files decide, with a warning, if git fails or is missing [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const top = checkout(parent, 'top', { '.gitignore': '*.log', 'a.log': '' });
+    write(parent, { '.config/git/ignore': '.envrc', 'plain/.envrc': '', 'plain/b': '' });
+    write(top, { '.envrc': '' });
+    assert.deepEqual(await sent(path.join(parent, 'plain')), ['b']);
+    process.env['GIT_INDEX_FILE'] = path.join(parent, 'other');
+    assert.deepEqual(await sent(top), ['.gitignore', 'a.log'], 'variables of a hook are ignored');
+    delete process.env['GIT_INDEX_FILE'];
+    write(top, { '.git/index': 'damaged' });
+    assert.deepEqual(await sent(top), ['.gitignore']);
+    assert.match(await warned(top), /may lack tracked files, because git failed in .*index/);
+    await assert.rejects(findSource(['.'], top, { isFetched: true }), /cannot be listed/);
+    const { PATH } = process.env;
+    t.after(() => void (process.env['PATH'] = PATH));
+    process.env['PATH'] = parent;
+    assert.deepEqual(await sent(top), ['.gitignore']);
+    assert.match(await warned(top), /may lack tracked files, because git is not installed/);
+  },
+);
 
 test('exclusions apply above the pipeline file', async (t) => {
   const top = path.join(await home(t), 'top');
@@ -157,7 +171,7 @@ test('exclusions apply above the pipeline file', async (t) => {
   assert.match(await warned(ci, ['..', '!secret']), /includes `secret`.*write `!..\/secret`/);
 });
 
-test('the `--out` directory is left out, or there is a warning', { skip }, async (t) => {
+test('the `--out` directory is left out, or there is a warning [full]', { skip }, async (t) => {
   const parent = await home(t);
   const top = checkout(parent, 'top', { a: '' });
   const [results, link] = [path.join(top, 'results'), path.join(top, 'link')];

@@ -65,7 +65,7 @@ function received(spec: RunSpec, values: Record<string, Json> = {}): string[] {
   return texts;
 }
 
-test('items and parameters have the types of the core schema', async (t) => {
+test('items and parameters have the types of the core schema [full]', async (t) => {
   const compile = await compiler(t);
   for (const [written, json] of [
     ['1', '1'],
@@ -199,7 +199,7 @@ modules:
   }
 });
 
-test('the matrix of a function tells 1.0 from 1, wherever it comes from', async (t) => {
+test('the matrix of a function tells 1.0 from 1, wherever it comes from [full]', async (t) => {
   const compile = await compiler(t);
   const module = (matrix: string, keys = USES): string =>
     `m: { ${keys}, strategy: { matrix: ${matrix} } }`;

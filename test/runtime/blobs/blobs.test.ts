@@ -353,7 +353,7 @@ test('after a power cut a small blob that was not synced is not believed, and on
   }
 });
 
-test('two that have lost the same small file do not hope for each other for ever', () => {
+test('two that have lost the same small file do not hope for each other for ever [full]', () => {
   for (const gapMs of [1, 2, 3, 5, 10, 50, 200]) {
     const lab = new Lab(`hope ${gapMs}`, 3);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

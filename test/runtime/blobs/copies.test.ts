@@ -390,7 +390,7 @@ test('what all holders have lost though they live is made again as soon as they 
   );
 });
 
-test('what takes files of a node that is away is not handed to and fro meanwhile: it goes on with the node, or the files are made again', () => {
+test('what takes files of a node that is away is not handed to and fro meanwhile: it goes on with the node, or the files are made again [full]', () => {
   for (const comesBack of [true, false]) {
     const lab = new Lab(`awayb ${comesBack}`, 7);
     const [source, slow, taker] = modulesOf(3, SHORT);
@@ -455,7 +455,7 @@ function evict(lab: Lab, nodes: readonly SimNode[]): void {
   lab.until('that they are gone', () => left === 0);
 }
 
-test('a result is taken from the cache while somebody has its files; when nobody has them any more it is made again before the run ends', () => {
+test('a result is taken from the cache while somebody has its files; when nobody has them any more it is made again before the run ends [full]', () => {
   const lab = new Lab('evicted', 3);
   const [only] = modulesOf(1, SHORT, { cache: true, ...leaves() });
   const [, slow] = modulesOf(2, { kind: 'ok', durationMs: 3 * FIND_TIMEOUT_MS }, leaves());
@@ -537,7 +537,7 @@ for (const what of ['the leader', 'all who had them'] as const) {
   });
 }
 
-test('what a run takes over from one that failed is made again when nobody has its files any more', () => {
+test('what a run takes over from one that failed is made again when nobody has its files any more [full]', () => {
   const lab = new Lab('taken over', 3);
   const [source, second] = modulesOf(2, SHORT);
   lab.submit([

@@ -15,7 +15,7 @@ import { file, Lab, MIB } from './blob-lab.ts';
 
 const MONTH_MS = 30 * 86_400_000;
 
-test('a full disk takes a blob after all when others can go', () => {
+test('a full disk takes a blob after all when others can go [full]', () => {
   const lab = new Lab('squeeze', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);
@@ -91,7 +91,7 @@ for (const how of ['deleted', 'expired'] as const)
     assert.deepEqual([...node.blobs.whole.keys()], [outcomeOf(newer).packedValues!.cid]);
   });
 
-test('a node that cannot ask which blobs are needed removes none', () => {
+test('a node that cannot ask which blobs are needed removes none [full]', () => {
   const lab = new Lab('unasked', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);

@@ -32,7 +32,7 @@ test('a leader dies in the middle of the work, and comes back', () => {
   ]);
 });
 
-test('whoever does not know that it was replaced finds out', () => {
+test('whoever does not know that it was replaced finds out [full]', () => {
   const [, cut, ...rest] = told('500ms+submit+film;4000ms+cut+leader,follower;16000ms+heal');
   assert.match(cut ?? '', /^The network is partitioned: X X( X)? \| X X( X)?\.$/);
   assert.equal(rest[0], 'X steps down as leader because it reaches too few nodes.');

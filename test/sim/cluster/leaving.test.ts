@@ -64,7 +64,7 @@ test('a node that leaves is not given a seat again while it is on its way out', 
 });
 
 for (const nodes of [1, 2, 3, 5]) {
-  test(`when all of ${nodes} leave in the middle of a run, they go soon, and nothing they held counts as lost${nodes === 5 ? ' [full]' : ''}`, () => {
+  test(`when all of ${nodes} leave in the middle of a run, they go soon, and nothing they held counts as lost${nodes > 1 ? ' [full]' : ''}`, () => {
     for (let seed = 0; seed < 4; seed += 1) {
       const cluster = steadyCluster({ seed: `all-leave-${nodes}-${seed}`, nodes });
       const workload = busyWorkload(cluster);

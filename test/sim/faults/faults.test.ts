@@ -88,7 +88,7 @@ test('a kind that is very rare still happens once, early enough to matter', () =
   );
 });
 
-test('a fault is reported as missing only if it had an occasion', () => {
+test('a fault is reported as missing only if it had an occasion [full]', () => {
   const cluster = steadyCluster({ seed: 'occasions' });
   const mix = { ...NO_FAULTS, diskErrorEveryMs: 1e9, diskStallEveryMs: 1e9, diskStallMeanMs: 1 };
   const missed = (): string[] => {

@@ -27,7 +27,7 @@ function check(name: string): WglResult[] {
   );
 }
 
-test('recorded histories: the verdicts are those of porcupine', { skip }, (t) => {
+test('recorded histories: the verdicts are those of porcupine [full]', { skip }, (t) => {
   assert.ok(Object.keys(expected).length >= 33);
   let visited = 0;
   for (const [name, linearizable] of Object.entries(expected)) {

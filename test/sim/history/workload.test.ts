@@ -151,7 +151,7 @@ test('one answer of the history changed: it is not linearizable any more', () =>
   }
 });
 
-test('a node that is cut off and answers linearizable reads from its own copy is found', () => {
+test('a node that is cut off and answers linearizable reads from its own copy is found [full]', () => {
   const { cluster, workload } = busy('liar');
   const liar = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
   const runtime = liar.runtime!;

@@ -44,7 +44,7 @@ async function runText(t: TestContext, text: string, argv: readonly string[]): P
   };
 }
 
-test('without faults: as long as its critical path', async (t) => {
+test('without faults: as long as its critical path [full]', async (t) => {
   const { exitCode, row } = await run(t);
   assert.equal(exitCode, EXIT_OK);
   assert.match(row('pipeline'), /^encode: 4 modules on 5 nodes with 2 cpu each/);
@@ -120,7 +120,7 @@ test('files that come with the run are looked at, not needed; each of them is an
   );
 });
 
-test('the same seed and script give the same lines', async (t) => {
+test('the same seed and script give the same lines [full]', async (t) => {
   const argv = [
     '--at',
     '1s kill leader for 2s',

@@ -101,7 +101,7 @@ test('a schedule from level 5 stops passing on failed items after the upgrade', 
   assert.deepEqual(published(), [true, false]);
 });
 
-test('a side that was upgraded during a partition merges once the other one has been', () => {
+test('a side that was upgraded during a partition merges once the other one has been [full]', () => {
   const scene = stage({ ...TWO_NODES, level: 5 });
   const [source, target] = pairOf(scene);
   scene.submit(chain(10));

@@ -67,7 +67,7 @@ test('invalid UTF-8 keeps its offsets, and a truncation marker has the offset of
   assert.deepEqual(shown(log), ['1.0 a\ufffd', '1.3 b', '1.5 ', '1.5 [900 bytes]', '1.905 c']);
 });
 
-test('the window stays within its limits and resumes at the first dropped line', () => {
+test('the window stays within its limits and resumes at the first dropped line [full]', () => {
   const log = new LogWindow();
   const line = 'x'.repeat(99);
   for (const event of told(`${line}\n`.repeat(10_000), 7000)) {

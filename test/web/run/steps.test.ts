@@ -79,7 +79,7 @@ test('group names omit numbers', () => {
   );
 });
 
-test('a hundred thousand modules in parallel chains form one step per chain position', () => {
+test('a hundred thousand modules in parallel chains form one step per chain position [full]', () => {
   const modules = Array.from({ length: 25_000 }, (_, i) =>
     ['get', 'cut', 'draw', 'put'].map((step, at, steps) => ({
       name: `${step}-${i}`,

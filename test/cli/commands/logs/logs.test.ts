@@ -288,7 +288,7 @@ test('Ctrl-C ends it; a module that is not there is an error', async (t) => {
   assert.match(wrong.stderr, /MODULE_NOT_FOUND/);
 });
 
-test('what modules say of their progress shows where runs are shown, with an estimate', async (t) => {
+test('what modules say of their progress shows where runs are shown, with an estimate [full]', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.module(runId, 'split', 'claimed', { node: 'node1', attempt: 1, fence: 8 });
   api.progressNow = {

@@ -184,7 +184,7 @@ test('each file of a parameter has its own key, and an item does not see the res
   assert.deepEqual(visibleParams({ ...spec(modules), ...more }, 0), {});
 });
 
-test('looking up an item takes the same time in a long list as in a short one', () => {
+test('looking up an item takes the same time in a long list as in a short one [full]', () => {
   const perItem = (count: number): number => {
     const bed = new Bed();
     bed.run(...overFiles([0]));

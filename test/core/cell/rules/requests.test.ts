@@ -63,7 +63,7 @@ test('however old, a key that cannot have been forgotten is new', () => {
   assert.equal(submitted(cell, key(start, 1)), '');
 });
 
-test('a log whose time is ahead shuts out no client, and none of its requests runs twice', () => {
+test('a log whose time is ahead shuts out no client, and none of its requests runs twice [full]', () => {
   const cell = new TestCell();
   const keys = crowded(
     cell,
@@ -90,7 +90,7 @@ test('a request that a leader with a late clock accepted is not forgotten when t
   });
 });
 
-test('one client whose clock is ahead shuts out no other', () => {
+test('one client whose clock is ahead shuts out no other [full]', () => {
   const cell = new TestCell();
   const keys = crowded(
     cell,
@@ -127,7 +127,7 @@ test('over 10,000 keys the oldest are forgotten, and then expired rather than ru
   assert.equal(cell.refusal({ type: 'submit', requestKey: key(cell.now, 1), spec: one }), '');
 });
 
-test('the key of a live run is never forgotten', () => {
+test('the key of a live run is never forgotten [full]', () => {
   const cell = new TestCell();
   const live = key(start, 0);
   const run = cell.submit([module('a')], live);

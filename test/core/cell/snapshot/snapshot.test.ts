@@ -67,7 +67,7 @@ function reordered<T>(value: T): T {
   ) as T;
 }
 
-test('invariants S16, S18, S19, S21, S22 hold after every command of random logs', () => {
+test('invariants S16, S18, S19, S21, S22 hold after every command of random logs [full]', () => {
   fc.assert(
     fc.property(steps(120), (list) => {
       const state = founded();
@@ -78,7 +78,7 @@ test('invariants S16, S18, S19, S21, S22 hold after every command of random logs
   );
 });
 
-test('S15: the same log gives the same hash and the same answers, whatever the order of keys', () => {
+test('S15: the same log gives the same hash and the same answers, whatever the order of keys [full]', () => {
   fc.assert(
     fc.property(steps(80), (list) => {
       const level = list.length % (LEVEL + 1);
@@ -94,7 +94,7 @@ test('S15: the same log gives the same hash and the same answers, whatever the o
   );
 });
 
-test('S15: snapshot and restore give the same hash, and so does the same tail on top of it', () => {
+test('S15: snapshot and restore give the same hash, and so does the same tail on top of it [full]', () => {
   fc.assert(
     fc.property(steps(120), fc.nat({ max: 100 }), (list, percent) => {
       const state = founded(list.length % (LEVEL + 1));

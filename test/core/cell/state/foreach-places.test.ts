@@ -101,7 +101,7 @@ test('digests of all lists that a module leaves fit into one result: a list that
   assert.notEqual(first, second, 'which file it is counts all the same');
 });
 
-test('a run has no more modules than can be kept when it has ended', () => {
+test('a run has no more modules than can be kept when it has ended [full]', () => {
   const cell = new TestCell();
   const values = Array.from({ length: 10_000 }, () => 0);
   const run = cell.submit(

@@ -143,7 +143,7 @@ function watched(t: TestContext): { watch: MemoryWatch; looked: string; counter:
   return { watch, looked, counter };
 }
 
-test('the memory of all processes of a command is measured', async (t) => {
+test('the memory of all processes of a command is measured [full]', async (t) => {
   const { watch, looked } = watched(t);
   const { job, ended } = lab(t, `${hungry} ${hungry} ${looked}`, {}, watch);
   job.start('{}');
@@ -151,7 +151,7 @@ test('the memory of all processes of a command is measured', async (t) => {
   assert.ok(memory > 400 * MIB && memory < 560 * MIB, `${memory / MIB} MiB`);
 });
 
-test('a command says when the system killed a process of it for want of memory, whatever its exit code', async (t) => {
+test('a command says when the system killed a process of it for want of memory, whatever its exit code [full]', async (t) => {
   const said = async (end: string, isCounted: boolean): Promise<EndHead> => {
     const { watch, looked, counter } = watched(t);
     const count = isCounted ? `touch ${counter};` : '';

@@ -200,7 +200,7 @@ test(
   },
 );
 
-test('endless output is read on, and only its end is kept', async (t) => {
+test('endless output is read on, and only its end is kept [full]', async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   const outcome = await run(
@@ -224,7 +224,7 @@ test('output that is no text does no harm', async (t) => {
 /** This leaves a shell on a busy machine the time to set its trap. */
 const TIMEOUT_MS = 1_500;
 
-test('a timeout ends the command, and its whole group has the grace time to tidy up', async (t) => {
+test('a timeout ends the command, and its whole group has the grace time to tidy up [full]', async (t) => {
   const { run } = bench(t, { graceMs: 20_000 });
   const outcome = await run(
     command('sh -c \'trap "echo tidied; exit 0" TERM; sleep 60 & wait\'; echo not reached', {
@@ -240,7 +240,7 @@ test('a timeout ends the command, and its whole group has the grace time to tidy
   assert.ok(overMs >= -10 && overMs < 1_700, `${outcome.durationMs} ms`);
 });
 
-test('a module may have a grace time of its own', async (t) => {
+test('a module may have a grace time of its own [full]', async (t) => {
   const { run } = bench(t, { graceMs: 100 });
   const gate = join(temporaryFolder(t), 'gate');
   const tidying = `trap "until [ -e '${gate}' ]; do sleep 0.05; done; sleep 0.4; echo tidied; exit 0" TERM; sleep 60 & wait`;
@@ -254,7 +254,7 @@ test('a module may have a grace time of its own', async (t) => {
   assert.deepEqual([usual.tail, own.tail], ['', 'tidied\n']);
 });
 
-test('200 at once', async (t) => {
+test('200 at once [full]', async (t) => {
   const { run } = bench(t);
   const outcomes = await Promise.all(
     Array.from({ length: 200 }, (_, index) =>

@@ -78,7 +78,7 @@ test('a command finds the same, whoever starts it', { skip }, async (t) => {
   assert.ok(second?.includes(`TEXT=${env.TEXT}\n`) && second.includes('no-identifier.1=kept\n'));
 });
 
-test('signals and exit codes are told apart', { skip }, async (t) => {
+test('signals and exit codes are told apart [full]', { skip }, async (t) => {
   const lab = bench(t);
   const direct = bench(t, { maxLaunchers: 0 });
   for (const [script, message, exitCode] of [
@@ -103,7 +103,7 @@ test('signals and exit codes are told apart', { skip }, async (t) => {
   }
 });
 
-test('all that is printed arrives: little, much, and late', { skip }, async (t) => {
+test('all that is printed arrives: little, much, and late [full]', { skip }, async (t) => {
   const lab = bench(t);
   const tailOf = async (script: string): Promise<string> =>
     (await launched(lab, `${LAUNCHED} ${script}`)).tail;
@@ -118,7 +118,7 @@ test('all that is printed arrives: little, much, and late', { skip }, async (t) 
   assert.equal(tail, 'a\nb\n');
 });
 
-test('neither a command nor its values are in any arguments', { skip }, async (t) => {
+test('neither a command nor its values are in any arguments [full]', { skip }, async (t) => {
   const lab = bench(t);
   const { file, pids } = pidFile(t);
   const secret = `secret${process.pid}`;
@@ -130,7 +130,7 @@ test('neither a command nor its values are in any arguments', { skip }, async (t
     assert.ok(!readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(secret));
 });
 
-test('what no launcher takes is judged as ever', { skip }, async (t) => {
+test('what no launcher takes is judged as ever [full]', { skip }, async (t) => {
   const lab = bench(t);
   const zero = await launched(lab, 'true', { env: { X: 'a\0PATH=b' } });
   assert.equal(zero.error?.code, 'MODULE_SPAWN');
@@ -143,43 +143,51 @@ test('what no launcher takes is judged as ever', { skip }, async (t) => {
     );
 });
 
-test('a shell that cannot be executed is a reason, and no exit code', { skip }, async (t) => {
-  const folder = temporaryFolder(t);
-  const path = process.env['PATH'];
-  t.after(() => void (process.env['PATH'] = path));
-  spawnSync('bash', ['-c', 'ln -s "$BASH" "$0"', join(folder, 'bash')]);
-  process.env['PATH'] = `${folder}:${path}`;
-  const lab = bench(t);
-  await withLaunchers(lab.executor, 1);
-  rmSync(join(folder, 'bash'));
-  const { error, exitCode } = await lab.run(command('true'));
-  assert.deepEqual(error, {
-    code: 'MODULE_SPAWN',
-    message: 'the shell could not be started (ENOENT)',
-  });
-  assert.equal(exitCode, null);
-});
+test(
+  'a shell that cannot be executed is a reason, and no exit code [full]',
+  { skip },
+  async (t) => {
+    const folder = temporaryFolder(t);
+    const path = process.env['PATH'];
+    t.after(() => void (process.env['PATH'] = path));
+    spawnSync('bash', ['-c', 'ln -s "$BASH" "$0"', join(folder, 'bash')]);
+    process.env['PATH'] = `${folder}:${path}`;
+    const lab = bench(t);
+    await withLaunchers(lab.executor, 1);
+    rmSync(join(folder, 'bash'));
+    const { error, exitCode } = await lab.run(command('true'));
+    assert.deepEqual(error, {
+      code: 'MODULE_SPAWN',
+      message: 'the shell could not be started (ENOENT)',
+    });
+    assert.equal(exitCode, null);
+  },
+);
 
-test('what a command leaves behind ends, also without mark and parent', { skip }, async (t) => {
-  const lab = bench(t);
-  const { file, pids } = pidFile(t);
-  const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
-  const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
-  const other = launched(
-    lab,
-    `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
-  );
-  assert.ok(await until(() => pids().length === 1));
-  const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
-  assert.equal((await launched(lab, script)).error, null);
-  assert.ok(await until(() => !pids().slice(1).some(lives)));
-  assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
-  writeFileSync(`${file}.end`, '');
-  assert.equal((await other).error, null);
-  assert.ok(await until(() => !pids().some(lives)));
-});
+test(
+  'what a command leaves behind ends, also without mark and parent [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const { file, pids } = pidFile(t);
+    const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
+    const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
+    const other = launched(
+      lab,
+      `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
+    );
+    assert.ok(await until(() => pids().length === 1));
+    const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
+    assert.equal((await launched(lab, script)).error, null);
+    assert.ok(await until(() => !pids().slice(1).some(lives)));
+    assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
+    writeFileSync(`${file}.end`, '');
+    assert.equal((await other).error, null);
+    assert.ok(await until(() => !pids().some(lives)));
+  },
+);
 
-test('a command is cancelled, with grace or at once, and fenced', { skip }, async (t) => {
+test('a command is cancelled, with grace or at once, and fenced [full]', { skip }, async (t) => {
   const lab = bench(t, { graceMs: 60_000 });
   const { executor } = lab;
   const { file, pids } = pidFile(t);
@@ -203,74 +211,91 @@ test('a command is cancelled, with grace or at once, and fenced', { skip }, asyn
   assert.deepEqual(pids().filter(lives), []);
 });
 
-test('a command whose process had no time to begin is ended all the same', { skip }, async (t) => {
-  const { run, executor } = bench(t);
-  const trace = join(temporaryFolder(t), 'began');
-  const waiting = await withLaunchers(executor, 1);
-  for (const pid of waiting) process.kill(pid, 'SIGSTOP');
-  const late = command(`touch ${trace}`);
-  const outcome = run(late);
-  executor.cancel(late.fence, 'now', 'MODULE_CANCELLED');
-  assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
-  assert.equal(waiting.filter(lives).length, waiting.length - 1);
-  for (const pid of waiting.filter(lives)) process.kill(pid, 'SIGCONT');
-  await withLaunchers(executor, 1);
-  assert.equal(existsSync(trace), false, 'no other process has found its request');
-});
+test(
+  'a command whose process had no time to begin is ended all the same [full]',
+  { skip },
+  async (t) => {
+    const { run, executor } = bench(t);
+    const trace = join(temporaryFolder(t), 'began');
+    const waiting = await withLaunchers(executor, 1);
+    for (const pid of waiting) process.kill(pid, 'SIGSTOP');
+    const late = command(`touch ${trace}`);
+    const outcome = run(late);
+    executor.cancel(late.fence, 'now', 'MODULE_CANCELLED');
+    assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
+    assert.equal(waiting.filter(lives).length, waiting.length - 1);
+    for (const pid of waiting.filter(lives)) process.kill(pid, 'SIGCONT');
+    await withLaunchers(executor, 1);
+    assert.equal(existsSync(trace), false, 'no other process has found its request');
+  },
+);
 
 for (const victim of ['supervisor', 'launcher'])
-  test(`the ${victim} is killed: nothing is left, and commands say so`, { skip }, async (t) => {
+  test(
+    `the ${victim} is killed: nothing is left, and commands say so [full]`,
+    { skip },
+    async (t) => {
+      const { run, executor } = bench(t);
+      const { file, pids } = pidFile(t);
+      const waiting = await withLaunchers(executor, 2);
+      const all = [...waiting, ...launchersOf(executor.supervisorPid)];
+      const running = run(
+        command(`${LAUNCHED} (setsid env -i sleep 1000 & echo $! >> ${file})
+        printf '%s\\n' $$ $PPID >> ${file}; sleep 1000`),
+      );
+      assert.ok(await until(() => pids().length === 3));
+      process.kill((victim === 'launcher' ? pids()[2] : executor.supervisorPid)!, 'SIGKILL');
+      assert.equal((await running).error?.code, 'SUPERVISOR_LOST');
+      // The daemon has neither the mark nor the group, so only its launcher links it to the module.
+      const [daemon = 0, ...others] = pids();
+      t.after(() => void (lives(daemon) && process.kill(daemon, 'SIGKILL')));
+      assert.deepEqual([...all, ...others].filter(lives), []);
+      if (victim === 'supervisor') assert.equal(lives(daemon), false);
+      assert.equal((await run(command('echo again'))).tail, 'again\n');
+    },
+  );
+
+test(
+  'a launcher without a command is killed, or its child: nobody minds [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const waiting = await withLaunchers(lab.executor, 2);
+    const supervisor = lab.executor.supervisorPid;
+    const rows = readProcesses().filter(({ pid }) => waiting.includes(pid));
+    for (const [at, { pid, ppid }] of rows.entries())
+      process.kill(at === 0 ? pid : ppid, 'SIGKILL');
+    assert.ok(await until(() => !rows.some(({ pid, ppid }) => lives(pid) || lives(ppid))));
+    assert.equal((await launched(lab, LAUNCHED)).error, null);
+    assert.equal(lab.executor.supervisorPid, supervisor);
+  },
+);
+
+test(
+  'a service is stopped: its signals end commands, not launchers [full]',
+  { skip },
+  async (t) => {
     const { run, executor } = bench(t);
     const { file, pids } = pidFile(t);
-    const waiting = await withLaunchers(executor, 2);
-    const all = [...waiting, ...launchersOf(executor.supervisorPid)];
-    const running = run(
-      command(`${LAUNCHED} (setsid env -i sleep 1000 & echo $! >> ${file})
-        printf '%s\\n' $$ $PPID >> ${file}; sleep 1000`),
+    const waiting = await withLaunchers(executor, 3);
+    const plain = run(command(`${LAUNCHED} echo $$ >> ${file}; exec sleep 1000`));
+    const deaf = run(
+      command(
+        `${LAUNCHED} trap '' TERM; echo $$ >> ${file}; until test -e ${file}.go; do sleep 0.05; done`,
+      ),
     );
-    assert.ok(await until(() => pids().length === 3));
-    process.kill((victim === 'launcher' ? pids()[2] : executor.supervisorPid)!, 'SIGKILL');
-    assert.equal((await running).error?.code, 'SUPERVISOR_LOST');
-    // The daemon has neither the mark nor the group, so only its launcher links it to the module.
-    const [daemon = 0, ...others] = pids();
-    t.after(() => void (lives(daemon) && process.kill(daemon, 'SIGKILL')));
-    assert.deepEqual([...all, ...others].filter(lives), []);
-    if (victim === 'supervisor') assert.equal(lives(daemon), false);
-    assert.equal((await run(command('echo again'))).tail, 'again\n');
-  });
+    assert.ok(await until(() => pids().length === 2));
+    const supervisor = executor.supervisorPid!;
+    for (const pid of [...launchersOf(supervisor), ...waiting, supervisor])
+      process.kill(pid, 'SIGTERM');
+    assert.equal((await plain).error?.code, 'NODE_STOPPING');
+    assert.equal((await run(command('true'))).error, null);
+    writeFileSync(`${file}.go`, '');
+    assert.equal((await deaf).error, null);
+  },
+);
 
-test('a launcher without a command is killed, or its child: nobody minds', { skip }, async (t) => {
-  const lab = bench(t);
-  const waiting = await withLaunchers(lab.executor, 2);
-  const supervisor = lab.executor.supervisorPid;
-  const rows = readProcesses().filter(({ pid }) => waiting.includes(pid));
-  for (const [at, { pid, ppid }] of rows.entries()) process.kill(at === 0 ? pid : ppid, 'SIGKILL');
-  assert.ok(await until(() => !rows.some(({ pid, ppid }) => lives(pid) || lives(ppid))));
-  assert.equal((await launched(lab, LAUNCHED)).error, null);
-  assert.equal(lab.executor.supervisorPid, supervisor);
-});
-
-test('a service is stopped: its signals end commands, not launchers', { skip }, async (t) => {
-  const { run, executor } = bench(t);
-  const { file, pids } = pidFile(t);
-  const waiting = await withLaunchers(executor, 3);
-  const plain = run(command(`${LAUNCHED} echo $$ >> ${file}; exec sleep 1000`));
-  const deaf = run(
-    command(
-      `${LAUNCHED} trap '' TERM; echo $$ >> ${file}; until test -e ${file}.go; do sleep 0.05; done`,
-    ),
-  );
-  assert.ok(await until(() => pids().length === 2));
-  const supervisor = executor.supervisorPid!;
-  for (const pid of [...launchersOf(supervisor), ...waiting, supervisor])
-    process.kill(pid, 'SIGTERM');
-  assert.equal((await plain).error?.code, 'NODE_STOPPING');
-  assert.equal((await run(command('true'))).error, null);
-  writeFileSync(`${file}.go`, '');
-  assert.equal((await deaf).error, null);
-});
-
-test('no folder or pipe has a trace of the command before', { skip }, async (t) => {
+test('no folder or pipe has a trace of the command before [full]', { skip }, async (t) => {
   const lab = bench(t);
   const look = `cd ..; find . -printf '%p %m %y\\n' | sort; cat output summary.md progress params.json`;
   const { tail } = await lab.run(command(look));
@@ -291,37 +316,45 @@ test('no folder or pipe has a trace of the command before', { skip }, async (t) 
   assert.ok(await until(isTidy));
 });
 
-test('commands beyond the launchers that there is room for do not wait', { skip }, async (t) => {
-  const { run, executor } = bench(t, { maxLaunchers: 2 });
-  const { file, pids } = pidFile(t);
-  await withLaunchers(executor, 2);
-  for (let count = 1; count <= 4; count++) {
-    void run(command(`echo $PPID >> ${file}; sleep 1000`));
-    assert.ok(await until(() => pids().length === count));
-  }
-  assert.deepEqual(pids().slice(2), [executor.supervisorPid, executor.supervisorPid]);
-  assert.equal(launchersOf(executor.supervisorPid).length, 2);
-});
+test(
+  'commands beyond the launchers that there is room for do not wait [full]',
+  { skip },
+  async (t) => {
+    const { run, executor } = bench(t, { maxLaunchers: 2 });
+    const { file, pids } = pidFile(t);
+    await withLaunchers(executor, 2);
+    for (let count = 1; count <= 4; count++) {
+      void run(command(`echo $PPID >> ${file}; sleep 1000`));
+      assert.ok(await until(() => pids().length === count));
+    }
+    assert.deepEqual(pids().slice(2), [executor.supervisorPid, executor.supervisorPid]);
+    assert.equal(launchersOf(executor.supervisorPid).length, 2);
+  },
+);
 
-test('where Perl does not work it is tried once, and nothing is launched', { skip }, async (t) => {
-  const { file, pids } = pidFile(t);
-  const perl = join(temporaryFolder(t), 'perl');
-  writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
-  const signals = { receivedSince: () => false };
-  const launchers = new Launchers({
-    perl,
-    countMax: 9,
-    mark: 'm',
-    signals,
-    onLost: () => assert.fail(),
-  });
-  const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
-  const isRefused = (): boolean => launchers.launch(request, () => assert.fail()) === undefined;
-  assert.ok(await until(() => isRefused() && pids().length > 0 && !lives(pids()[0]!)));
-  let asked = 0;
-  assert.ok(await until(() => isRefused() && ++asked === 20));
-  assert.equal(pids().length, 1);
-});
+test(
+  'where Perl does not work it is tried once, and nothing is launched [full]',
+  { skip },
+  async (t) => {
+    const { file, pids } = pidFile(t);
+    const perl = join(temporaryFolder(t), 'perl');
+    writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
+    const signals = { receivedSince: () => false };
+    const launchers = new Launchers({
+      perl,
+      countMax: 9,
+      mark: 'm',
+      signals,
+      onLost: () => assert.fail(),
+    });
+    const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
+    const isRefused = (): boolean => launchers.launch(request, () => assert.fail()) === undefined;
+    assert.ok(await until(() => isRefused() && pids().length > 0 && !lives(pids()[0]!)));
+    let asked = 0;
+    assert.ok(await until(() => isRefused() && ++asked === 20));
+    assert.equal(pids().length, 1);
+  },
+);
 
 test('a Perl for another processor calls nothing by number', { skip }, () => {
   const printedBy = (program: string): string | undefined =>

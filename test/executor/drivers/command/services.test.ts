@@ -155,7 +155,7 @@ test('`$!` is the program of a service, not a shell around it [full]', async (t)
   assert.equal((await ended).error, null);
 });
 
-test("services print to the module's log while the cell cannot keep theirs", async (t) => {
+test("services print to the module's log while the cell cannot keep theirs [full]", async (t) => {
   const started = await compiled(
     { services: { a: waiting('a', 'echo bye; exit') }, run: 'echo ok' },
     temporaryFolder(t),
@@ -163,7 +163,7 @@ test("services print to the module's log while the cell cannot keep theirs", asy
   assert.match((await bench(t).run({ ...started, sharesServiceLogs: true })).tail, /^ok\n.*bye\n/s);
 });
 
-test('a service that exits before it is ready fails the module with its last lines', async (t) => {
+test('a service that exits before it is ready fails the module with its last lines [full]', async (t) => {
   const { ended, read } = await lab(t, {
     services: { up: waiting('up'), db: { run: 'seq 30; exit 3', ready: 'sleep 600' } },
     run: 'echo never',
@@ -187,7 +187,7 @@ test('a readiness check that hangs is killed at the timeout [full]', async (t) =
 });
 
 for (const exitCode of [0, 1])
-  test(`a service that dies is reported, and the command decides with exit code ${exitCode}`, async (t) => {
+  test(`a service that dies is reported, and the command decides with exit code ${exitCode} [full]`, async (t) => {
     const { ended, executor, fence, written } = await lab(t, {
       services: { db: waiting('db', 'seq 50; echo corrupt page; exit 7') },
       run: `trap 'exit ${exitCode}' USR1; echo $$ > "$D/command"; kill "$(cat "$D/db")"; sleep 600 & wait`,
@@ -241,7 +241,7 @@ for (const [when, file, run, ready] of [
     assert.ok(!lives(Number(read('db'))));
   });
 
-test('a service that listens only on ::1 becomes ready', { skip: noIpv6 }, async (t) => {
+test('a service that listens only on ::1 becomes ready [full]', { skip: noIpv6 }, async (t) => {
   const run = `"$NODE" -e 'require("net").createServer().listen(process.env.PORT, "::1")'`;
   const { ended } = await lab(t, { services: { web: { run, port: 'PORT' } }, run: 'true' });
   assert.equal((await ended).error, null);

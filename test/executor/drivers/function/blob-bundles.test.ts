@@ -53,7 +53,7 @@ function lab(t: TestContext): Lab {
   };
 }
 
-test('functions of a large bundle run, all that wait for it as well, and so do others meanwhile', async (t) => {
+test('functions of a large bundle run, all that wait for it as well, and so do others meanwhile [full]', async (t) => {
   const { run, put, calls } = lab(t);
   const blob = await put(source('a'));
   const small = run(bundled('export const one = () => ({ n: 1 });', 'one'));
@@ -76,7 +76,7 @@ test('a function that writes to its own code does not change the blob', async (t
   assert.ok(await node.verify(blob.cid));
 });
 
-test('a blob that is taken away before it is copied: handed back, and it works when it is there again', async (t) => {
+test('a blob that is taken away before it is copied: handed back, and it works when it is there again [full]', async (t) => {
   const { run, put, calls, store, notes } = lab(t);
   const blob = await put(source('c'));
   rmSync(store.fileOf(wholeFile(blob.cid)));
@@ -94,7 +94,7 @@ test('a blob that is taken away before it is copied: handed back, and it works w
   assert.equal((await run(calls(blob, 'length'))).error, null);
 });
 
-test('what the run does not carry, and a node without blobs', async (t) => {
+test('what the run does not carry, and a node without blobs [full]', async (t) => {
   const { run } = bench(t);
   const blob: FilesRef = { kind: 'file', cid: 'bafyx' as Cid, name: 'steps.ts', size: 5, count: 1 };
   const without = await run(
@@ -110,7 +110,7 @@ test('what the run does not carry, and a node without blobs', async (t) => {
   assert.equal(unknown.error?.message, 'the run does not contain bundle f00 for ./steps.ts');
 });
 
-test('a half copied bundle is never left', async (t) => {
+test('a half copied bundle is never left [full]', async (t) => {
   const { run, put, calls, workDir } = lab(t);
   const blob = await put(source('d'));
   await run(calls(blob, 'length'));

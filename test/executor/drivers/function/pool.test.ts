@@ -60,7 +60,7 @@ test('a function gets its context and gives values and tail', async (t) => {
   assert.equal(outcome.tail, 'hello { a: 1 }\nand log\nerr\n');
 });
 
-test('return values and failures of every kind', async (t) => {
+test('return values and failures of every kind [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 1 });
   assert.deepEqual((await run(bundled(steps, 'list'))).values, { value: [1, 2] });
   assert.deepEqual((await run(bundled(steps, 'nothing'))).values, {});
@@ -98,7 +98,7 @@ test('return values and failures of every kind', async (t) => {
   assert.ok((await run(bundled(steps, 'nothing'))).ok, 'the pool goes on');
 });
 
-test('a bundle that cannot be loaded says why', async (t) => {
+test('a bundle that cannot be loaded says why [full]', async (t) => {
   const { run } = bench(t);
   const broken = await run(bundled('export const f = ;', 'f'));
   assert.equal(broken.error?.code, 'MODULE_SPAWN');
@@ -110,7 +110,7 @@ test('a bundle that cannot be loaded says why', async (t) => {
   );
 });
 
-test('a module whose bundle the node had no room for is handed back, and executed here once there is room', async (t) => {
+test('a module whose bundle the node had no room for is handed back, and executed here once there is room [full]', async (t) => {
   const { run, workDir } = bench(t);
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
   const [supervisor] = readdirSync(workDir).filter((name) => name.startsWith('s-'));
@@ -124,7 +124,7 @@ test('a module whose bundle the node had no room for is handed back, and execute
   assert.ok(again.ok, again.error?.message);
 });
 
-test('a process is used again, for one execution at a time, and never for another bundle', async (t) => {
+test('a process is used again, for one execution at a time, and never for another bundle [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 3 });
   const first = await run(bundled(steps, 'pid'));
   const second = await run(bundled(steps, 'pid', { runId: 'r2-c0ffee' as never }));
@@ -137,7 +137,7 @@ test('a process is used again, for one execution at a time, and never for anothe
   assert.ok(pids.size >= 2 && pids.size <= 3, `${pids.size} processes`);
 });
 
-test('what waits for a process can be cancelled too', async (t) => {
+test('what waits for a process can be cancelled too [full]', async (t) => {
   const { run, executor } = bench(t, { maxPooled: 1, graceMs: 100 });
   const holder = bundled(steps, 'polite');
   const waiter = bundled(steps, 'nothing');
@@ -150,7 +150,7 @@ test('what waits for a process can be cancelled too', async (t) => {
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
 });
 
-test('more bundles than processes: none starves', async (t) => {
+test('more bundles than processes: none starves [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 2 });
   const bundles = Array.from(
     { length: 5 },
@@ -165,7 +165,7 @@ test('more bundles than processes: none starves', async (t) => {
   );
 });
 
-test('idle processes end when the executor stops', async (t) => {
+test('idle processes end when the executor stops [full]', async (t) => {
   const { run, executor } = bench(t);
   const pid = Number((await run(bundled(steps, 'pid'))).values['pid']);
   assert.ok(lives(pid));
@@ -173,7 +173,7 @@ test('idle processes end when the executor stops', async (t) => {
   assert.ok(await until(() => !lives(pid), 1_000));
 });
 
-test('functions that wait get more processes than there are cores', async (t) => {
+test('functions that wait get more processes than there are cores [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 6 });
   const long = `export const f = async () => { await new Promise((done) => setTimeout(done, 1500)); return process.pid; };`;
   const outcomes = await Promise.all(Array.from({ length: 6 }, () => run(bundled(long, 'f'))));

@@ -78,7 +78,7 @@ test('steps share files, and pass on outputs, variables and PATH, but not shell 
   assert.deepEqual(outcome.values, { code: '$(touch hit); "', text: 'a\nb', last: '2' });
 });
 
-test('the first failing step decides the result, and conditions select the later ones', async (t) => {
+test('the first failing step decides the result, and conditions select the later ones [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const outcome = await outcomeOf(`
     steps:
@@ -103,7 +103,7 @@ test('the first failing step decides the result, and conditions select the later
   assert.deepEqual(outcome.values, { x: '1' });
 });
 
-test('output-values selects the values, and hashFiles sees what earlier steps wrote', async (t) => {
+test('output-values selects the values, and hashFiles sees what earlier steps wrote [full]', async (t) => {
   const { outcomeOf } = scene(t);
   const outcome = await outcomeOf(`
     steps:
@@ -115,7 +115,7 @@ test('output-values selects the values, and hashFiles sees what earlier steps wr
   assert.deepEqual(outcome.values, { digest: digest.digest('hex') });
 });
 
-test('an empty hashFiles is reported, except in a condition', async (t) => {
+test('an empty hashFiles is reported, except in a condition [full]', async (t) => {
   const { remark } = await scene(t).outcomeOf(`
     steps:
       - { if: "hashFiles('absent') == ''", run: touch b.lock }
@@ -123,21 +123,21 @@ test('an empty hashFiles is reported, except in a condition', async (t) => {
   assert.equal(remark, "hashFiles('*.sum') matched no files");
 });
 
-test('a module can do without output values', async (t) => {
+test('a module can do without output values [full]', async (t) => {
   const { error, values } = await scene(t).outcomeOf(`
     steps: [{ run: echo a=1 >> $SKEIN_OUTPUT }]
     output-values: false`);
   assert.deepEqual([error, values], [null, {}]);
 });
 
-test('output values keep their carriage returns', async (t) => {
+test('output values keep their carriage returns [full]', async (t) => {
   const { values } = await scene(t).outcomeOf(String.raw`
     steps: [{ run: 'true' }]
     output-values: { text: "a\r\nb\r" }`);
   assert.deepEqual(values, { text: 'a\r\nb\r' });
 });
 
-test('steps pass on values that are too large for a result', async (t) => {
+test('steps pass on values that are too large for a result [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const { error, values } = await outcomeOf(`
     steps:
@@ -153,7 +153,7 @@ test('steps pass on values that are too large for a result', async (t) => {
   assert.match(tooMany.error?.message ?? '', /steps together take more than/);
 });
 
-test('a value over 128 KiB reaches the shell of `shell`, and fails a nested shell', async (t) => {
+test('a value over 128 KiB reaches the shell of `shell`, and fails a nested shell [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const long = `\${{ format('${'{0}'.repeat(300)}', '${'x'.repeat(500)}') }}`;
   const env = `env: { BIG: "${long}" }`;
@@ -166,13 +166,13 @@ test('a value over 128 KiB reaches the shell of `shell`, and fails a nested shel
   assert.match(nested.tail, /too long for a nested shell/);
 });
 
-test('a step without a name shows its expressions as written', async (t) => {
+test('a step without a name shows its expressions as written [full]', async (t) => {
   const run = "false ${{ run.name }} ${{ 'b' }}";
   const { error } = await scene(t).outcomeOf(` { steps: [{ run: "${run}" }] }`);
   assert.equal(error?.step, run);
 });
 
-test('the result names an output of a step that was used but not set', async (t) => {
+test('the result names an output of a step that was used but not set [full]', async (t) => {
   const { error, remark } = await scene(t).outcomeOf(`
     steps:
       - { id: mk, run: echo id=1 >> $SKEIN_OUTPUT }
@@ -184,12 +184,12 @@ test('the result names an output of a step that was used but not set', async (t)
   assert.deepEqual([error, remark], [null, `${note('idd')}; ${note('x')}`]);
 });
 
-test('a step names a deleted working directory as the reason that it cannot start', async (t) => {
+test('a step names a deleted working directory as the reason that it cannot start [full]', async (t) => {
   const { error } = await scene(t).outcomeOf(` { steps: [{ run: rmdir $PWD }, { run: 'true' }] }`);
   assert.equal(error?.message, 'the working directory has been deleted');
 });
 
-test('a service runs during all steps', async (t) => {
+test('a service runs during all steps [full]', async (t) => {
   const outcome = await scene(t).outcomeOf(`
     services:
       db: { run: 'echo $$ "\${{ run.name }}" > db; exec sleep 1000', ready: test -s db }
@@ -203,7 +203,7 @@ for (const [kind, action] of [
   ['a command', (run: string) => `run: '${run}'`],
   ['steps', (run: string) => `steps: [{ run: '${run}' }]`],
 ] as const)
-  test(`the supervisor runs the services of ${kind} for an item that --only selects`, async (t) => {
+  test(`the supervisor runs the services of ${kind} for an item that --only selects [full]`, async (t) => {
     const pipeline = await load(`
 modules:
   m:
@@ -216,7 +216,7 @@ modules:
     assert.deepEqual([outcome.error, outcome.values], [null, { seen: '2 2 []' }]);
   });
 
-test('bad files and expressions fail their step', async (t) => {
+test('bad files and expressions fail their step [full]', async (t) => {
   const { outcomeOf } = scene(t);
   for (const [step, message] of [
     ['run: echo oops >> $SKEIN_ENV', /^SKEIN_ENV: line 1: "oops" is neither/],
@@ -256,7 +256,7 @@ for (const launched of [false, true])
     },
   );
 
-test("a step's timeout fails it even if it exits with 0", async (t) => {
+test("a step's timeout fails it even if it exits with 0 [full]", async (t) => {
   const { outcomeOf, noted } = scene(t);
   const { error } = await outcomeOf(`
     steps:
@@ -293,7 +293,7 @@ for (const [title, trap, mode, lines] of [
     assert.deepEqual([error?.code, noted()], ['MODULE_CANCELLED', ['started', ...lines]]);
   });
 
-test('the fence deadline ends a clean-up step within the grace period', async (t) => {
+test('the fence deadline ends a clean-up step within the grace period [full]', async (t) => {
   const { executor, run, prepare, noted } = scene(t);
   executor.setFenceDeadline(performance.now() + 60_000);
   const prepared = await prepare(`
