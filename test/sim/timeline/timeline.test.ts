@@ -44,7 +44,7 @@ function tellCrashOfLeader(): {
 let crash: ReturnType<typeof tellCrashOfLeader> | undefined;
 const story = () => (crash ??= tellCrashOfLeader());
 
-test('a crash of the leader: who took over, how long nobody led, which modules moved [full]', () => {
+test('a crash of the leader: who took over, how long nobody led, which modules moved', () => {
   const { events, leader, next } = story();
   const texts = (kind: string): string[] =>
     events.filter((event) => event.kind === kind).map(({ who, text }) => `${who} ${text}`);

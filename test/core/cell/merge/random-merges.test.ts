@@ -269,7 +269,7 @@ function content(state: CellState): unknown {
   return [unpositioned, runs.map((run) => (run.encode() as readonly unknown[]).with(1, 0))];
 }
 
-test('any command that is applied a second time changes nothing [full]', () => {
+test('any command that is applied a second time changes nothing', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(steps(120), fc.nat(59), (list, kind) => {
