@@ -1,7 +1,8 @@
 /** Prints the results of a test run, and reads them back for the summary of `npm test`. */
 import path from 'node:path';
+import { Readable } from 'node:stream';
 import type { TestsStream } from 'node:test';
-import { spec, type TestEvent } from 'node:test/reporters';
+import { spec } from 'node:test/reporters';
 import { withFileLines } from './file-lines.ts';
 
 const ERROR_LENGTH_MAX = 300;
@@ -41,10 +42,9 @@ export function report(tests: TestsStream, files: readonly string[], sharesProce
   tests.on('test:summary', ({ file, success }) => {
     if (!success) addFile(file);
   });
-  tests
-    .compose((events: AsyncIterable<TestEvent>) =>
-      files.length > 1 ? withFileLines(events, files, sharesProcess) : events,
-    )
+  const events: Readable =
+    files.length > 1 ? Readable.from(withFileLines(tests, files, sharesProcess)) : tests;
+  events
     .compose(spec)
     .on('end', () => process.stdout.write([...skipped, ...failedTests, ...failedFiles].join('')))
     .pipe(process.stdout);
