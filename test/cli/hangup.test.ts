@@ -21,7 +21,7 @@ function said(script: string): string {
 }
 
 test(
-  'nohup and scripts that ignore SIGHUP are noticed, all else ends with its terminal [full]',
+  'detects nohup and scripts that ignore SIGHUP, and otherwise exits with the terminal [full]',
   { skip },
   () => {
     assert.equal(said('RUN; true'), 'false');

@@ -110,7 +110,7 @@ const report = `export async function runProcess(argv) {
 }`;
 
 test(
-  'runs again with the bundled Node.js, arguments and exit code as they are',
+  're-executes with the bundled Node.js, preserving arguments and exit code',
   { skip },
   async (t) => {
     for (const nodeModules of ['beside', 'above'] as const) {
@@ -124,7 +124,7 @@ test(
   },
 );
 
-test('without a newer one: one line that says what is needed', { skip }, async (t) => {
+test('prints the required version if no newer Node.js is available', { skip }, async (t) => {
   const cases = [
     start(packageWith(t, report, 'none')),
     start(packageWith(t, report), [], { SKEIN_REEXECUTED: '1' }),
@@ -156,46 +156,46 @@ test(
   },
 );
 
-test('signals are passed on, and a death by signal is one here too', { skip }, async (t) => {
-  const polite = packageWith(
-    t,
-    `export async function runProcess() { process.on('SIGTERM', () => { console.log('asked'); process.exit(9); }); setInterval(() => {}, 1000); console.log('up'); }`,
-  );
-  const first = start(polite);
-  await first.saw(/up/);
-  first.child.kill('SIGTERM');
-  assert.deepEqual(await first.ended, [9, null]);
-  assert.match(first.output(), /asked/);
-  const plain = start(
-    packageWith(
-      t,
-      `export async function runProcess() { setInterval(() => {}, 1000); console.log('up'); }`,
-    ),
-  );
-  await plain.saw(/up/);
-  plain.child.kill('SIGTERM');
-  assert.deepEqual(await plain.ended, [null, 'SIGTERM']);
-});
-
 test(
-  'when the wrapper is killed the real process does not live on',
-  { skip, timeout: 20_000 },
+  'the wrapper forwards signals, and exits with the signal that killed its child',
+  { skip },
   async (t) => {
-    const url = new URL('../../src/cli/process.ts', import.meta.url).pathname;
-    // This puts the real check from the source in front of a program that would never exit.
-    const source = transformSync(readFileSync(url, 'utf8'), { loader: 'ts', format: 'esm' }).code;
-    const rule = source.slice(
-      source.indexOf('function followWrapper'),
-      source.lastIndexOf('export {'),
-    );
-    const script = packageWith(
+    const polite = packageWith(
       t,
-      `const WRAPPED_VARIABLE = 'SKEIN_REEXECUTED';\nexport async function runProcess() { const w = followWrapper(); setInterval(() => {}, 1000); console.log('up', w, process.env.SKEIN_REEXECUTED); }\n${rule}`,
+      `export async function runProcess() { process.on('SIGTERM', () => { console.log('asked'); process.exit(9); }); setInterval(() => {}, 1000); console.log('up'); }`,
     );
-    const { child, ended, saw } = start(script);
-    await saw(/up true undefined/);
-    child.kill('SIGKILL');
-    // The child process inherits stdout, so `close` fires only after the child has exited too.
-    await ended;
+    const first = start(polite);
+    await first.saw(/up/);
+    first.child.kill('SIGTERM');
+    assert.deepEqual(await first.ended, [9, null]);
+    assert.match(first.output(), /asked/);
+    const plain = start(
+      packageWith(
+        t,
+        `export async function runProcess() { setInterval(() => {}, 1000); console.log('up'); }`,
+      ),
+    );
+    await plain.saw(/up/);
+    plain.child.kill('SIGTERM');
+    assert.deepEqual(await plain.ended, [null, 'SIGTERM']);
   },
 );
+
+test('killing the wrapper also stops the child process', { skip, timeout: 20_000 }, async (t) => {
+  const url = new URL('../../src/cli/process.ts', import.meta.url).pathname;
+  // This puts the real check from the source in front of a program that would never exit.
+  const source = transformSync(readFileSync(url, 'utf8'), { loader: 'ts', format: 'esm' }).code;
+  const rule = source.slice(
+    source.indexOf('function followWrapper'),
+    source.lastIndexOf('export {'),
+  );
+  const script = packageWith(
+    t,
+    `const WRAPPED_VARIABLE = 'SKEIN_REEXECUTED';\nexport async function runProcess() { const w = followWrapper(); setInterval(() => {}, 1000); console.log('up', w, process.env.SKEIN_REEXECUTED); }\n${rule}`,
+  );
+  const { child, ended, saw } = start(script);
+  await saw(/up true undefined/);
+  child.kill('SIGKILL');
+  // The child process inherits stdout, so `close` fires only after the child has exited too.
+  await ended;
+});

@@ -32,7 +32,7 @@ const problem =
       .end(JSON.stringify({ code, detail: `${code} here`, status }));
 const ok: RequestListener = (_request, response) => void response.end('{"fine":true}');
 
-test('the next endpoint is asked when one is dead, and the one that answered is asked first from then on', async (t) => {
+test('fails over to the next endpoint, and prefers it from then on', async (t) => {
   let asked = 0;
   const broken = await serve(t, (request) => {
     asked++;
@@ -45,7 +45,7 @@ test('the next endpoint is asked when one is dead, and the one that answered is 
   assert.equal(asked, 1);
 });
 
-test('a node that takes the connection and drops it is starting: it is asked again', async (t) => {
+test('retries a starting node that accepts and drops the connection', async (t) => {
   let left = 2;
   const starting = await serve(t, (request, response) =>
     left-- > 0 ? void request.socket.destroy() : ok(request, response),
@@ -60,7 +60,7 @@ test('a node that takes the connection and drops it is starting: it is asked aga
   );
 });
 
-test('"no leader now" is asked again until there is one, or patience ends', async (t) => {
+test('retries a "no leader" error until a leader is elected or the deadline passes', async (t) => {
   let left = 2;
   const electing = await serve(t, (request, response) =>
     left-- > 0 ? problem('NO_LEADER', 503)(request, response) : ok(request, response),
@@ -75,7 +75,7 @@ test('"no leader now" is asked again until there is one, or patience ends', asyn
   );
 });
 
-test('a write waits for the word of a node that looks for a leader, longer than a read', async (t) => {
+test('a write waits longer than a read for a node that is looking for a leader', async (t) => {
   const slow = await serve(
     t,
     (request, response) => void setTimeout(() => problem('NO_QUORUM', 503)(request, response), 100),
@@ -87,7 +87,7 @@ test('a write waits for the word of a node that looks for a leader, longer than 
   await assert.rejects(client.request('POST', '/x'), (error) => isSkeinError(error, 'NO_QUORUM'));
 });
 
-test('refusals are final: asked once', async (t) => {
+test('does not retry a rejected request', async (t) => {
   let asked = 0;
   const refusing = await serve(t, (request, response) => {
     asked++;
@@ -99,7 +99,7 @@ test('refusals are final: asked once', async (t) => {
   assert.equal(asked, 1);
 });
 
-test('what is no node is said to be none', async (t) => {
+test('reports an endpoint that is not a Skein node', async (t) => {
   const answers: [RequestListener, RegExp][] = [
     [
       (_request, response) => void response.end('<html>hello'),
@@ -122,7 +122,7 @@ test('what is no node is said to be none', async (t) => {
   }
 });
 
-test('a node that does not answer in time is passed over', async (t) => {
+test('skips a node that times out', async (t) => {
   const hanging = await serve(t, () => undefined);
   const fine = await serve(t, ok);
   assert.deepEqual(
@@ -135,7 +135,7 @@ test('a node that does not answer in time is passed over', async (t) => {
   );
 });
 
-test('a token goes to TCP endpoints', async (t) => {
+test('sends the token to TCP endpoints', async (t) => {
   const seen: unknown[] = [];
   const endpoint = await serve(t, (request, response) => {
     seen.push(request.headers.authorization);
@@ -146,7 +146,7 @@ test('a token goes to TCP endpoints', async (t) => {
   assert.deepEqual(seen, ['Bearer abc', undefined]);
 });
 
-test('a file whose connection breaks is the fault of the network, and said so [full]', async (t) => {
+test('reports an interrupted file transfer as a network error [full]', async (t) => {
   const breaking = await serve(t, (_request, response) => {
     response.writeHead(200, { 'content-length': '1000000' }).write('half');
     setImmediate(() => response.destroy());
@@ -162,7 +162,7 @@ test('a file whose connection breaks is the fault of the network, and said so [f
   );
 });
 
-test('a stream that had nothing to say for long is looked for as long as any other [full]', async (t) => {
+test('a long-idle stream gets the full reconnection timeout [full]', async (t) => {
   let left = 0;
   const quiet = await serve(t, (request, response) => {
     if (left++ === 1) return void request.socket.destroy();
@@ -177,7 +177,7 @@ test('a stream that had nothing to say for long is looked for as long as any oth
   assert.deepEqual([data, left], [['c'], 3]);
 });
 
-test('an event stream that breaks goes on elsewhere after the last id', async (t) => {
+test('a broken event stream resumes on another node from the last event ID', async (t) => {
   const asked: unknown[] = [];
   const answer =
     (text: string, breaks: boolean): RequestListener =>
@@ -215,7 +215,7 @@ test('an event stream gives up when no node is found in time', async () => {
   );
 });
 
-test('a file is not given up because its reader is slow, though it is when the node says nothing more [full]', async (t) => {
+test('a download times out on a stalled node, but not on a slow reader [full]', async (t) => {
   const bytes = Buffer.alloc(8 * 1024 * 1024, 'x');
   const node = await serve(t, (_request, response) => void response.writeHead(200).end(bytes));
   const client = new Client({ endpoints: () => [node], requestMs: 1000 });
@@ -238,7 +238,7 @@ test('a file is not given up because its reader is slow, though it is when the n
   );
 });
 
-test('whoever has nothing to send yet is waited for; a node that takes nothing, or says nothing at the end, is not [full]', async (t) => {
+test('an upload waits for a slow source, but times out if the node stops reading or never responds [full]', async (t) => {
   const echo = await serve(t, (request, response) => {
     let length = 0;
     request

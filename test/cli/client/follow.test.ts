@@ -28,7 +28,7 @@ function playWaves(api: FakeNode, runId: string): void {
   api.finish(runId, 'succeeded');
 }
 
-test('run without a terminal: one line a transition, then the summary', async (t) => {
+test('run without a terminal prints one line per transition, then the summary', async (t) => {
   const bed = new TestBed(t);
   const { api, listener } = await bed.serve();
   writeFileSync(join(bed.home, 'four.yaml'), fourModulesYaml);
@@ -88,7 +88,7 @@ test('the hint after a failure names the pipeline file if it is known', async (t
   assert.match((await bed.run(['runs', 'watch', '7f01'])).stdout, /: skein run FILE --resume/);
 });
 
-test('a failed run: exit 1, the end of its output, nothing that steers the terminal', async (t) => {
+test('a failed run exits with 1 and prints its last output without control sequences', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -192,7 +192,7 @@ test('TERM=dumb and CI get plain lines', async (t) => {
   assert.ok(coloured.stdout.includes('\u001b[32mSuccess'));
 });
 
-test('Ctrl-C detaches and prints how to watch; the run goes on [full]', async (t) => {
+test('Ctrl-C detaches, prints how to reattach, and leaves the run running [full]', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -221,7 +221,7 @@ test('a second Ctrl-C cancels the run', async (t) => {
   assert.equal((await api.run(runId)).phase, 'cancelled');
 });
 
-test('--timeout is exit 124 and leaves the run alone', async (t) => {
+test('--timeout exits with 124 without cancelling the run', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   await api.submit(fakeSpec());
@@ -231,7 +231,7 @@ test('--timeout is exit 124 and leaves the run alone', async (t) => {
   assert.equal((await api.run('7f01')).phase, 'queued');
 });
 
-test('--place-timeout is exit 5 and says why nothing is placed', async (t) => {
+test('--place-timeout exits with 5 and explains why nothing was scheduled', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -248,7 +248,7 @@ test('--place-timeout is exit 5 and says why nothing is placed', async (t) => {
   assert.match(stderr, /No module could be scheduled: FetchData: no node has the label gpu/);
 });
 
-test('a node that answers slowly is asked for the reasons once at a time', async (t) => {
+test('sends only one explain request at a time to a slow node', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -266,7 +266,7 @@ test('a node that answers slowly is asked for the reasons once at a time', async
   assert.equal(most, 1);
 });
 
-test('the same reason a moment later is not said again', async (t) => {
+test('does not repeat a recently printed wait reason', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -285,7 +285,7 @@ test('the same reason a moment later is not said again', async (t) => {
   );
 });
 
-test('a second copy of a module is told, and its events are in jsonl', async (t) => {
+test('reports a hedged execution, and includes its events in jsonl', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -307,7 +307,7 @@ test('a second copy of a module is told, and its events are in jsonl', async (t)
   );
 });
 
-test('a run that is paused while it is followed', async (t) => {
+test('reports that a followed run was paused', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -322,7 +322,7 @@ test('a run that is paused while it is followed', async (t) => {
   assert.equal((await watching.done).code, 0);
 });
 
-test('when the node is lost, following goes on at another local one, with nothing said twice', async (t) => {
+test('following fails over to another local node without duplicate output', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   const first = await bed.serve(api, 0);
@@ -342,7 +342,7 @@ test('when the node is lost, following goes on at another local one, with nothin
   assert.equal(stdout.match(/FetchData succeeded/g)?.length, 1);
 });
 
-test('what no event told is read from the whole run at the end', async (t) => {
+test('fills in missed events from the final run state', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   // This node replays no history, as after a restart.
@@ -356,7 +356,7 @@ test('what no event told is read from the whole run at the end', async (t) => {
   assert.match(stdout, /00:00:08 PublishResults succeeded in 00:00:02 on node1\n/);
 });
 
-test('a run of 5,000 modules: its past and its end come whole, though they come at once [full]', async (t) => {
+test('handles the history and completion of 5,000 modules in one burst [full]', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   await bed.serve(api);

@@ -13,7 +13,7 @@ function parse(chunks: readonly string[]): SseEvent[] {
   return chunks.flatMap((chunk) => parser.push(chunk));
 }
 
-test('the examples of the standard', () => {
+test('parses the examples in the SSE standard', () => {
   assert.deepEqual(parse(['data: YHOO\ndata: +2\ndata: 10\n\n']), [
     { event: 'message', data: 'YHOO\n+2\n10', id: '' },
   ]);
@@ -37,7 +37,7 @@ test('the examples of the standard', () => {
   );
 });
 
-test('line ends of any kind, a byte order mark, unknown fields, an id with NUL', () => {
+test('handles all line endings, a byte order mark, unknown fields and an ID with NUL', () => {
   assert.deepEqual(
     parse(['\uFEFFevent: a\rdata: 1\r\r', 'event: b\r\ndata: 2\r\n\r\n']).map(({ event, data }) => [
       event,
@@ -60,7 +60,7 @@ test('line ends of any kind, a byte order mark, unknown fields, an id with NUL',
   assert.equal(parser.retryMs, 250);
 });
 
-test('an event without end is refused at the bound', () => {
+test('rejects an unterminated event at the size limit', () => {
   for (const chunks of [
     ['data: ', 'x'.repeat(60), 'x'.repeat(60)],
     Array.from({ length: 20 }, () => 'data: 12345678\n'),
@@ -115,7 +115,7 @@ const piece = fc.oneof(
   fc.string({ maxLength: 5, unit: 'binary' }),
 );
 
-test('however a stream is cut into chunks, the same events come out', () => {
+test('parses the same events regardless of chunk boundaries', () => {
   fc.assert(
     fc.property(
       fc.array(piece, { maxLength: 60 }),
@@ -136,7 +136,7 @@ test('however a stream is cut into chunks, the same events come out', () => {
   );
 });
 
-test('data that a stream carries comes back as it was', () => {
+test('event data round-trips', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.nat(), (data, id) => {
       assert.deepEqual(parse([`id: ${id}\nevent: run\ndata: ${JSON.stringify(data)}\n\n`]), [

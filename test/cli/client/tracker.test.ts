@@ -40,7 +40,7 @@ test('each change is reported once, in order', async () => {
   assert.deepEqual(tracker.reconcile(last), []);
 });
 
-test('of a result that was there already it is said once that it is cached', async () => {
+test('reports a cache hit once', async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);
   const change = tracker.apply({
@@ -54,7 +54,7 @@ test('of a result that was there already it is said once that it is cached', asy
   );
 });
 
-test('events that come again, or late from a node that lags, change nothing', async () => {
+test('ignores duplicate and stale events', async () => {
   const { first, last, events } = await finishedRun();
   fc.assert(
     fc.property(fc.array(fc.nat(events.length - 1), { maxLength: 40 }), (again) => {
@@ -78,7 +78,7 @@ test('events that come again, or late from a node that lags, change nothing', as
   );
 });
 
-test('a present state under one and the same sequence is taken', async () => {
+test('accepts current-state events that share a sequence number', async () => {
   const { first, events, last } = await finishedRun();
   const tracker = new RunTracker(first);
   tracker.apply(events[2] as RunEventJson);
@@ -95,7 +95,7 @@ test('a present state under one and the same sequence is taken', async () => {
   assert.equal(present.flatMap((event) => tracker.apply(event) ?? []).length, 0);
 });
 
-test('a module runs since it was given to its node, however late that is heard', async () => {
+test("measures a module's running time from its assignment, even if the event is late", async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);
   const heard = {
@@ -123,7 +123,7 @@ test('events of modules that the run does not have are ignored', async () => {
   );
 });
 
-test('items are counted in place of their module, from the event that brings them, or from the view', () => {
+test('counts items instead of their parent module, from either an event or the view', () => {
   const { runId, ...common } = {
     runId: 'r',
     sequence: 1,

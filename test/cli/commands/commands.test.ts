@@ -11,7 +11,7 @@ import { localTime } from '../../../src/cli/output/format.ts';
 import { FAKE_START, FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { TestBed, fourModulesYaml, parseLines } from '../harness.ts';
 
-test('runs list prints a table, newest first, and says in words that there is none', async (t) => {
+test('runs list prints a table, newest first, or a message if there are no runs', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const none = await bed.run(['runs', 'list']);
@@ -32,7 +32,7 @@ test('runs list prints a table, newest first, and says in words that there is no
   );
 });
 
-test('-o gives the same data to programs', async (t) => {
+test('-o prints the same data in machine-readable form', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -105,7 +105,7 @@ test('caches are listed, and removed by key', async (t) => {
   assert.equal((await bed.run(['cache', 'list', '-o', 'name'])).stdout, '');
 });
 
-test('an unknown run is exit 2 with code and hint; an ambiguous prefix too', async (t) => {
+test('an unknown run or ambiguous prefix exits with 2, an error code and a hint', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const unknown = await bed.run(['runs', 'view', 'nope']);
@@ -120,7 +120,7 @@ test('an unknown run is exit 2 with code and hint; an ambiguous prefix too', asy
   assert.match((await bed.run(['cancel', '7f'])).stderr, /fits 2 runs/);
 });
 
-test('cancel ends a run; a second time it is a conflict', async (t) => {
+test('cancel ends a run, and a second cancel is a conflict', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   await api.submit(fakeSpec());
@@ -132,7 +132,7 @@ test('cancel ends a run; a second time it is a conflict', async (t) => {
   assert.match(second.stderr, /RUN_FINAL/);
 });
 
-test('runs wait tells the outcome by its exit code', async (t) => {
+test('runs wait reports the outcome in its exit code', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -167,7 +167,7 @@ test('run -d submits once per request key and prints the id', async (t) => {
   assert.equal(api.submitted.length, 2);
 });
 
-test('standard input is the pipeline or its parameters', async (t) => {
+test('reads the pipeline or its parameters from standard input', async (t) => {
   const { code, stderr } = await new TestBed(t).run(['run', '-', '--params-file', '-'], {
     stdin: fourModulesYaml,
   });
@@ -175,7 +175,7 @@ test('standard input is the pipeline or its parameters', async (t) => {
   assert.match(stderr, /cannot both come from standard input/);
 });
 
-test('--params-file gives parameters, single ones win', async (t) => {
+test('individual parameters override --params-file', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(
@@ -201,7 +201,7 @@ test('--params-file gives parameters, single ones win', async (t) => {
   );
 });
 
-test('run takes a priority and a width that overrule the file', async (t) => {
+test('the priority and parallelism flags of run override the pipeline file', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(
@@ -232,7 +232,7 @@ test('run takes a priority and a width that overrule the file', async (t) => {
   );
 });
 
-test('who is off is said by a person, and so is that the others are gone', async (t) => {
+test('an operator can confirm that a node is off, or that the other nodes are lost', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { code, stdout } = await bed.run(['node', 'vouch', 'node2', '--by', 'anna']);
@@ -299,7 +299,7 @@ test('node view shows the CPU model and machine type from the API', async (t) =>
   assert.match(await view(), /^CPU: +Cortex-A72\nType: +sbc$/m);
 });
 
-test('what troubles a node is shown by node list, node view and status', async (t) => {
+test('node list, node view and status show node conditions', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const trouble = { code: 'disk-full', text: 'only 12 MiB are free', forMs: 130_000 };
@@ -356,7 +356,7 @@ test('status shows a merge, and why it is blocked', async (t) => {
   ]);
 });
 
-test('status tells leader, voters and how many losses can be taken', async (t) => {
+test('status shows the leader, the voters and how many nodes can fail', async (t) => {
   const bed = new TestBed(t);
   const { api, listener } = await bed.serve();
   const { code, stdout } = await bed.run(['status']);
@@ -407,7 +407,7 @@ test('status shows no term or log indexes on a node without a log', async (t) =>
   assert.match((await bed.run(['status'])).stdout, /^Log: {7}not replicated to workers$/m);
 });
 
-test('pipeline verbs need no node', async (t) => {
+test('pipeline subcommands work without a node', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'four.yaml'), fourModulesYaml);
   assert.deepEqual(await bed.run(['pipeline', 'validate', 'four.yaml']), {
@@ -474,7 +474,7 @@ test('version and help', async (t) => {
   assert.equal((await bed.run(['runs'])).code, 2);
 });
 
-test('mistyped command lines are exit 2 and name what was meant', async (t) => {
+test('a mistyped command exits with 2 and suggests a correction', async (t) => {
   const bed = new TestBed(t);
   const cases: [string[], RegExp][] = [
     [['rnu', 'x.yaml'], /unknown command 'rnu' \(did you mean run\?\)/i],
@@ -513,7 +513,7 @@ test('mistyped command lines are exit 2 and name what was meant', async (t) => {
   }
 });
 
-test('an empty name, or one of dots, is like any other that nobody has, over a socket and over TCP', async (t) => {
+test('empty and dot-only names are treated as unknown, over a socket and over TCP', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   for (const name of ['', '.', '..']) {
@@ -535,7 +535,7 @@ test('an empty name, or one of dots, is like any other that nobody has, over a s
   }
 });
 
-test('a key on the command line is refused and not repeated', async (t) => {
+test('a key on the command line is rejected without being echoed', async (t) => {
   const bed = new TestBed(t);
   for (const argv of [
     ['--key', 'sesame'],
@@ -550,7 +550,7 @@ test('a key on the command line is refused and not repeated', async (t) => {
   }
 });
 
-test('errors of the node become the exit codes of the table', async (t) => {
+test('node errors map to the documented exit codes', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const cases: [ConstructorParameters<typeof SkeinError>[0], number][] = [
@@ -569,7 +569,7 @@ test('errors of the node become the exit codes of the table', async (t) => {
   }
 });
 
-test('no node: exit 3, with what was tried', async (t) => {
+test('exits with 3 and lists the endpoints tried if no node is found', async (t) => {
   const bed = new TestBed(t);
   const nobody = await bed.run(['status']);
   assert.equal(nobody.code, 3);
@@ -601,7 +601,7 @@ test('nodes are found by socket in any slot, by --data-dir, by --api and by SKEI
   );
 });
 
-test('runs download of a run without files says so, and whether some may still come', async (t) => {
+test('runs download reports that a run has no artifacts, and whether any are pending', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -676,7 +676,7 @@ test('a parameter that is given twice is a list, or refused', async (t) => {
   assert.match(other.stderr, /parameter `title` takes one value, not 2/);
 });
 
-test('paths in variables and behind = are read as a shell would, quotes of env files are not part of them', async (t) => {
+test('paths in environment variables and after = are expanded, and env-file quotes are stripped', async (t) => {
   const bed = new TestBed(t);
   const key = 'A'.repeat(43);
   writeFileSync(join(bed.home, 'cluster.key'), `${key}\n`);

@@ -26,7 +26,7 @@ function withFiles(bed: TestBed): TestBed {
   return bed;
 }
 
-test('-p NAME=PATH puts the file on the node and submits its name; nothing else is read', async (t) => {
+test('-p NAME=PATH uploads only that file and submits its CID', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   const ended = await bed.run(['run', 'p.yaml', '-d', '-p', 'src=a b.txt', '-p', 'all=many/f*']);
@@ -82,7 +82,7 @@ test('--params-file names files too, and a blob is named by its CID', async (t) 
   );
 });
 
-test('what cannot be sent is exit 2 and says what is wrong; nothing is submitted', async (t) => {
+test('a file that cannot be uploaded exits with 2 and submits nothing', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   for (const [given, says] of [
@@ -104,7 +104,7 @@ test('what cannot be sent is exit 2 and says what is wrong; nothing is submitted
   assert.equal(api.submitted.length, 0);
 });
 
-test('files are put again when the node that had them has gone before the submit', async (t) => {
+test('uploads files again if their node goes offline before the submit', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   const submit = api.submit.bind(api);
@@ -120,7 +120,7 @@ test('files are put again when the node that had them has gone before the submit
   assert.equal(api.submitted.length, 1);
 });
 
-test('validate, plan and graph need the files to be there, and no node', async (t) => {
+test('validate, plan and graph require the files but not a node', async (t) => {
   const bed = withFiles(new TestBed(t));
   for (const verb of ['validate', 'plan', 'graph']) {
     const fine = await bed.run(['pipeline', verb, 'p.yaml', '-p', 'src=a b.txt', '-p', 'all=many']);
@@ -129,7 +129,7 @@ test('validate, plan and graph need the files to be there, and no node', async (
   }
 });
 
-test('a node of an earlier version gets a run without what it does not know', async (t) => {
+test('omits unsupported fields when submitting to an older node', async (t) => {
   const bed = withFiles(new TestBed(t));
   const api = new FakeNode();
   const submit = api.submit.bind(api);

@@ -52,7 +52,7 @@ modules:
     requires: { memory: 1024B }
 `;
 
-test('pipeline import writes to standard output, or to a file that is not replaced unasked', async (t) => {
+test('pipeline import writes to standard output or a file, and does not overwrite by default', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'wf.json'), workflow);
   const note = 'note: 1 task shorter than half a millisecond: planned as 1 ms\n';
@@ -82,7 +82,7 @@ test('pipeline import writes to standard output, or to a file that is not replac
   assert.equal(readFileSync(out, 'utf8'), half);
 });
 
-test('what was imported is valid, can be planned, and is submitted', async (t) => {
+test('an imported pipeline can be validated, planned and submitted', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const imported = await bed.run(['pipeline', 'import', '-', '--burn', '--out', 'pipeline.yaml'], {
@@ -141,7 +141,7 @@ test('what was imported is valid, can be planned, and is submitted', async (t) =
   );
 });
 
-test('mistakes: no file, no text, a scale that is none, a folder that is not there', async (t) => {
+test('rejects a missing or non-text file, an invalid scale and a missing directory', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'wf.json'), workflow);
   writeFileSync(join(bed.home, 'bytes'), Buffer.from([0x7b, 0xff, 0xfe]));
@@ -172,7 +172,7 @@ test('mistakes: no file, no text, a scale that is none, a folder that is not the
   }
 });
 
-test('a workflow that somebody wrote: the file, its parts beside it, and a list of what they do not say', async (t) => {
+test('importing a workflow writes the pipeline and its reusable pipelines, and lists unsupported features', async (t) => {
   const bed = new TestBed(t);
   const folder = join(bed.home, '.github/workflows');
   mkdirSync(folder, { recursive: true });

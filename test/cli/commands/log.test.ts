@@ -81,7 +81,7 @@ function damaged(image: Image): Image {
   return flipped(image, segment, frames[Math.floor(frames.length / 2)]! + 40);
 }
 
-test('a damaged log is shown, and its node starts with what can be read after a yes', async (t) => {
+test('shows a damaged log, and recovers its readable entries after confirmation', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(machine.accepted(20));
   machine.store(image);
@@ -108,7 +108,7 @@ test('a damaged log is shown, and its node starts with what can be read after a 
   assert.match((await machine.bed.run(['log', 'recover', '--yes'])).stdout, /The log is intact/);
 });
 
-test('a log that was set aside is put back, and the present one is set aside', async (t) => {
+test('restoring an archived log archives the current one', async (t) => {
   const machine = await Machine.make(t);
   const [earlier, present] = [machine.accepted(5), machine.accepted(3)];
   machine.store(earlier, 'log-set-aside-2026-01-01T00-00-00');
@@ -124,7 +124,7 @@ test('a log that was set aside is put back, and the present one is set aside', a
   );
 });
 
-test('where others may have the log, they are named; by force it becomes a cluster of its own', async (t) => {
+test('recovery lists nodes that may have the log, and forcing it creates a separate cluster', async (t) => {
   for (const as of ['voters', 'standbys'] as const) {
     const machine = await Machine.make(t);
     const image = damaged(joinedBy(machine.accepted(20), 'branta', as));
@@ -145,7 +145,7 @@ test('where others may have the log, they are named; by force it becomes a clust
   }
 });
 
-test('who has copies is known from a snapshot whose runs are damaged, and open when nothing says it', async (t) => {
+test('finds replicas from a snapshot with damaged runs, or reports them as unknown', async (t) => {
   const places = [
     {
       at: (bytes: Uint8Array) => bytes.length - 20,
@@ -176,7 +176,7 @@ test('who has copies is known from a snapshot whose runs are damaged, and open w
   }
 });
 
-test('a member whose joining is among what is lost may have a copy', async (t) => {
+test('a member whose join entry was lost counts as a possible replica', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(visitedBy(machine.accepted(20), 'branta'));
   machine.store(image);
@@ -184,7 +184,7 @@ test('a member whose joining is among what is lost may have a copy', async (t) =
   assert.match(asked.stderr, /branta may have an intact copy of the log/);
 });
 
-test('a whole log of several voters gets its lost identity back', async (t) => {
+test('restores the lost identity of an intact multi-voter log', async (t) => {
   const machine = await Machine.make(t);
   const image = joinedBy(machine.accepted(4), 'branta', 'voters');
   machine.store(without(image, 'identity'));
@@ -193,7 +193,7 @@ test('a whole log of several voters gets its lost identity back', async (t) => {
   assert.deepEqual(machine.stored('log'), image);
 });
 
-test('effectful modules that may have been executed wait for their owner', async (t) => {
+test('effectful modules that may have run wait for the user after a recovery', async (t) => {
   const machine = await Machine.make(t);
   machine.store(damaged(machine.accepted(4, { effectful: true })));
   const done = await machine.bed.run(['log', 'recover', '--yes']);
@@ -239,7 +239,7 @@ test('a recovery names the webhooks whose redeliveries can repeat an effect', as
   assert.deepEqual(stdout.match(/\w+(?= cannot recognise webhook deliveries)/g), ['deploy']);
 });
 
-test('the log of a node that runs is left alone, and so is one without any run', async (t) => {
+test('does not modify the log of a running node, or a log without runs', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(machine.accepted(2));
   machine.store(image);

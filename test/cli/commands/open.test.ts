@@ -6,7 +6,7 @@ import test from 'node:test';
 import { until } from '../../e2e/support/until.ts';
 import { TestBed } from '../harness.ts';
 
-test('without a browser, or with --print, it is a link that logs in', async (t) => {
+test('prints a login link with --print or without a browser', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   for (const argv of [['open'], ['open', '--print'], ['open', '--api', listener.url]]) {
@@ -20,7 +20,7 @@ test('without a browser, or with --print, it is a link that logs in', async (t) 
   }
 });
 
-test('a browser of the own user gets the plain address', async (t) => {
+test("opens the URL without a token in the same user's browser", async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   const program = join(bed.home, 'browser');

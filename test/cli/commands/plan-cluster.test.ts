@@ -67,7 +67,7 @@ async function filmBed(t: test.TestContext, earlier: boolean): Promise<TestBed> 
 
 const planned = ['pipeline', 'plan', 'film.yaml', '--cluster', '-p', 'src=src.mkv'];
 
-test('where each module goes, what comes first, how long it takes', async (t) => {
+test("shows each module's node, the start order and the duration", async (t) => {
   const bed = await filmBed(t, true);
   const { stdout, code, stderr } = await bed.run(planned);
   assert.equal(code, 0, stderr);
@@ -108,7 +108,7 @@ test('where each module goes, what comes first, how long it takes', async (t) =>
   });
 });
 
-test('without an earlier run only what comes with the run is known, and says so', async (t) => {
+test('without an earlier run, uses only the submitted data and says so', async (t) => {
   const bed = await filmBed(t, false);
   const { stdout } = await bed.run(planned);
   assert.match(
@@ -126,7 +126,7 @@ test('without an earlier run only what comes with the run is known, and says so'
   );
 });
 
-test('it goes with no workers, and needs a node', async (t) => {
+test('a cluster plan rejects a worker count and requires a node', async (t) => {
   const bed = await filmBed(t, false);
   const both = await bed.run([...planned, '--workers', '3']);
   assert.deepEqual([both.code, /--cluster uses the current nodes/.test(both.stderr)], [2, true]);
@@ -136,7 +136,7 @@ test('it goes with no workers, and needs a node', async (t) => {
   assert.equal((await alone.run(planned)).code, 3);
 });
 
-test('a program that no node has looked for is taken to be there, and named; one that nodes always look for is lacked', async (t) => {
+test('assumes and lists unprobed tools, but reports a missing standard tool', async (t) => {
   const bed = await filmBed(t, false);
   const planOf = async (tool: string): Promise<string> => {
     const text = `modules: { pack: { run: pack, requires: { tools: { ${tool}: ">=2" } } } }`;
@@ -150,7 +150,7 @@ test('a program that no node has looked for is taken to be there, and named; one
   );
 });
 
-test('what is skipped waits for no node, and a combination that fits nowhere does', async (t) => {
+test('an unschedulable matrix combination waits for a node, but a skipped module does not', async (t) => {
   const bed = await filmBed(t, false);
   const text = `params: { os: { default: linux } }
 modules:

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 
-test('runs pause and resume: once, again, and after the end', async (t) => {
+test('runs pause and resume handle repeated calls and finished runs', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -50,7 +50,7 @@ test('runs pause and resume: once, again, and after the end', async (t) => {
   assert.equal((await bed.run(['runs', 'pause', 'zz'])).code, 2);
 });
 
-test('runs rerun: detached, followed, refused', async (t) => {
+test('runs rerun can detach, follow, or report a rejection', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -77,7 +77,7 @@ test('runs rerun: detached, followed, refused', async (t) => {
   assert.deepEqual(api.rerunModules.at(-1), ['FetchData', 'PublishResults']);
 });
 
-test('runs rm removes what has ended, each once; runs list --since and --name', async (t) => {
+test('runs rm removes each finished run once; runs list filters by --since and --name', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   for (const name of ['nightly', 'release', 'nightly']) {
@@ -187,7 +187,7 @@ test('queue: stats, pause and resume; status says that it is paused', async (t) 
   assert.equal((await bed.run(['queue', 'resume'])).stdout, 'the queue was not paused\n');
 });
 
-test('module list and explain; runs view says why', async (t) => {
+test('module list, module explain and runs view show wait reasons', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit({
@@ -294,7 +294,7 @@ test('module list and explain; runs view says why', async (t) => {
   );
 });
 
-test('node view', async (t) => {
+test('node view shows the details of a node', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

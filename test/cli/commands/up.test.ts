@@ -72,7 +72,7 @@ test('on a terminal: the banner has the address of the web UI and points to `ske
   );
 });
 
-test('a key that was there before is not shown', async (t) => {
+test('does not print an existing key', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(false);
   const running = bed.start(['up', '--log-format', 'pretty'], {
@@ -149,7 +149,7 @@ test('not on a terminal: JSON lines, never with a key', async (t) => {
   );
 });
 
-test('the first signal drains, the second leaves at once', async (t) => {
+test('the first signal drains the node, and the second exits immediately', async (t) => {
   const bed = new TestBed(t);
   const { startNode, stops } = fakeStart(false);
   const running = bed.start([], { startNode });
@@ -163,7 +163,7 @@ test('the first signal drains, the second leaves at once', async (t) => {
   assert.equal(code, 0);
 });
 
-test('a closed terminal drains, however often that is said; a node that was started to outlive it goes on', async (t) => {
+test('closing the terminal drains the node, even on repeated SIGHUP, unless it ignores hangups', async (t) => {
   const bed = new TestBed(t);
   const { startNode, stops, exit } = fakeStart(false);
   const running = bed.start([], { startNode });
@@ -200,7 +200,7 @@ test('a signal during the start is obeyed once the node is up', async (t) => {
   await running.done;
 });
 
-test('a node that ends by itself, or cannot start, says why and by its exit code', async (t) => {
+test('a node that stops or fails to start reports the reason and an exit code', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(false);
   const running = bed.start([], { startNode });

@@ -44,7 +44,7 @@ async function finished(t: TestContext, ...modules: string[]): Promise<TestBed> 
   return bed;
 }
 
-test('one item by the name that people read, or all items of a module', async (t) => {
+test('downloads one item by display name, or all items of a module', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
   await api.submit(fakeSpec({ count: [], other: [] }));
@@ -71,7 +71,7 @@ test('one item by the name that people read, or all items of a module', async (t
   assert.match(none.stderr, /MODULE_NOT_FOUND: .*"count \(part-02\)"/);
 });
 
-test('modules whose names would be one folder have a folder each, and none is where run.json is', async (t) => {
+test('modules with colliding names get separate directories that never replace run.json', async (t) => {
   const bed = await finished(t, 'a/b', 'a_b', 'run.json', 'tool', '@x:y');
   const { code, stdout, stderr } = await bed.run(['runs', 'download', '7f01', '--out', 'got']);
   assert.equal(code, 0, stderr);
@@ -111,7 +111,7 @@ test('modules whose names would be one folder have a folder each, and none is wh
   assert.deepEqual(readdirSync(join(bed.home, 'one')).toSorted(), ['a_b~2', 'run.json']);
 });
 
-test('what cannot be written is exit 2 with its name, and leaves nothing half written', async (t) => {
+test('a write error exits with 2, names the file and leaves no partial file', async (t) => {
   const bed = await finished(t, 'a');
   writeFileSync(join(bed.home, 'file'), '');
   mkdirSync(join(bed.home, 'got', 'run.json'), { recursive: true });
@@ -128,7 +128,7 @@ test('what cannot be written is exit 2 with its name, and leaves nothing half wr
 });
 
 test(
-  'a place where nobody can make a folder is refused, and not tried for ever',
+  'fails without endless retries if the directory cannot be created',
   { skip: process.platform !== 'linux' && 'no /proc' },
   async (t) => {
     const bed = await finished(t, 'a');
@@ -147,7 +147,7 @@ test(
   },
 );
 
-test('names of any length that a disk can have, and what says how far they are, in one line', async (t) => {
+test('handles maximum-length file names, and keeps progress on one line', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
   const { runId } = await api.submit(fakeSpec({ a: [] }));
@@ -184,7 +184,7 @@ test('names of any length that a disk can have, and what says how far they are, 
   );
 });
 
-test('files that do not come together in time come one by one', async (t) => {
+test('falls back to individual downloads when a batch times out', async (t) => {
   const bed = await finished(t, 'a', 'b', 'c');
   t.mock.method(sharedBlobs(), 'readPack', () =>
     Promise.reject(new SkeinError('NODE_STOPPING', 'the node stops')),
@@ -196,7 +196,7 @@ test('files that do not come together in time come one by one', async (t) => {
     assert.equal(readFileSync(join(bed.home, 'got', name, 'out', 'file.txt'), 'utf8'), name);
 });
 
-test('a place where no file can be is refused before anything is fetched, and - is stdout', async (t) => {
+test('rejects an invalid destination before downloading, and treats - as stdout', async (t) => {
   const bed = new TestBed(t);
   await bed.serve(new FakeNode());
   const { cid } = await left('text');
@@ -216,7 +216,7 @@ test('a place where no file can be is refused before anything is fetched, and - 
 });
 
 test(
-  'what is no file is not replaced by one',
+  'does not replace a destination that is not a regular file',
   { skip: process.platform === 'win32' ? 'no sockets in folders there' : false },
   async (t) => {
     const bed = new TestBed(t);
@@ -232,7 +232,7 @@ test(
   },
 );
 
-test('blob verify goes on when the node removes what it has listed', async (t) => {
+test('blob verify continues if a listed blob is removed', async (t) => {
   const bed = new TestBed(t);
   await bed.serve(new FakeNode());
   const [gone, damaged] = [(await left('gone')).cid, (await left('damaged')).cid];
@@ -282,7 +282,7 @@ function endless(first: Uint8Array): Readable {
   return readable;
 }
 
-test('Ctrl-C ends it, and nothing stays of a file that was on its way', async (t) => {
+test('Ctrl-C aborts the download and removes partial files', async (t) => {
   const { bed, bytes, cid } = await leftLarge(t, 'large');
   // The last byte is never sent.
   t.mock.method(sharedBlobs(), 'read', () => endless(bytes.subarray(1)));
@@ -311,7 +311,7 @@ test('Ctrl-C ends it, and nothing stays of a file that was on its way', async (t
   assert.deepEqual(readdirSync(out).toSorted(), ['a', 'run.json']);
 });
 
-test('one file that cannot be written ends it, however long the others would take', async (t) => {
+test('one write error aborts the remaining downloads', async (t) => {
   const { bed, bytes } = await leftLarge(t, 'blocked', 'endless');
   let opened = 0;
   t.mock.method(sharedBlobs(), 'read', () =>
@@ -324,7 +324,7 @@ test('one file that cannot be written ends it, however long the others would tak
   assert.match(stderr, /large is a directory/);
 });
 
-test('files come as their module left them: modes, times, links, empty folders', async (t) => {
+test('preserves permissions, timestamps, symlinks and empty directories', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
   const { runId } = await api.submit(fakeSpec({ build: [] }));
@@ -368,7 +368,7 @@ test('files come as their module left them: modes, times, links, empty folders',
   }
 });
 
-test('what was changed since the last download is kept under another name', async (t) => {
+test('keeps locally modified files under another name', async (t) => {
   const bed = await finished(t, 'a', 'b');
   const download = (): Promise<CliResult> => bed.run(['runs', 'download', '7f01', '--out', 'got']);
   await download();
@@ -388,7 +388,7 @@ test('what was changed since the last download is kept under another name', asyn
   assert.deepEqual(readdirSync(join(got, 'b/out')), ['file.txt'], 'the same is no other');
 });
 
-test('when the connection breaks the rest of a file is asked for', async (t) => {
+test('resumes a download after the connection breaks', async (t) => {
   const whole = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i % 251));
   const ranges: (string | undefined)[] = [];
   const server = createHttpServer((request, response) => {

@@ -22,7 +22,7 @@ import type { FakeNode } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
 import { TestBed, type CliResult } from '../harness.ts';
 
-test('what a pattern names for certain is no part of a name', () => {
+test('strips the literal prefix of a pattern from file names', () => {
   const cases: [string, string, string][] = [
     ['out/a.jpg', 'out/*.jpg', 'a.jpg'],
     ['out/north/a.jpg', 'out/**/*.jpg', 'north/a.jpg'],
@@ -71,7 +71,7 @@ function namesOf(
   return results.map((result) => names.nameOf(result));
 }
 
-test('a file keeps its name; those that share one have their module in front, also when only one was made', () => {
+test('prefixes colliding file names with their module, even if only one was produced', () => {
   const film = ['encode', 'film', 'film.mkv'] as const;
   assert.deepEqual(namesOf({ 'encode.film': 'film.mkv' }, [film]), ['film.mkv']);
   const two = { 'encode.film': 'film.mkv', 'small.film': 'out/Film.mkv' };
@@ -89,7 +89,7 @@ test('a file keeps its name; those that share one have their module in front, al
   ]);
 });
 
-test('two outputs of one module, a file where others have a folder, names that meet after all', () => {
+test('resolves name collisions between outputs, files and directories', () => {
   assert.deepEqual(
     namesOf({ 'a.x': 'x/*', 'a.y': 'y/*' }, [
       ['a', 'x', 'log'],
@@ -145,7 +145,7 @@ async function ended(
   return { bed, result: await running.done };
 }
 
-test('of a run that fails in part comes what was made for its user, and what was there is kept', async (t) => {
+test('downloads the final artifacts of a partly failed run, and keeps existing files', async (t) => {
   const first = await ended(t, () => undefined, 'new');
   assert.equal(first.result.code, 1);
   assert.match(first.result.stderr, /^Downloaded 1 file \(3 B\) to .*got\n$/);
@@ -165,7 +165,7 @@ test('of a run that fails in part comes what was made for its user, and what was
   assert.deepEqual(readdirSync(join(third.bed.home, 'got')), ['film.mkv'], 'the same is no other');
 });
 
-test('links, empty folders, modes and times come along, wherever the files go', async (t) => {
+test('preserves symlinks, empty directories, permissions and timestamps at any destination', async (t) => {
   const bed = new TestBed(t);
   const { api }: { api: FakeNode } = await bed.serve();
   const outputs = '{ site: site }';
@@ -222,7 +222,7 @@ test('links, empty folders, modes and times come along, wherever the files go', 
   ]);
 });
 
-test('a folder that cannot be used, or that nobody would fill, is refused before anything is submitted', async (t) => {
+test('rejects an output directory that is unusable or would stay empty before submitting', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(join(bed.home, 'film.yaml'), pipeline);

@@ -9,7 +9,7 @@ import { uuidV7Time } from '../../../src/core/lib/uuid-v7.ts';
 import { clockDuration, shortSpan, wholeDuration } from '../../../src/core/text/duration.ts';
 import { sanitize } from '../../../src/terminal/sanitize.ts';
 
-test('durations', () => {
+test('formats durations', () => {
   assert.deepEqual([0, 499, 8000, 3_600_000, 359_999_000, -5].map(clockDuration), [
     '00:00:00',
     '00:00:00',
@@ -37,7 +37,7 @@ test('node labels carry the end of the peer id', () => {
   assert.equal(nodeLabel('n', ''), 'n');
 });
 
-test('of a line that was written over the last text counts', () => {
+test('keeps only the final text of an overwritten line', () => {
   assert.deepEqual(['a\r', '\r 10%\r100%', '10%\r100%\r', 'plain', ''].map(afterLastReturn), [
     'a',
     '100%',
@@ -47,7 +47,7 @@ test('of a line that was written over the last text counts', () => {
   ]);
 });
 
-test('text from elsewhere cannot steer the terminal', () => {
+test('strips terminal control sequences from untrusted text', () => {
   assert.equal(
     sanitize(
       'a\u001b[31mred\u001b[0m\u001b]0;title\u0007b\u001b]8;;http://x\u001b\\link\r\n\tc\u202e',
@@ -67,7 +67,7 @@ test('text from elsewhere cannot steer the terminal', () => {
   );
 });
 
-test('tables: columns by display width, wide ones on demand, - for nothing', () => {
+test('tables align by display width, show wide columns on request, and print - for empty cells', () => {
   const columns = [
     { head: 'NAME', cell: (row: string[]) => row[0] ?? '' },
     { head: 'X', cell: (row: string[]) => row[1] ?? '' },
@@ -87,7 +87,7 @@ test('tables: columns by display width, wide ones on demand, - for nothing', () 
   assert.equal(table([['a', '1']], columns, true), 'NAME   X   MORE\na      1   m');
 });
 
-test('request keys are UUIDv7 of their time, and differ', () => {
+test('request keys are unique, timestamped UUIDv7 values', () => {
   const now = 1_772_366_400_123;
   const keys = Array.from({ length: 100 }, () => newRequestKey(now));
   for (const key of keys) assert.equal(uuidV7Time(key), now);

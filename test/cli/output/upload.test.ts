@@ -80,7 +80,7 @@ async function withLarge(
   return { bed, file, url: listener.url, bytes };
 }
 
-test('blob put goes on where it was when the connection broke [full]', async (t) => {
+test('blob put resumes after the connection breaks [full]', async (t) => {
   const { bed, url, bytes } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 2);
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -93,7 +93,7 @@ test('blob put goes on where it was when the connection broke [full]', async (t)
   assert.ok(Buffer.concat(await content.toArray()).equals(bytes));
 });
 
-test('what takes its time says how far it is: on a terminal in one line, elsewhere now and then [full]', async (t) => {
+test('a slow upload shows progress on one line on a terminal, and periodically elsewhere [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   writeFileSync(
     join(bed.home, 'p.yaml'),
@@ -120,7 +120,7 @@ test('what takes its time says how far it is: on a terminal in one line, elsewhe
   assert.equal((await bed.run(put)).stderr, '', 'what is quick is not spoken of');
 });
 
-test('so do the files of a run [full]', async (t) => {
+test("uploading a run's files shows progress [full]", async (t) => {
   const { bed, url } = await withLarge(t);
   writeFileSync(
     join(bed.home, 'p.yaml'),
@@ -140,7 +140,7 @@ test('so do the files of a run [full]', async (t) => {
   assert.deepEqual([line.cuts, line.bytes < 2 * SIZE], [1, true]);
 });
 
-test('a file that changes on the way is not sent half old, half new [full]', async (t) => {
+test('a file modified during upload is never sent with mixed content [full]', async (t) => {
   const { bed, url, file } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, () => appendFileSync(file, 'more'));
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -151,7 +151,7 @@ test('a file that changes on the way is not sent half old, half new [full]', asy
   );
 });
 
-test('a node without room says so, however early it hangs up; standard input cannot be sent again', async (t) => {
+test('reports a full disk even if the node disconnects early, and does not resend standard input', async (t) => {
   const { bed, url } = await withLarge(t);
   const blobs = sharedBlobs();
   t.mock.method(blobs.uploads, 'put', () =>
@@ -171,7 +171,7 @@ test('a node without room says so, however early it hangs up; standard input can
   assert.match(piped.stderr, /^error API_UNREACHABLE: The connection broke during an upload/);
 });
 
-test('the next node is sent all of it when the first one does not take the connection [full]', async (t) => {
+test('sends the whole file to the next node if the first refuses the connection [full]', async (t) => {
   const { bed, url, bytes } = await withLarge(t);
   for (const argv of [
     ['blob', 'put', 'large'],
@@ -189,7 +189,7 @@ test('the next node is sent all of it when the first one does not take the conne
   }
 });
 
-test('when no node was reached ever it is said at once, and nothing of a connection that broke [full]', async (t) => {
+test('fails immediately, without a broken-connection message, if no node was ever reached [full]', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'small'), 'x');
   writeFileSync(
@@ -209,7 +209,7 @@ test('when no node was reached ever it is said at once, and nothing of a connect
   assert.ok(performance.now() - before < 20_000);
 });
 
-test('a node that is away for a while is waited for, and asked how much it has: one word for one break [full]', async (t) => {
+test("resumes at the node's offset after an outage, with one message per interruption [full]", async (t) => {
   const { bed, url } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, (server) => {
     const { port } = server.address() as AddressInfo;
@@ -222,7 +222,7 @@ test('a node that is away for a while is waited for, and asked how much it has: 
   assert.ok(line.bytes < SIZE + 2 * 2 * BLOB_CHUNK_BYTES, String(line.bytes));
 });
 
-test('files of the source that are there already are not spoken of as missing', () => {
+test('does not report already uploaded source files as missing', () => {
   const said: string[] = [];
   let now = 0;
   const stderr = { write: (text: string) => said.push(text) };

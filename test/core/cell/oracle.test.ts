@@ -10,7 +10,7 @@ for (const [policies, files] of [
   [true, false],
   [true, true],
 ] as const) {
-  test(`claims and results follow the rules of a slow obvious model, command by command${policies ? ', with limits, pauses and barriers' : ''}${files ? ', and files that are lost' : ''} [full]`, () => {
+  test(`claims and results match a reference model after every command${policies ? ', with limits, pauses and barriers' : ''}${files ? ', and files that are lost' : ''} [full]`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(
@@ -54,7 +54,7 @@ for (const [policies, files] of [
   });
 }
 
-test('conditions follow the rules of the same model, command by command', () => {
+test('conditions match the reference model after every command', () => {
   const seen = new Map<string, number>();
   const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
   fc.assert(
@@ -73,7 +73,7 @@ test('conditions follow the rules of the same model, command by command', () => 
 });
 
 for (const name of ['condition-ignored', 'clean-up-cancelled']) {
-  test(`${name} is noticed by the model [full]`, () => {
+  test(`the model catches the mutant ${name} [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, conditions: true, mutants: new Set([name]) }),
@@ -85,7 +85,7 @@ for (const name of ['condition-ignored', 'clean-up-cancelled']) {
 }
 
 for (const name of ['copies-not-demanded', 'invalidate-keeps-generation', 'room-freed-twice']) {
-  test(`${name} is noticed by the model [full]`, () => {
+  test(`the model catches the mutant ${name} [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, files: true, mutants: new Set([name]) }),
@@ -97,7 +97,7 @@ for (const name of ['copies-not-demanded', 'invalidate-keeps-generation', 'room-
 }
 
 for (const { name } of policyMutants) {
-  test(`${name} is noticed by the model [full]`, () => {
+  test(`the model catches the mutant ${name} [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, mutants: new Set([name]) }),

@@ -11,7 +11,7 @@ import {
   type Term,
 } from '../../../src/core/lib/ids.ts';
 
-test('the compiler refuses a number of one kind where another is meant', () => {
+test('the compiler rejects mixing different ID types', () => {
   const index: LogIndex = 7;
   // @ts-expect-error an index is no term
   const term: Term = index;

@@ -10,7 +10,7 @@ interface Item extends Positioned {
 
 const before = (a: Item, b: Item): boolean => (a.key === b.key ? a.id < b.id : a.key < b.key);
 
-test('a heap whose items move: the first is always the least, whatever is put in, changed and taken out', () => {
+test('an indexed heap keeps its minimum on top through inserts, updates and removals', () => {
   const step = fc.record({
     kind: fc.constantFrom('push', 'push', 'change', 'remove', 'pop', 'changeAll'),
     which: fc.nat(999),
@@ -49,7 +49,7 @@ test('a heap whose items move: the first is always the least, whatever is put in
   );
 });
 
-test('an item is in one heap at a time, and only what is in a heap changes there', () => {
+test('an item belongs to one heap at a time, and can be updated only in that heap', () => {
   const [one, other] = [new IndexedHeap<Item>(before), new IndexedHeap<Item>(before)];
   const item: Item = { id: 1, key: 1, position: -1 };
   one.push(item);

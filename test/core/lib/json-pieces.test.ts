@@ -20,7 +20,7 @@ function written(value: unknown): { readonly text: string; readonly slices: numb
 
 const long = Array.from({ length: 1234 }, (_, i) => ({ name: `m${i}`, no: undefined, list: [i] }));
 
-test('the same text as in one piece', () => {
+test('chunked JSON equals JSON serialised in one piece', () => {
   const values: unknown[] = [
     null,
     'a "b"\n',
@@ -33,7 +33,7 @@ test('the same text as in one piece', () => {
   for (const value of values) assert.equal(written(value).text, JSON.stringify(value));
 });
 
-test('a list that is made as it is written', () => {
+test('serialises a lazily generated list', () => {
   const { text, slices } = written({ modules: new MappedList(long, ({ name }) => ({ name })) });
   assert.equal(text, JSON.stringify({ modules: long.map(({ name }) => ({ name })) }));
   assert.ok(slices > 1);

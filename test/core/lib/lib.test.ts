@@ -94,7 +94,7 @@ test('a heap gives its items in order, whatever the mix of calls', () => {
   );
 });
 
-test('a heap follows a changed top', () => {
+test('a heap reorders after its top item changes', () => {
   const items = [{ at: 1 }, { at: 2 }, { at: 3 }];
   const heap = new Heap<{ at: number }>((a, b) => a.at < b.at, items.slice());
   heap.peek()!.at = 9;
@@ -115,7 +115,7 @@ test('JSON text does not depend on the order of keys and reads back', () => {
   );
 });
 
-test('what would change on the wire is no JSON', () => {
+test('rejects values that would not survive a JSON round trip', () => {
   const deep = Array.from({ length: 100 }).reduce<unknown>((inner) => [inner], 0);
   for (const bad of [
     NaN,
@@ -186,7 +186,7 @@ for (const [version, range, expected] of ranges) {
     assert.equal(versionFits(version, range), expected));
 }
 
-test('what is no version range is told apart', () => {
+test('detects invalid version ranges', () => {
   for (const good of ['*', 'x', '1', '>=1.2.3 <2 || ~4', '6.x', 'v6'])
     assert.ok(isVersionRange(good), good);
   for (const bad of ['', 'newest', '>=', '1..2', '>=x', '1 - 2', 'a'.repeat(500)])

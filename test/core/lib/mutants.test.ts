@@ -53,7 +53,7 @@ async function bundled(define: Record<string, string>, minifySyntax: boolean): P
   return outputFiles[0]!.text;
 }
 
-test('a built program knows no rule that could be switched off [full]', async () => {
+test('the production build contains no mutant switches [full]', async () => {
   const program = readFileSync('.build/main.mjs', 'utf8');
   assert.match(program, /define: \{ SKEIN_BUILT: 'true' \}/);
   assert.match(program, /minifySyntax: true/);

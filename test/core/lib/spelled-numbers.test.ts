@@ -37,7 +37,7 @@ const table: readonly (readonly [string, SpelledValue])[] = [
 for (const [text, expected] of table)
   test(`reads ${text}`, () => assert.deepEqual(parseSpelled(text), expected));
 
-test('a number that no program can hold is text', () => {
+test('treats an unrepresentable number as text', () => {
   assert.deepEqual(
     ['01067', '0x1F', '1e-400', '0.0', '.inf', '9007199254740993', '1e21'].map(
       (text) => spelledNumber(text).value,
@@ -47,7 +47,7 @@ test('a number that no program can hold is text', () => {
   assert.deepEqual(JSON.stringify(['3.10', '01067', '+5'].map(rawNumber)), '[3.10,"01067","+5"]');
 });
 
-test('what JavaScript writes is read as it always was', () => {
+test("parses numbers in JavaScript's own format unchanged", () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = JSON.stringify(value);

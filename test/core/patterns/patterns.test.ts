@@ -54,7 +54,7 @@ async function search(root: string, pattern: string): Promise<string[]> {
   return found.toSorted();
 }
 
-test('the table holds for source, its exclusions, hashFiles and watches', async () => {
+test('the pattern cases pass for source, its exclusions, hashFiles and watches', async () => {
   await checkTable({ dot: true }, (pattern) => selectedBy(watchMatcher([pattern])));
   await checkTable({ dot: true }, (pattern) => selectedBy(patternFrom(pattern, '')));
   await checkTable({ dot: true }, (pattern) => selectedBy(hashFilesMatcher([pattern])));
@@ -64,7 +64,7 @@ test('the table holds for source, its exclusions, hashFiles and watches', async 
   });
 });
 
-test('the table holds for outputs, with and without a disk', async (t) => {
+test('the pattern cases pass for outputs, with and without a disk', async (t) => {
   const finder = new OutputFinder(treeOf(t, table.files));
   await checkTable({ dot: false }, (pattern) => selectedBy(globMatcher(globOf(pattern))));
   await checkTable({ dot: false }, async (pattern) => {
@@ -75,7 +75,7 @@ test('the table holds for outputs, with and without a disk', async (t) => {
   });
 });
 
-test('the table holds for the Python client', async (t) => {
+test('the pattern cases pass for the Python client', async (t) => {
   if (spawnSync('python3', ['-c', 'import graphlib']).status !== 0)
     return t.skip('Python 3.9 or later is not installed');
   const printed = execFileSync('python3', ['-B', join(import.meta.dirname, 'run_cases.py')], {
@@ -85,7 +85,7 @@ test('the table holds for the Python client', async (t) => {
   await checkTable({ dot: true }, (pattern) => selected[pattern]!);
 });
 
-test('the table holds for bash [full]', async (t) => {
+test('the pattern cases pass for bash [full]', async (t) => {
   const options = { cwd: treeOf(t, table.files), env: { ...process.env, LC_ALL: 'C.UTF-8' } };
   const bash = (script: string) => spawnSync('bash', ['-O', 'globstar', '-c', script], options);
   if (bash('[[ é == ? ]]').status !== 0) return t.skip('bash 4 with UTF-8 is not installed');

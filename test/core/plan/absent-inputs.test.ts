@@ -47,7 +47,7 @@ function made(): { cell: PlannedCell; run: RunNumber; sessions: SessionId[] } {
   return { cell, run, sessions };
 }
 
-test('a node goes with an input: only what takes it waits, and says for whom; with its node it is claimed', () => {
+test("only the consumers of an offline node's artifact wait, naming the node until it returns", () => {
   const { cell, run, sessions } = made();
   cell.apply({ type: 'sessionExpire', session: sessions[0]!, reason: 'silent' });
   assert.deepEqual(names(cell, cell.claimAll()), ['one', 'none']);
@@ -66,7 +66,7 @@ test('a node goes with an input: only what takes it waits, and says for whom; wi
   assert.equal(cell.planner.nextWakeAt(cell.now), Infinity);
 });
 
-test('somebody else turns out to have it', () => {
+test('schedules a waiting module when another replica of its input appears', () => {
   const { cell, run, sessions } = made();
   cell.apply({ type: 'sessionExpire', session: sessions[0]!, reason: 'silent' });
   cell.claimAll();
@@ -78,7 +78,7 @@ test('somebody else turns out to have it', () => {
   assert.deepEqual(names(cell, cell.claimAll()), ['both']);
 });
 
-test('it is made again, and taken then', () => {
+test('schedules a waiting module once its input is rebuilt', () => {
   const { cell, run, sessions } = made();
   cell.apply({ type: 'sessionExpire', session: sessions[0]!, reason: 'silent' });
   cell.claimAll();
@@ -99,7 +99,7 @@ test('it is made again, and taken then', () => {
   assert.deepEqual(names(cell, cell.claimAll()), ['both']);
 });
 
-test('of a list of files each item waits for its own', () => {
+test('each file item waits only for its own file', () => {
   const cell = new PlannedCell();
   const sessions = ['a', 'b', 'c'].map((name) => cell.open(name, { capabilities: { slots: 8 } }));
   const run = cell.submit([
@@ -130,7 +130,7 @@ test('of a list of files each item waits for its own', () => {
   );
 });
 
-test('what cleans up waits for lost files for a while, and is executed without them then', () => {
+test('a clean-up module waits briefly for lost files, then runs without them', () => {
   const cell = new PlannedCell();
   const sessions = ['a', 'b'].map((name) => cell.open(name));
   const always = { text: 'always()', under: 15, open: false };

@@ -13,7 +13,7 @@ const size = (cpu: number, memory = 0): { milliCpu: number; memory: number } => 
   memory,
 });
 
-test('a wait lasts until enough has ended', () => {
+test('the predicted wait lasts until enough capacity is freed', () => {
   const running = [
     { inMs: 300, ...size(2, 10) },
     { inMs: 100, ...size(1, 50) },
@@ -36,14 +36,14 @@ test('a wait lasts until enough has ended', () => {
     );
 });
 
-test('what is over its time is waited for as long as it is late', () => {
+test('an overdue module is expected to take as long again as it is overdue', () => {
   assert.deepEqual(
     [0, 600, 1_000, 1_400, 5_000].map((now) => remainingMs(now, 0, 1_000)),
     [1_000, 400, 0, 400, 4_000],
   );
 });
 
-test('inputs take the bytes that are missing over what the node receives, after what it fetches already', () => {
+test('transfer time is missing bytes divided by bandwidth, after transfers in progress', () => {
   const [near, far, soon] = ['near', 'far', 'soon'].map((name) => nodeId(name)) as [
     NodeId,
     NodeId,
@@ -94,7 +94,7 @@ function slowWait(
   );
 }
 
-test('the same as looking at each moment, whoever begins and queues', () => {
+test('the backlog matches a step-by-step reference model', () => {
   const job = fc.record({
     cpu: fc.integer({ min: 1, max: 4 }),
     lastsMs: fc.integer({ min: 1, max: 50 }),

@@ -23,7 +23,7 @@ function learned(slots: number): { cell: TestCell; session: number; run: RunReco
   return { cell, session, run: cell.state.runs.get(run)! };
 }
 
-test('a run takes its longest path, or its work over the slots, whichever is longer', () => {
+test('the estimate is the larger of the critical path and the total work per slot', () => {
   const wide = learned(4);
   assert.equal(
     runEtaMs(wide.cell.state, wide.run, wide.cell.now, () => undefined),
@@ -36,7 +36,7 @@ test('a run takes its longest path, or its work over the slots, whichever is lon
   );
 });
 
-test('of what runs the elapsed time counts; what it says of itself counts more; an overdue one promises nothing', () => {
+test('the estimate prefers reported progress to elapsed time, and makes no prediction for an overdue module', () => {
   const { cell, session, run } = learned(4);
   const fence = cell.claim(run.number, 0, session);
   cell.now += 3_000;
@@ -75,7 +75,7 @@ test('a run that has been stalled for longer than its estimate has none', () => 
   assert.equal(eta(), null, 'b is 7 s overdue');
 });
 
-test('a pipeline that never ran has no estimate until one of its modules says something', () => {
+test('a new pipeline has no estimate until a module reports progress', () => {
   const cell = new TestCell();
   const session = cell.open('x', { capabilities: { slots: 4 } });
   const run = cell.state.runs.get(cell.submit([module('a'), module('b')]))!;

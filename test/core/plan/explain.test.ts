@@ -74,7 +74,7 @@ class Case {
   }
 }
 
-test('waits for its needs: those that run, then those that could, then the others', () => {
+test('lists pending dependencies: running first, then ready, then the rest', () => {
   const at = new Case([
     module('a'),
     module('b'),
@@ -91,7 +91,7 @@ test('waits for its needs: those that run, then those that could, then the other
   assert.equal(explain(at.cell.state, at.run, 9), '');
 });
 
-test('a long list of needs is cut', () => {
+test('truncates a long list of dependencies', () => {
   const at = new Case([
     ...Array.from({ length: 8 }, (_, i) => module(`m${i}`)),
     module('all', [0, 1, 2, 3, 4, 5, 6, 7]),
@@ -100,7 +100,7 @@ test('a long list of needs is cut', () => {
   assert.equal(at.why(8), 'waiting for m0 (ready), m1 (ready), m2 (ready), m3 (ready) and 4 more');
 });
 
-test('executing and ended', () => {
+test('explains running and finished modules', () => {
   const at = new Case([module('a', [], { retry: { attempts: 3 } }), module('b'), module('c')]);
   const session = at.cell.open('x');
   at.cell.open('y');
@@ -117,7 +117,7 @@ test('executing and ended', () => {
   assert.deepEqual([at.why(2), at.codes(2), at.nodes(2)], ['succeeded on node-x', ['ended'], []]);
 });
 
-test('two copies', () => {
+test('explains a hedged module', () => {
   const at = new Case([module('a', [], policy({ hedgeFactor: 2 })), module('b', [0])]);
   const [x, y] = [at.cell.open('x'), at.cell.open('y')];
   at.cell.claim(at.run, 0, x);
@@ -132,7 +132,7 @@ test('two copies', () => {
   assert.equal(at.why(1), 'waiting for a (running on node-x for 3 min)');
 });
 
-test('a retry, a failed, a skipped and a cancelled module', () => {
+test('explains retrying, failed, skipped and cancelled modules', () => {
   const at = new Case([
     module('a', [], { retry: { attempts: 2, backoffMs: 12_000 } }),
     module('b', [0]),
@@ -153,7 +153,7 @@ test('a retry, a failed, a skipped and a cancelled module', () => {
   assert.equal(at.why(0, {}, other), 'the run was cancelled: no need');
 });
 
-test('a service that is waited for, and one that failed', () => {
+test('explains a starting service and a failed one', () => {
   const at = new Case([module('a', [], { retry: { attempts: 2, backoffMs: 1_000, only: ['1'] } })]);
   const session = at.cell.open('x');
   const fence = at.cell.claim(at.run, 0, session);
@@ -174,7 +174,7 @@ test('a service that is waited for, and one that failed', () => {
   );
 });
 
-test('within its grace after its timeout', () => {
+test('explains the grace period after a timeout', () => {
   const action = { type: 'run', command: 'x' } as const;
   const at = new Case([{ ...module('a', [], { action, timeoutMs: 10_000 }), graceMs: 30_000 }]);
   at.cell.claim(at.run, 0, at.cell.open('x'));
@@ -190,7 +190,7 @@ test('within its grace after its timeout', () => {
   );
 });
 
-test('within its grace after a cancel, and who waits for its cpu', () => {
+test('explains the grace period after a cancel, and modules waiting for that CPU', () => {
   const at = new Case([module('a')]);
   const session = at.cell.open('x');
   const running = [{ run: at.run, module: 0, fence: at.cell.claim(at.run, 0, session) }];
@@ -207,7 +207,7 @@ test('within its grace after a cancel, and who waits for its cpu', () => {
   ]);
 });
 
-test('an `if` that is to come, what `retry` goes by, a cache that is fetched', () => {
+test('explains a pending `if`, retry conditions and a cache download', () => {
   const cache = {
     key: 'k',
     restoreKeys: [],
@@ -234,7 +234,7 @@ test('an `if` that is to come, what `retry` goes by, a cache that is fetched', (
   );
 });
 
-test('the queue is paused, the run is paused, or both', () => {
+test('explains a paused queue, a paused run, and both', () => {
   const at = new Case([module('a'), module('b', [0])]);
   at.cell.open('x');
   at.cell.apply({ type: 'runPause', run: at.run, on: true, reason: '' });
@@ -255,7 +255,7 @@ test('the queue is paused, the run is paused, or both', () => {
   assert.equal(at.why(0), 'the run has been paused for 3 min');
 });
 
-test('a mutex: who holds it, where and for how long', () => {
+test("names a mutex's holder, its node and how long it has been held", () => {
   const at = new Case([
     module('a', [], mutex('nas')),
     module('b', [], mutex('nas', 'tape')),
@@ -279,7 +279,7 @@ test('a mutex: who holds it, where and for how long', () => {
   );
 });
 
-test('a limit: how many of how many, and by whom', () => {
+test('shows the usage and holders of a concurrency limit', () => {
   const licences = policy({ limits: [{ key: 'licences', max: 6 }] });
   const at = new Case(Array.from({ length: 7 }, (_, i) => module(`m${i}`, [], licences)));
   const sessions = [at.cell.open('x'), at.cell.open('y')];
@@ -301,7 +301,7 @@ test('the run is at its max-parallel', () => {
   assert.equal(at.why(2), 'the run has reached its max-parallel limit of 2');
 });
 
-test('a barrier: which wave, and what is left of the one before', () => {
+test('names the wave behind a barrier and the unfinished modules before it', () => {
   const at = new Case([module('a'), module('b'), module('c', [0]), module('d', [2])], {
     barrier: 'wave',
   });
@@ -316,7 +316,7 @@ test('a barrier: which wave, and what is left of the one before', () => {
   assert.equal(at.why(2), 'about to be scheduled');
 });
 
-test('no node fits: what nobody has, and the node that lacks least', () => {
+test('names unmet requirements and the closest node when no node matches', () => {
   const at = new Case([
     module('a', [], { requires: { labels: ['gpu'], tools: { ffmpeg: '>=6' } } }),
     module('b', [0], { requires: { labels: ['gpu'] } }),
@@ -348,7 +348,7 @@ test('no node fits: what nobody has, and the node that lacks least', () => {
   ]);
 });
 
-test('too big for every node', () => {
+test('explains a module that is too large for every node', () => {
   const at = new Case([
     module('a', [], { requires: { cpu: 16 } }),
     module('b', [], { requires: { memory: 3 * 2 ** 30 } }),
@@ -371,7 +371,7 @@ test('too big for every node', () => {
   ]);
 });
 
-test('full, by cpu and by memory; others go first', () => {
+test('explains waiting for CPU, memory or modules ahead in the queue', () => {
   const at = new Case([
     module('a', [], { requires: { cpu: 3, memory: 6_000 } }),
     module('b', [], { requires: { cpu: 2 } }),
@@ -412,14 +412,14 @@ test('full, by cpu and by memory; others go first', () => {
   assert.deepEqual(at.nodes(1, {}, urgent)[0], 'node-x room: has capacity (1 of 4 cpu free)');
 });
 
-test('a module that is kept anyway says nothing of nodes that are only full', () => {
+test('does not mention full nodes for a module that is blocked for another reason', () => {
   const at = new Case([module('a', [], mutex('nas')), module('b', [], mutex('nas'))]);
   at.cell.claim(at.run, 0, at.cell.open('x', { capabilities: { slots: 1 } }));
   assert.deepEqual(at.codes(1), ['limit']);
   assert.deepEqual(at.nodes(1), ['node-x full: full (1 of 1 cpu in use; needs 1)']);
 });
 
-test('drained, silent, starting or stopping', () => {
+test('explains drained, unresponsive, starting and stopping nodes', () => {
   const at = new Case([module('a')]);
   const [x, y] = [at.cell.open('x'), at.cell.open('y')];
   const silent = (...ids: SessionId[]): { outlook: SessionStatus[] } => ({
@@ -445,7 +445,7 @@ test('drained, silent, starting or stopping', () => {
   assert.deepEqual([at.why(0), at.codes(0)], ['all 2 nodes are drained', ['drained']]);
 });
 
-test('the ready modules of a run, together where the same keeps them', () => {
+test("groups a run's ready modules by wait reason", () => {
   const at = new Case([
     module('a', [], mutex('nas')),
     module('b', [], mutex('nas')),
@@ -473,7 +473,7 @@ test('the ready modules of a run, together where the same keeps them', () => {
   );
 });
 
-test('a module that is claimed while the others of its run are looked at is in no group of ready ones', () => {
+test('omits a module that is claimed while its run is being explained', () => {
   const at = new Case([module('a'), module('b'), module('c')]);
   const run = at.cell.state.runs.get(at.run)!;
   const session = at.cell.open('x');
@@ -489,7 +489,7 @@ test('a module that is claimed while the others of its run are looked at is in n
   );
 });
 
-test('spans of time in one unit', () => {
+test('formats durations in a single unit', () => {
   assert.deepEqual([-5, 0, 14_900, 119_000, 120_000, 7_200_000, 200_000_000].map(formatSpan), [
     '0 s',
     '0 s',
@@ -501,7 +501,7 @@ test('spans of time in one unit', () => {
   ]);
 });
 
-test('files: fetched, copied, lost, made again', () => {
+test('explains files being fetched, replicated, lost or rebuilt', () => {
   const file = {
     kind: 'file',
     cid: 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy' as Cid,
@@ -571,7 +571,7 @@ test('advises joining again if an absent node rejects the handshake', () => {
   }
 });
 
-test('a command that is to be typed holds whatever a machine is called', () => {
+test('a suggested command is valid for any node name', () => {
   const test = new Case([module('mail', [], { effectful: true })]);
   const { cell } = test;
   cell.open('a');

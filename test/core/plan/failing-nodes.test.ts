@@ -59,7 +59,7 @@ class Flock extends PlannedCell {
   }
 }
 
-test('a node that fails all at once does not get all', () => {
+test('a node that fails modules instantly does not consume the whole queue', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   const run = flock.add('work', 200);
   flock.run(60_000);
@@ -69,7 +69,7 @@ test('a node that fails all at once does not get all', () => {
   assert.deepEqual(flock.failing, ['a']);
 });
 
-test('it is tried with one module at a time, at intervals that double up to a bound, and comes back with a success [full]', () => {
+test('probes a failing node with one module at a time, with capped backoff, until one succeeds [full]', () => {
   const flock = new Flock({ a: broken, b: well, c: well }, 1);
   flock.add('work', 5_000, 3);
   flock.run(30_000);
@@ -85,7 +85,7 @@ test('it is tried with one module at a time, at intervals that double up to a bo
   assert.ok(flock.on('a') - before >= 8, 'it works as the others do');
 });
 
-test('a pipeline that is wrong closes no node, neither for itself nor for others', () => {
+test('a broken pipeline does not get any node excluded', () => {
   const wrong: Machine = (pipeline) => (pipeline === 'wrong' ? broken(pipeline) : well(pipeline));
   const flock = new Flock({ a: wrong, b: wrong, c: wrong });
   flock.add('wrong', 300);
@@ -98,7 +98,7 @@ test('a pipeline that is wrong closes no node, neither for itself nor for others
   assert.equal(flock.on('a', 'good') + flock.on('b', 'good') + flock.on('c', 'good'), 60);
 });
 
-test('where only one kind of work fails, the other kind goes on', () => {
+test('a node that fails one kind of work still receives other kinds', () => {
   const half: Machine = (pipeline) => (pipeline === 'python' ? broken(pipeline) : well(pipeline));
   const flock = new Flock({ a: half, b: well, c: well });
   flock.add('python', 400);
@@ -110,7 +110,7 @@ test('where only one kind of work fails, the other kind goes on', () => {
   assert.deepEqual([found?.isWhole, [...(found?.failures.keys() ?? [])]], [false, ['python']]);
 });
 
-test('runs of one module each, each of another pipeline: it is avoided for all', () => {
+test('avoids a node for all pipelines if it fails single-module runs of different pipelines', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   for (let i = 0; i < 100; i++) {
     flock.add(`job-${i}`, 1);
@@ -123,14 +123,14 @@ test('runs of one module each, each of another pipeline: it is avoided for all',
   assert.equal(flock.planner.failingNodes(flock.now)[0]?.isWhole, true);
 });
 
-test('who is alone, or the only one that fits, gets what there is', () => {
+test('still uses a failing node if it is the only eligible one', () => {
   const flock = new Flock({ a: broken });
   flock.add('work', 100);
   flock.run(5_000);
   assert.equal(flock.on('a'), 100);
 });
 
-test('a process that was started again is asked at once', () => {
+test('retries a failing node immediately after it restarts', () => {
   const flock = new Flock({ a: broken, b: well }, 1);
   flock.add('work', 1_000);
   flock.run(2 * AVOIDED_MS_MIN);

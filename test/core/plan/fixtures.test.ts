@@ -47,7 +47,7 @@ function recorded(path: string): {
 const seconds = (ms: number): number => ms / 1000;
 
 test(
-  'real workflows on P workers: the bound is the reference bound; no plan is below it or above hlfet, and on average they are shorter [full]',
+  'plans for real workflows lie between the reference lower bound and HLFET, and beat HLFET on average [full]',
   { skip },
   (t) => {
     const ratios: number[] = [];
@@ -78,7 +78,7 @@ test(
 );
 
 test(
-  'the same through a pipeline file: whole milliseconds, cores and memory as recorded [full]',
+  'plans real workflows from pipeline files with their recorded durations, cores and memory [full]',
   { skip },
   async () => {
     const ratios: number[] = [];

@@ -72,7 +72,7 @@ function lab(): { cell: PlannedCell; sessions: Record<'a' | 'b' | 'c', SessionId
   return { cell, sessions };
 }
 
-test('the node that has the most of the inputs gets the module; of several the one with most room', () => {
+test('prefers the node with the most input data, then the most free capacity', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), maker('y'), taker('both', [0, 1]), taker('second', [0, 1])]);
   made(cell, run, 0, sessions.b, 'b', 10 * MIB);
@@ -83,7 +83,7 @@ test('the node that has the most of the inputs gets the module; of several the o
   );
 });
 
-test('where it had better not wait for room it goes elsewhere, and little goes anywhere', () => {
+test('uses another node if waiting costs more, and places modules with small inputs anywhere', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -128,7 +128,7 @@ const placed = (cell: PlannedCell, session: SessionId): string[] =>
     .filter((item) => item.session === session)
     .map((item) => cell.state.runs.get(item.run)!.spec.modules[item.module]!.name);
 
-test('it waits for a holder without room while that takes less time than to bring the file elsewhere', () => {
+test('waits for a busy node with the input if that is faster than a transfer', () => {
   for (const [moveMs, waits] of [
     [900, false],
     [1_000, false],
@@ -143,13 +143,13 @@ test('it waits for a holder without room while that takes less time than to brin
   }
 });
 
-test('those that wait already count: the second one waits for the first', () => {
+test('the wait estimate includes modules that are already waiting', () => {
   const { cell, sessions } = busy(5_000, [6_000, 2_000, 1_000]);
   // Longest first: t0 after 1 s, and nobody else before 7 s; t2 finds the file where t1 brings it.
   assert.deepEqual(placed(cell, sessions.b), ['t1', 't2']);
 });
 
-test('what others can use does not stand idle for it', () => {
+test('waiting for locality does not leave usable capacity idle', () => {
   const { cell, sessions, run } = busy(60_000, [10, 20]);
   const other = cell.submit([
     module('a', [], { durationMs: 5 }),
@@ -169,7 +169,7 @@ test('what others can use does not stand idle for it', () => {
   );
 });
 
-test('who waits has its turn when there is room, before those that come after it', () => {
+test('a waiting module gets freed capacity before later modules', () => {
   const { cell, sessions } = busy(60_000, [10, 20]);
   assert.deepEqual(cell.plan(), []);
   const filler = [...cell.state.sessions.get(sessions.c)!.claims.values()][0]!;
@@ -178,7 +178,7 @@ test('who waits has its turn when there is room, before those that come after it
   assert.deepEqual(placed(cell, sessions.c), ['t1']);
 });
 
-test('who takes longer than predicted is waited for as long again as it is late, at most', () => {
+test('waits for an overdue module at most as long again as it is overdue', () => {
   const { cell, sessions } = busy(3_000, [10]);
   const [from] = [cell.now];
   for (const [afterMs, waits] of [
@@ -192,7 +192,7 @@ test('who takes longer than predicted is waited for as long again as it is late,
   }
 });
 
-test('nobody waits for longer than the limit, however often the holder seemed to be free soon', () => {
+test('a locality wait never exceeds the limit', () => {
   const { cell, sessions } = busy(3_600_000, [10]);
   assert.deepEqual(cell.plan(), []);
   const first = cell.now;
@@ -207,7 +207,7 @@ test('nobody waits for longer than the limit, however often the holder seemed to
   assert.deepEqual(placed(cell, sessions.b), ['t0']);
 });
 
-test('as many wait as may; the others go where there is room', () => {
+test('modules beyond the cap on locality waits go to free nodes', () => {
   const { cell, sessions } = busy(
     3_600_000,
     Array.from({ length: HOLDER_WAITS_MAX + 2 }, () => 1),
@@ -220,7 +220,7 @@ test('as many wait as may; the others go where there is room', () => {
   assert.deepEqual(placed(few.cell, few.sessions.b), []);
 });
 
-test('the faster network counts, and what nobody has comes over it as well', () => {
+test('prefers the faster network, also for inputs that no node has', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   made(cell, run, 0, sessions.c, 'c', 100 * MIB);
@@ -240,7 +240,7 @@ test('the faster network counts, and what nobody has comes over it as well', () 
   );
 });
 
-test('a node that was given the same file has it then', () => {
+test('a node that was assigned the same input counts as having it', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -254,7 +254,7 @@ test('a node that was given the same file has it then', () => {
   );
 });
 
-test('what is claimed right behind a result goes to where that result was made', () => {
+test('a module claimed right after a result runs on the node that produced it', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   const item: ResultItem = {

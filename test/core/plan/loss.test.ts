@@ -50,7 +50,7 @@ function counts(loss: WorkLoss): Record<string, number> {
   );
 }
 
-test('what is executed begins again; what is effectful waits; nothing happens elsewhere', () => {
+test('losing a node restarts its modules, holds effectful ones, and does not affect other nodes', () => {
   const cell = new Cluster(['a', 'b']);
   const run = cell.submit([module('one'), module('pay', [], { effectful: true }), module('two')]);
   cell.claim(run, 0, cell.sessions[0]!);
@@ -62,7 +62,7 @@ test('what is executed begins again; what is effectful waits; nothing happens el
   assert.deepEqual(counts(cell.loss('nobody')), {});
 });
 
-test('a chain of files that only one node has is made again from its beginning, as the reducer will', () => {
+test('predicts the same rebuild of a single-replica artifact chain as the reducer', () => {
   const cell = new Cluster(['a', 'b']);
   const run = cell.submit([
     module('first', [], makes),
@@ -91,7 +91,7 @@ test('a chain of files that only one node has is made again from its beginning, 
   );
 });
 
-test('what cannot be repeated fails its run; what only one node has is waited for; finished runs lose files', () => {
+test('predicts failed runs, waits for the lost node, and artifacts lost from finished runs', () => {
   const cell = new Cluster(['a', 'b'], { capabilities: { slots: 100, labels: { scanner: '' } } });
   const run = cell.submit([
     module('pay', [], { ...makes, effectful: true }),
@@ -109,7 +109,7 @@ test('what cannot be repeated fails its run; what only one node has is waited fo
   assert.deepEqual(counts(cell.loss('a')), { failing: 1, gone: 1, stranded: 1 });
 });
 
-test('the cost grows with the modules, not with who takes what from whom', () => {
+test('the cost of a loss prediction scales with modules, not dependency edges', () => {
   const steps = (width: number): number => {
     const cell = new Cluster(['a', 'b']);
     const inputs = Array.from({ length: width }, (_, at) => at);
@@ -131,7 +131,7 @@ test('the cost grows with the modules, not with who takes what from whom', () =>
   assert.ok(small > 10 && large < 12 * small, `${small} pieces, then ${large}`);
 });
 
-test('who could lead, and what may be lost then', () => {
+test('predicts leader candidates and the remaining fault tolerance', () => {
   const seats = (...alive: boolean[]) =>
     alive.map((is, at) => ({ nodeId: nodeId(`n${at}`), name: `n${at}`, alive: is }));
   for (const [voters, leads, successors, lossesTolerated] of [
@@ -149,7 +149,7 @@ test('who could lead, and what may be lost then', () => {
   assert.equal(leadLoss(seats(true, true, true), nodeId('w'), nodeId('n0')).lossesTolerated, 1);
 });
 
-test('in sentences', () => {
+test('formats the loss prediction as text', () => {
   const some = (count: number, ...modules: string[]) => ({ count, modules, bytes: 3 * 1024 ** 3 });
   const none = some(0);
   const quiet: WorkLoss = {

@@ -30,7 +30,7 @@ const units = (first: readonly string[]): string =>
     .toSorted()
     .join();
 
-test('a better order than that of the paths is predicted, and a leader begins as predicted', () => {
+test('finds a better order than critical path first, and the leader follows it', () => {
   const { makespanMs, startsMs } = planSchedule(five(), { workers: 2, slots: 1 });
   assert.equal(makespanMs, 6 * MINUTE_MS);
   const predicted = five().flatMap(({ name }, i) => (startsMs[i] === 0 ? [name] : []));
@@ -45,7 +45,7 @@ test('a better order than that of the paths is predicted, and a leader begins as
   assert.deepEqual(names(cell, cell.plan()).toSorted(), predicted.toSorted());
 });
 
-test('slots are counted as the modules can use them', () => {
+test('counts only slots that the modules can use', () => {
   const sized = (requires: ModuleSketch['requires'] & object): ModuleSpec[] =>
     five().map(({ name, durationMs }) => module(name, [], { durationMs, requires }));
   const narrow = { policy: { priority: 5, parallelMax: 2, barrier: 'none' } } as const;
@@ -57,7 +57,7 @@ test('slots are counted as the modules can use them', () => {
     assert.equal(makespanMs, 6 * MINUTE_MS);
 });
 
-test('the paths decide where a search could not tell, or would cost more than it gains', () => {
+test('falls back to critical path order if a search would be inconclusive or too costly', () => {
   const begins = (cell: PlannedCell, modules: ModuleSpec[]): string => {
     const run = cell.submit(modules);
     const own = cell.plan().filter((item) => item.run === run);
@@ -102,7 +102,7 @@ function greedyMs(needs: readonly number[][], durations: readonly number[], slot
   return now;
 }
 
-test('no plan is longer than the greedy one, with many equal paths and modules that take no time; some are shorter', () => {
+test('searched plans are never longer than greedy ones, even with ties and zero durations', () => {
   const sketch = fc.record({
     minutes: fc.integer({ min: 0, max: 6 }),
     needs: fc.array(fc.nat(), { maxLength: 2 }),
@@ -132,7 +132,7 @@ test('no plan is longer than the greedy one, with many equal paths and modules t
   assert.ok(shorter >= 5, `${shorter}`);
 });
 
-test('the search is bounded, in slices, and ends when another run comes', () => {
+test('the search is bounded, incremental, and stops when another run arrives', () => {
   // The last module needs all others, so that no schedule comes near the bound by which the search would end early.
   const wide = Array.from({ length: 5000 }, (_, i) =>
     module(`m${i}`, [], { durationMs: MINUTE_MS + ((i * 7919) % MINUTE_MS) }),

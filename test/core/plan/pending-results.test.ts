@@ -66,7 +66,7 @@ class Foreseen extends TestCell {
   }
 }
 
-test('the next step of a chain is claimed right behind the result before it, on the slot that this one frees', () => {
+test('claims the next module of a chain on the slot that a pending result frees', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0]), module('c', [1])]);
   cell.grant(cell.plan());
@@ -88,7 +88,7 @@ test('the next step of a chain is claimed right behind the result before it, on 
   assert.equal(cell.planner.pendingResultCount, 0);
 });
 
-test('a module that needs two is planned when both are in sight, one committed or not', () => {
+test('plans a module once both dependencies have results, even uncommitted ones', () => {
   const cell = new Foreseen(4);
   const run = cell.submit([module('a'), module('b'), module('both', [0, 1])]);
   cell.grant(cell.plan());
@@ -116,7 +116,7 @@ test('a failure frees its slot and nothing else; an unknown, older or repeated r
   assert.deepEqual(cell.names(cell.plan()), ['c']);
 });
 
-test('a result that comes to nothing: what was planned on it is refused, its slot is taken again, and all goes on', () => {
+test('a rejected result invalidates the claims planned on it, and scheduling continues', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
@@ -132,7 +132,7 @@ test('a result that comes to nothing: what was planned on it is refused, its slo
   assert.deepEqual(cell.names(cell.plan()), ['b']);
 });
 
-test('a slot that is given back while the result is on its way is free once', () => {
+test('a slot released while its result is pending is freed only once', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b'), module('c')]);
   cell.grant(cell.plan());
@@ -153,7 +153,7 @@ test('a slot that is given back while the result is on its way is free once', ()
   assert.deepEqual(after.names(after.plan()), ['b']);
 });
 
-test('what very many modules wait for frees its slot at once, and them when it is applied', () => {
+test('a result with many dependents frees its slot immediately, and unblocks them once applied', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([
     module('wide'),
@@ -171,7 +171,7 @@ test('what very many modules wait for frees its slot at once, and them when it i
   assert.deepEqual([cell.planner.pendingResultCount, cell.planner.queuedCount], [0, 1001]);
 });
 
-test('a run that is cancelled with its results in sight', () => {
+test('handles cancelling a run with pending results', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
@@ -185,7 +185,7 @@ test('a run that is cancelled with its results in sight', () => {
   );
 });
 
-test('claims whose answer comes late (two machines), when their run has ended and is forgotten, give their room back', () => {
+test('claims that settle after their run is removed release their capacity', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a')]);
   const claims = cell.plan();
@@ -222,7 +222,7 @@ function submitWithClaims(
   };
 }
 
-test('first claims that come to nothing hold up their run no longer than until they are settled', () => {
+test('rejected initial claims block their run only until they settle', () => {
   const cell = new Foreseen(2);
   const command: Submit = {
     type: 'submit',
@@ -249,7 +249,7 @@ test('first claims that come to nothing hold up their run no longer than until t
   assert.deepEqual(cell.names(cell.plan()), ['a']);
 });
 
-test('the first modules of a run are claimed right behind its Submit, best first, and hold their room until then', () => {
+test("claims a run's first modules right after its Submit, best first, and reserves their capacity", () => {
   const cell = new Foreseen(2);
   const modules = [
     module('a', [], { durationMs: 10 }),
@@ -274,7 +274,7 @@ test('the first modules of a run are claimed right behind its Submit, best first
   );
 });
 
-test('no first claims for a run while others could have that room, for a large one, for one that is refused or known', () => {
+test('makes no initial claims for large, rejected or duplicate runs, or if other runs need the capacity', () => {
   const cell = new Foreseen(1);
   assert.equal(
     submitWithClaims(
@@ -295,7 +295,7 @@ test('no first claims for a run while others could have that room, for a large o
   assert.equal(submitWithClaims(cell, [module('d')]).claims.length, 0, 'c waits');
 });
 
-test('first claims for a run while others wait for what they cannot have', () => {
+test('makes initial claims while other runs are unschedulable', () => {
   const cell = new Foreseen(1);
   const gpu = module('gpu', [], { requires: { labels: ['gpu'] } });
   cell.submit([gpu]);
@@ -313,7 +313,7 @@ test('first claims for a run while others wait for what they cannot have', () =>
   );
 });
 
-test('first claims keep to the limits: of the cell, of their run, and not while the queue is paused', () => {
+test('initial claims respect cell limits, run limits and a paused queue', () => {
   const cell = new Foreseen(8);
   const nas = { policy: { limits: [{ key: 'nas', max: 2 }] } };
   const { command, claims } = submitWithClaims(cell, [
@@ -338,7 +338,7 @@ test('first claims keep to the limits: of the cell, of their run, and not while 
   assert.equal(submitWithClaims(cell, [module('e')]).claims.length, 0);
 });
 
-test('a Submit that comes to nothing: its claims are refused and their room is free again', () => {
+test('a failed Submit rejects its claims and frees their capacity', () => {
   const cell = new Foreseen(1);
   const { claims } = submitWithClaims(cell, [module('a')]);
   assert.equal(claims.length, 1);
@@ -357,7 +357,7 @@ const rounds = fc.array(
   { minLength: 1, maxLength: 30 },
 );
 
-test('whatever becomes of results and claims: nothing that was foreseen stays, and the plan is that of a planner that looks at the state only [full]', () => {
+test('speculation leaves no residue, and the plan matches one built from committed state [full]', () => {
   fc.assert(
     fc.property(
       fc.array(graph, { minLength: 1, maxLength: 3 }),

@@ -276,7 +276,7 @@ function occupy(
   cell.now = endsAt;
 }
 
-test('each module goes to the node of the least sum, to one on which it has failed last, waits if that is better, and not for ever [full]', () => {
+test('places each module on the cheapest node, avoids nodes where it failed, and bounds its wait [full]', () => {
   let placed = 0;
   let waited = 0;
   fc.assert(

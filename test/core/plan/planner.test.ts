@@ -77,7 +77,7 @@ test('the least used node first, then the lower load, then the older session', (
   );
 });
 
-test('a node offers at most what it says now; a silent, stopping or draining one gets nothing', () => {
+test("respects a node's current capacity, and skips unresponsive, stopping and draining nodes", () => {
   const cell = new PlannedCell();
   const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((node) =>
     cell.open(node, { capabilities: { slots: 4 } }),
@@ -93,7 +93,7 @@ test('a node offers at most what it says now; a silent, stopping or draining one
   assert.deepEqual([items.map((item) => item.session), d > 0], [[a], true]);
 });
 
-test('modules that no node can take do not stand in the way of others', () => {
+test('unschedulable modules do not block others', () => {
   const cell = new PlannedCell();
   cell.open('a');
   const gpu: ModuleSketch = { requires: { labels: ['gpu'] }, durationMs: 99_000 };
@@ -124,7 +124,7 @@ test('proposed claims count as taken until they are settled', () => {
   );
 });
 
-test('a plan that is not proposed is taken back at the next call', () => {
+test('an unproposed plan is rolled back on the next call', () => {
   const cell = new PlannedCell();
   cell.open('a');
   cell.submit(Array.from({ length: 9 }, (_, i) => module(`m${i}`)));
@@ -145,7 +145,7 @@ test('a module that was claimed meanwhile, or whose run ended, is not planned', 
   assert.deepEqual([cell.plan(), cell.planner.queuedCount], [[], 0]);
 });
 
-test('a module that waited for its retry while its node came back and was lost waits no longer than it says', () => {
+test('a retry delay is not extended when the node reconnects and is lost again', () => {
   const cell = new PlannedCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -179,7 +179,7 @@ test('a retry wakes the planner when it is due, not before', () => {
   assert.equal(cell.planner.nextWakeAt(cell.now), Infinity, 'a retry of an ended run wakes nobody');
 });
 
-test('reset forgets, rebuild starts over from the state', () => {
+test('reset clears the planner, and rebuild restores it from the state', () => {
   const cell = new PlannedCell();
   cell.open('a');
   cell.submit([module('x'), module('y', [0])]);
@@ -190,7 +190,7 @@ test('reset forgets, rebuild starts over from the state', () => {
   assert.deepEqual(names(cell, cell.plan()), ['x']);
 });
 
-test('a plan is granted as a whole, leaves nothing that could be claimed, and every run ends, in slices of any size', () => {
+test('plans are valid and maximal, and every run finishes, for any slice size', () => {
   fc.assert(
     fc.property(
       steps(80),
@@ -309,7 +309,7 @@ function layered(count: number): ReturnType<typeof module>[] {
   );
 }
 
-test('a large run is looked at in slices, which hold up nobody: small runs are claimed meanwhile', () => {
+test('scans a large run incrementally without blocking small runs', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 3 } });
   cell.submit(layered(20_000));
@@ -324,7 +324,7 @@ test('a large run is looked at in slices, which hold up nobody: small runs are c
   assert.deepEqual([first.length, first[0]!.run], [3, run.number]);
 });
 
-test('work on a large run is taken up where it was left, whatever happened meanwhile: the same plan as of one that looks now', () => {
+test('an incremental scan gives the same plan as a fresh one despite concurrent changes', () => {
   for (const steps of [50, 300, 3_000]) {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 2 } });
@@ -354,7 +354,7 @@ test('work on a large run is taken up where it was left, whatever happened meanw
   }
 });
 
-test('a run that ends while it is looked at is forgotten', () => {
+test('drops a run that finishes while it is being scanned', () => {
   const cell = new PlannedCell();
   cell.open('a');
   const large = cell.submit(layered(20_000));

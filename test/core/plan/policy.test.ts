@@ -29,7 +29,7 @@ function finish(cell: PlannedCell, items: readonly ClaimItem[]): void {
     cell.result(run, index, cell.module(run, index).fence, succeeded());
 }
 
-test('the higher priority first, however long the paths of others; that of a module goes before that of its run', () => {
+test("priority outranks path length, and a module's priority overrides its run's", () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 10 } });
   submit(cell, many(2, 'low', { durationMs: 99_000 }), { priority: 1 });
@@ -68,7 +68,7 @@ test('runs of one priority have equal shares of the cpu, not equal numbers of mo
   }
 });
 
-test('a run that comes later is not behind all that is ready already', () => {
+test('a new run does not queue behind all ready modules', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 4 } });
   submit(cell, many(100, 'old', { durationMs: 60_000 }));
@@ -81,7 +81,7 @@ test('a run that comes later is not behind all that is ready already', () => {
   );
 });
 
-test('whoever is given nothing rises by one every 30 s, and falls back when it is served', () => {
+test('a starved run gains one priority level every 30 s, and resets when scheduled', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 1 } });
   submit(cell, many(9, 'low'), { priority: 3 });
@@ -176,7 +176,7 @@ test('no starvation: under an endless stream of the highest priority every run i
   }
 });
 
-test('every queue is served before any that became overdue after it, whatever comes', () => {
+test('overdue queues are served in the order they became overdue', () => {
   const arrivals = fc.array(
     fc.record({
       priority: fc.integer({ min: 1, max: 10 }),
@@ -239,7 +239,7 @@ test('every queue is served before any that became overdue after it, whatever co
   );
 });
 
-test('limits: as many as there is room for, and what waits for one does not stand in the way of others', () => {
+test('fills concurrency limits, and modules waiting for one do not block others', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 20 } });
   const nas = (max: number): Parameters<typeof module>[2] => ({
@@ -276,7 +276,7 @@ test('limits: as many as there is room for, and what waits for one does not stan
   assert.deepEqual(cell.plan(), []);
 });
 
-test('what a run that ended had on its way holds no limit afterwards', () => {
+test('pending claims of a finished run release their concurrency limits', () => {
   const cell = new PlannedCell();
   cell.open('a');
   const nas: Parameters<typeof module>[2] = { policy: { limits: [{ key: 'nas', max: 1 }] } };
@@ -290,7 +290,7 @@ test('what a run that ended had on its way holds no limit afterwards', () => {
   assert.deepEqual(names(cell, cell.claimAll()), ['y0']);
 });
 
-test('max-parallel: the slots that a run may not have go to others, also those on their way', () => {
+test('max-parallel counts pending claims, and leaves spare slots to other runs', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 6 } });
   const run = submit(cell, many(9, 'tight', { durationMs: 9_000 }), {
@@ -309,7 +309,7 @@ test('max-parallel: the slots that a run may not have go to others, also those o
   assert.equal(cell.state.runs.get(run)!.phase, 'running');
 });
 
-test('paused runs are passed over, also with modules that become ready or due meanwhile; resumed they wait from then on', () => {
+test('skips paused runs, and restarts their wait time on resume', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 2 } });
   const run = submit(cell, [module('x'), module('y', [0])], { priority: 9 });
@@ -331,7 +331,7 @@ test('paused runs are passed over, also with modules that become ready or due me
   );
 });
 
-test('a paused queue gives nothing, and goes on where it was', () => {
+test('a paused queue schedules nothing, and resumes where it stopped', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 1 } });
   submit(cell, many(2, 'low'), { priority: 1 });
@@ -343,7 +343,7 @@ test('a paused queue gives nothing, and goes on where it was', () => {
   assert.deepEqual(names(cell, cell.plan()), ['high0'], 'nobody has waited');
 });
 
-test('a barrier is not foreseen: the next wave is claimed when the last result of the one before is applied', () => {
+test("claims the next wave only after the previous wave's last result is applied", () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 4 } });
   const run = submit(cell, [module('a'), module('b'), module('c', [0])], { barrier: 'wave' });
@@ -363,7 +363,7 @@ test('a barrier is not foreseen: the next wave is claimed when the last result o
   assert.deepEqual(names(cell, cell.plan()), ['c']);
 });
 
-test('a planner that starts over from the state goes on with shares, limits and pauses', () => {
+test('a rebuilt planner preserves fair shares, limits and pauses', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 9 } });
   submit(cell, many(9, 'first'), { parallelMax: 3 });

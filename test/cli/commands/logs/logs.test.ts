@@ -40,7 +40,7 @@ async function bed(t: TestContext): Promise<{ bed: TestBed; api: FakeNode; runId
   return { bed: made, api, runId };
 }
 
-test('of one module the bytes come as they are, to the last', async (t) => {
+test("prints a single module's log byte for byte", async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set(
     'split',
@@ -59,7 +59,7 @@ test('of one module the bytes come as they are, to the last', async (t) => {
   });
 });
 
-test('attempts and what was lost are told beside the output', async (t) => {
+test('reports attempts and lost output separately from the log', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', [
     { type: 'lost', fence: 8, attempt: 1, node: 'node3', why: 'node' },
@@ -93,7 +93,7 @@ test('the replayed output of a cached module is marked', async (t) => {
   }
 });
 
-test('--tail gives the last lines, also of one that does not end in a line', async (t) => {
+test('--tail prints the last lines, even without a trailing newline', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(8, 1, 'node1', 'a\nb\n', 'c\nd\nha', 'lf'));
   assert.equal((await cli.run(['logs', runId, 'split', '--tail', '2'])).stdout, 'c\nd\nhalf');
@@ -103,7 +103,7 @@ test('--tail gives the last lines, also of one that does not end in a line', asy
   assert.equal((await cli.run(['logs', runId, 'split', '--tail', '3'])).stdout, 'b\nc\nd\nhalf');
 });
 
-test('all modules of a run: those that printed, whole lines, names in front, colours only where somebody sees them', async (t) => {
+test('a combined log prefixes whole lines with module names, and uses colour only on a terminal', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.play(runId);
   api.module(runId, 'split', 'succeeded', { tail: 'x' });
@@ -136,7 +136,7 @@ test('all modules of a run: those that printed, whole lines, names in front, col
   );
 });
 
-test('of a module that nobody executed, and of an attempt that there was not, that is said', async (t) => {
+test('reports a module that never ran and an attempt that does not exist', async (t) => {
   const { bed: cli, runId } = await bed(t);
   assert.deepEqual(await cli.run(['logs', runId, 'encode']), {
     code: 0,
@@ -149,7 +149,7 @@ test('of a module that nobody executed, and of an attempt that there was not, th
   );
 });
 
-test('a module with foreach gives what its items print, and is followed to its own end', async (t) => {
+test('prints the item logs of a foreach module, and follows until the module ends', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('encode[0]', printed(8, 1, 'node1', 'small\n'));
   api.printed.set('encode[1]', printed(9, 1, 'node1', 'large\n'));
@@ -167,7 +167,7 @@ test('a module with foreach gives what its items print, and is followed to its o
   assert.deepEqual(await cli.run(['logs', runId, 'encode']), { code: 0, stdout: both, stderr: '' });
 });
 
-test('following ends with the run, and the exit code tells how it ended', async (t) => {
+test('following stops when the run ends, and the exit code reflects its outcome', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(8, 1, 'node1', 'hello\n'));
   const follow = cli.start(['logs', '-f', runId]);
@@ -179,7 +179,7 @@ test('following ends with the run, and the exit code tells how it ended', async 
   assert.equal((await cli.run(['logs', '-f', runId, 'split'])).code, 1);
 });
 
-test('run --logs shows what modules print between what becomes of them, then the summary without it', async (t) => {
+test('run --logs interleaves output with state changes, and omits it from the summary', async (t) => {
   const { bed: cli, api } = await bed(t);
   writeFileSync(
     join(cli.home, 'p.yaml'),
@@ -219,7 +219,7 @@ test('run --logs shows what modules print between what becomes of them, then the
   }
 });
 
-test('run --logs for programs: the events of run and logs; where there is no place for logs it is refused', async (t) => {
+test('run --logs emits run and log events, and rejects formats that cannot hold logs', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(8, 1, 'node1', 'hello\n'));
   api.module(runId, 'split', 'succeeded', { tail: 'hello\n' });
@@ -246,7 +246,7 @@ test('run --logs for programs: the events of run and logs; where there is no pla
   }
 });
 
-test('of a cancelled run those modules are shown that had begun, though no result of them counts', async (t) => {
+test('shows the logs of started modules in a cancelled run', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.module(runId, 'split', 'cancelled', { attempt: 1, earlierExecutions: 1 });
   api.module(runId, 'encode', 'cancelled');
@@ -256,7 +256,7 @@ test('of a cancelled run those modules are shown that had begun, though no resul
   assert.equal((await cli.run(['logs', runId])).stdout, 'split  | split was here\n');
 });
 
-test('a log that cannot be read ends no run, and hides no other log', async (t) => {
+test('an unreadable log does not abort the run or hide other logs', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   for (const name of ['split', 'encode']) api.module(runId, name, 'succeeded', { tail: 'x' });
   api.finish(runId, 'succeeded');
@@ -275,7 +275,7 @@ test('a log that cannot be read ends no run, and hides no other log', async (t) 
   assert.match(run.stderr, /BLOB_NOT_FOUND: the log of split: no node has it/);
 });
 
-test('Ctrl-C ends it; a module that is not there is an error', async (t) => {
+test('Ctrl-C stops following, and an unknown module is an error', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const follow = cli.start(['logs', '-f', runId]);
   api.printed.set('split', printed(8, 1, 'node1', 'hello\n'));
@@ -288,7 +288,7 @@ test('Ctrl-C ends it; a module that is not there is an error', async (t) => {
   assert.match(wrong.stderr, /MODULE_NOT_FOUND/);
 });
 
-test('what modules say of their progress shows where runs are shown, with an estimate [full]', async (t) => {
+test('run views show module progress with a time estimate [full]', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.module(runId, 'split', 'claimed', { node: 'node1', attempt: 1, fence: 8 });
   api.progressNow = {
@@ -345,7 +345,7 @@ test('what modules say of their progress shows where runs are shown, with an est
   assert.doesNotMatch((await cli.run(['module', 'list', runId])).stdout, /PROGRESS/);
 });
 
-test('lines that are written over are seen while they move, and their ends once', (t) => {
+test('shows overwritten lines live, and their final text once', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const written: string[] = [];
   const stdout = new Writable({

@@ -65,7 +65,7 @@ test('a module is reported as reused only if the cluster confirms it', async () 
   assert.equal(report('run'), '  Not reused, because WHY: build');
 });
 
-test('a checkpoint is kept only if nothing that its module is given has changed', async () => {
+test("a checkpoint is kept only if its module's inputs are unchanged", async () => {
   const text = TEXT.replace('timeout:', 'checkpoint: state, timeout:');
   const compile = async (from: string, to: string) =>
     compileRun(await loadPipeline({ text: text.replace(from, to), directory: null }));
@@ -99,7 +99,7 @@ test('an item that reads its index is not reused at another one, nor repeated if
   assert.throws(() => checkEffects(effects, 'abcd', none), /its items have other indexes/);
 });
 
-test('an effectful success behind a changed module needs a decision', async () => {
+test('a successful effectful module downstream of a change requires a decision', async () => {
   const check = async (overrides: typeof none): Promise<void> =>
     checkEffects(await plan('make', 'gmake', overrides), 'abcd', overrides);
   await assert.rejects(check(none), /deploy is effectful.*its dependency build may run again/);

@@ -229,7 +229,7 @@ test('the explanation tells apart caching that is off, an evicted result and a n
   assert.deepEqual(bed.explain(66), ['evicted']);
 });
 
-test('at level 5, a module runs if and only if no execution has observed the same [both]', () => {
+test('at level 5, a module runs if and only if no execution has observed the same inputs [both]', () => {
   const round = fc.record({
     values: fc.uniqueArray(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 }),
     tool: fc.integer({ min: 0, max: 1 }),
@@ -283,7 +283,7 @@ test('at level 5, a module runs if and only if no execution has observed the sam
   fc.assert(property, { numRuns: byTier(40, 600), seed: 1 });
 });
 
-test('a result that a resumed run took over is neither cached nor compared with', () => {
+test('a result reused by a resumed run is neither cached nor used for comparison', () => {
   const bed = new Bed();
   const [before, after] = [{ env: { A: '1' } }, { env: { A: '2' } }];
   bed.run([cached('a')], before);

@@ -46,7 +46,7 @@ const setup: Edit = (n) => [
   {},
 ];
 
-test('a change of what a module is given is a miss, and any other change is a hit', () => {
+test("changing a module's inputs is a cache miss, and any other change is a hit", () => {
   const reads = (bit: number): number => ALL_CONTEXT_BITS & ~bit;
   const name: Edit = (n) => [one(script), { name: `p${n}` }];
   const order =
@@ -108,7 +108,7 @@ test('a strict module is given the parameters that its expressions name', () => 
   );
 });
 
-test('an item depends on the item of a dependency that worked on the same thing', () => {
+test('an item depends on the matching item of its dependency', () => {
   const bed = new Bed();
   const run = (sums: Record<string, number>, prepare = 'cp'): string[] => {
     const files = Object.keys(sums);
@@ -238,7 +238,7 @@ test('from level 6 on, a log replays to the same state under another key functio
   assert.deepEqual([5, 6].map(replays), [false, true]);
 });
 
-test('a resume repeats a module whose dependency has no outputs and is now other work', () => {
+test('a resume repeats a module whose dependency has no outputs and has changed', () => {
   const bed = new Bed();
   const modules = (text: string): ModuleSpec[] => [
     cached('setup', [], command(text)),
@@ -330,7 +330,7 @@ test('a resume repeats a moved item only if its function read the position', () 
   assert.deepEqual(run(['reads', 'x'], resuming(bed)), ['a', 'b[0]']);
 });
 
-test('a result behind outdated work without outputs is not found by later runs', () => {
+test('later runs do not reuse a result downstream of an outdated module without outputs', () => {
   const bed = new Bed();
   const modules = (bytes: number): ModuleSpec[] => [
     cached('a', [1]),

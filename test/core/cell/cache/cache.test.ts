@@ -44,7 +44,7 @@ function done(cell: TestCell, session: number, seed: string, second: ModuleSketc
   return run;
 }
 
-test('the same work on the same inputs is not executed again: its claim ends with the recorded result', () => {
+test('identical work with identical inputs completes from the cache', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const first = done(cell, session, 'x');
@@ -67,7 +67,7 @@ test('the same work on the same inputs is not executed again: its claim ends wit
   );
 });
 
-test('whatever the work depends on makes another key', () => {
+test('every input of a module affects its cache key', () => {
   const other: Record<string, ModuleSketch> = {
     command: { action: { type: 'run', command: 'false' } },
     code: { action: { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } },
@@ -96,7 +96,7 @@ test('whatever the work depends on makes another key', () => {
   }
 });
 
-test('of files that came with the run those count that a command takes or names, and it is shown no others', () => {
+test('only the submitted files that a command uses are hashed and visible to it', () => {
   const cids = [
     'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy',
     'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq',
@@ -165,7 +165,7 @@ test('of files that came with the run those count that a command takes or names,
   assert.equal(seenParams(plain, 0), plain.params, 'who does not ask for it is shown everything');
 });
 
-test('what does not change the work finds it: its name, its timeout, its priority', () => {
+test("a module's name, timeout and priority do not affect its cache key", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   done(cell, session, 'x');
@@ -178,7 +178,7 @@ test('what does not change the work finds it: its name, its timeout, its priorit
   assert.equal(cell.module(run, 1).phase, 'succeeded');
 });
 
-test('another version of a tool that it asks for, or another kind of machine, is other work', () => {
+test('a different tool version or platform is a cache miss', () => {
   const cell = new TestCell();
   const gcc = { requires: { tools: { gcc: '*' } } };
   const old = cell.open('old', { capabilities: { tools: { gcc: '12.2' } } });
@@ -194,7 +194,7 @@ test('another version of a tool that it asks for, or another kind of machine, is
   assert.equal(chain(cell, same, 'x', gcc).fence, 0);
 });
 
-test('nothing is kept of failures, nor of modules that do not ask for it', () => {
+test('does not cache failures or modules that have not opted in', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const broken = cell.submit([cached('work')]);
@@ -206,7 +206,7 @@ test('nothing is kept of failures, nor of modules that do not ask for it', () =>
   assert.notEqual(cell.claim(run, 0, session), 0);
 });
 
-test('effectful modules and registered functions cannot ask for it', () => {
+test('effectful modules and registered functions cannot enable caching', () => {
   const cell = new TestCell();
   for (const sketch of [
     { effectful: true },
@@ -223,7 +223,7 @@ test('effectful modules and registered functions cannot ask for it', () => {
   }
 });
 
-test('a result goes with the run that has it, which is the last one that took it over', () => {
+test('a cached result is removed with the last run that reused it', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const first = done(cell, session, 'x');
@@ -237,7 +237,7 @@ test('a result goes with the run that has it, which is the last one that took it
   assert.notEqual(chain(cell, session, 'x').fence, 0);
 });
 
-test('`reuse` ends what is ready though no slot is free, for any node that it would fit', () => {
+test('`reuse` completes a ready module for any eligible node without a free slot', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 1 } });
   done(cell, session, 'x');
@@ -263,7 +263,7 @@ test('`reuse` ends what is ready though no slot is free, for any node that it wo
   assert.deepEqual(reusable(cell.state, cell.state.runs.get(run)!.modules), []);
 });
 
-test('a run that is paused before it began has begun when a result was taken over', () => {
+test('a run paused before it started counts as started once it reuses a result', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const first = cell.submit([cached('work')]);
@@ -278,7 +278,7 @@ test('a run that is paused before it began has begun when a result was taken ove
   );
 });
 
-test('a snapshot carries the keys, and a restored cell answers alike', () => {
+test('cache keys survive a snapshot and restore', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   done(cell, session, 'x');
@@ -318,7 +318,7 @@ function rerun(
   return reply.run;
 }
 
-test('a finished run is run once more, as a new run of the same specification', () => {
+test('a rerun creates a new run with the same specification', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = broken(cell, session);
@@ -337,7 +337,7 @@ test('a finished run is run once more, as a new run of the same specification', 
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('modules that are named are executed again with all that need them, the rest is taken over', () => {
+test('a rerun executes the named modules and their dependents, and reuses the rest', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = cell.submit([
@@ -400,7 +400,7 @@ test('the log index and the failed step of every attempt survive a snapshot', ()
   assert.equal(restored.tailsLength, cell.state.runs.get(run)!.tailsLength);
 });
 
-test('with failedOnly what succeeded is taken over, and told', () => {
+test('failedOnly reuses and reports successful results', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = broken(cell, session);
@@ -431,7 +431,7 @@ test('with failedOnly what succeeded is taken over, and told', () => {
   );
 });
 
-test('files that nobody has any more are not taken over, unless they are those of what is not done twice', () => {
+test('a rerun does not reuse results with lost artifacts unless the module is effectful', () => {
   for (const effectful of [false, true]) {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -462,7 +462,7 @@ test('files that nobody has any more are not taken over, unless they are those o
   }
 });
 
-test('with a barrier the waves go on where they stopped', () => {
+test('a rerun with a barrier continues from the wave that stopped', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = cell.submit(
@@ -494,7 +494,7 @@ test('with a barrier the waves go on where they stopped', () => {
   assert.equal(cell.module(run, 3).phase, 'ready');
 });
 
-test('refused: what is not there, what has not ended, what is not kept; the same key gives the same run', () => {
+test('a rerun is idempotent by key, and rejects unknown, unfinished and pruned runs', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const live = cell.submit([module('a')]);
@@ -520,7 +520,7 @@ test('refused: what is not there, what has not ended, what is not kept; the same
   );
 });
 
-test('specifications of finished runs are kept up to a budget: the oldest are dropped, on every replica alike', () => {
+test('every replica evicts the oldest finished specifications once over budget', () => {
   const cell = new TestCell();
   cell.state = {
     ...cell.state,

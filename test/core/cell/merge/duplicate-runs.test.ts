@@ -67,7 +67,7 @@ function threeParts(level = featureLevels.tables): {
   return { late, merged, twinId };
 }
 
-test('a part that still has the twin ends it when it hears that it is gone', () => {
+test('a side that still has a duplicate run ends it on learning of its removal', () => {
   const { late, merged, twinId } = threeParts();
   handOver(merged.state, late);
   assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
@@ -75,7 +75,7 @@ test('a part that still has the twin ends it when it hears that it is gone', () 
   isWhole(late);
 });
 
-test('that word is passed on by a cell that never had the twin', () => {
+test('a cell that never had the duplicate run forwards its removal', () => {
   const { late, merged, twinId } = threeParts();
   const between = stranger();
   handOver(merged.state, between);
@@ -84,18 +84,18 @@ test('that word is passed on by a cell that never had the twin', () => {
   assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
 });
 
-test('a twin that was removed does not come back', () => {
+test('a removed duplicate run does not reappear', () => {
   const { late, merged, twinId } = threeParts();
   handOver(late.state, merged);
   assert.equal(findRun(merged.state, twinId), undefined);
   isWhole(merged);
 });
 
-test('a cell with members of level 3 keeps the keys that those keep', () => {
+test('a cell with level 3 members retains the same request keys as they do', () => {
   assert.deepEqual([...threeParts(3).merged.state.requests.keys()], [key]);
 });
 
-test('a twin that comes first does not end the run that it was cancelled for', () => {
+test('a cancelled duplicate that is imported first does not end the surviving run', () => {
   const [first, merged] = twoParts();
   handOver(first.state, merged);
   const next = stranger();
@@ -109,7 +109,7 @@ test('a twin that comes first does not end the run that it was cancelled for', (
   isWhole(next);
 });
 
-test('two parts that have each cancelled the run of the other one keep one of them', () => {
+test("one run survives when each side has cancelled the other's duplicate", () => {
   for (const isRemoved of [false, true]) {
     const [first, second] = twoParts();
     disagree(first, second);
@@ -140,7 +140,7 @@ test('cells that disagree keep one run even if the request key points to a faile
   );
 });
 
-test('a twin whose success takes the place of its failure is not forgotten', () => {
+test('remembers a duplicate run whose success replaces its failure', () => {
   const [first, merged] = twoParts();
   const late = cutOffFrom(first);
   const [{ number, runId }] = [...first.state.runs.values()] as [RunRecord];
@@ -156,7 +156,7 @@ test('a twin whose success takes the place of its failure is not forgotten', () 
   assert.equal(findRun(next.state, runId)?.phase, 'succeeded');
 });
 
-test('a cell of level 3 that goes on with a twin passes it on', () => {
+test('a level 3 cell that continues with a duplicate run forwards it', () => {
   const [first, merged] = twoParts(3);
   // A cell of a later level waits until its merge target has been upgraded.
   merged.apply({ type: 'level', level: 4 });

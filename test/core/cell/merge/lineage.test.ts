@@ -7,7 +7,7 @@ import { cellId, nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts'
 import { cellName, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
 
-test('a copy goes on under another name: runs keep their ids, keys and results, fences rise', () => {
+test('a forked cell keeps run IDs, keys and results under a new name, with higher fences', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('first'), module('second', [0])], 'k');
@@ -37,7 +37,7 @@ test('a copy goes on under another name: runs keep their ids, keys and results, 
   isWhole(copy);
 });
 
-test('what only one may execute waits until nobody can give it away elsewhere', () => {
+test('an exclusive module waits until no other cell can assign it', () => {
   const cell = new TestCell();
   const [, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -71,7 +71,7 @@ test('what only one may execute waits until nobody can give it away elsewhere', 
   isWhole(copy);
 });
 
-test('a half that yields leaves the runs of the other alone until somebody insists', () => {
+test("the yielding side of a partition does not schedule the other side's runs unless forced", () => {
   const cell = new TestCell();
   const [, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('plain')]);
@@ -87,7 +87,7 @@ test('a half that yields leaves the runs of the other alone until somebody insis
   isWhole(copy);
 });
 
-test('two halves that went on become one: what either has finished is finished', () => {
+test('merging two diverged sides keeps the finished work of both', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -149,7 +149,7 @@ test('two halves that went on become one: what either has finished is finished',
   isWhole(copy);
 });
 
-test('runs of one group that were under way in two clusters both clean up when they are replaced', () => {
+test('runs of one group that were active in two clusters both clean up when superseded', () => {
   const [there, here] = [new TestCell(), new TestCell()];
   const sessions = [there, here].map((cell) => cell.open('b'));
   goOn(here, []);
@@ -183,7 +183,7 @@ test('runs of one group that were under way in two clusters both clean up when t
   isWhole(here);
 });
 
-test('a cell closes only when another one has all of its runs as they are', () => {
+test('a cell closes only when the merge target has the current state of all its runs', () => {
   const cell = new TestCell();
   const a = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -207,7 +207,7 @@ test('a cell closes only when another one has all of its runs as they are', () =
   assert.equal(other.phase(other.submit([module('x')])), 'queued');
 });
 
-test('two machines that are switched on one after the other each morning remember a few names only', () => {
+test('the lineage stays bounded when two nodes start one after the other every day', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')], 'kept');
   const { runId } = cell.state.runs.get(run)!;
@@ -223,7 +223,7 @@ test('two machines that are switched on one after the other each morning remembe
   isWhole(cell);
 });
 
-test('parts that go on from the same entry give different fences, also after a merge that was broken off', () => {
+test('cells forked at the same entry issue distinct fences, even after an aborted merge', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: 4 });
   const a = cell.open('a');

@@ -180,7 +180,7 @@ function problemOf(sides: readonly Side[], isShared: boolean): string[] {
 
 for (const [name, family] of Object.entries(families))
   for (const isShared of [true, false])
-    test(`every merge order gives the same fate: ${name}, ${isShared ? 'one run' : 'duplicates'} [both]`, (t) => {
+    test(`every merge order gives the same outcome: ${name}, ${isShared ? 'one run' : 'duplicates'} [both]`, (t) => {
       const [as, bs, cs] = [0, 1, 2].map((place) => sidesOf(family, isShared, place));
       for (const sides of [as!, bs!, cs!])
         assert.deepEqual(new Set(sides.flatMap(({ history }) => history)), new Set(family.steps));

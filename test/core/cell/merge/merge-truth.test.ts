@@ -71,7 +71,7 @@ function phases({ phase, modules }: RunRecord): string {
   return `${phase}: ${modules.map((one) => one.phase).join(' ')}`;
 }
 
-test('a run that succeeded there keeps its id and its results, however it ended here', () => {
+test('a run that succeeded in the merge source keeps its ID and results, whatever its local outcome', () => {
   for (const end of [cancel, (cell: TestCell) => execute(cell, 0, failed()), () => undefined]) {
     const { there, here } = parted((cell) => cell.submit(release, 'k'));
     const { runId } = runOf(here);
@@ -84,7 +84,7 @@ test('a run that succeeded there keeps its id and its results, however it ended 
   }
 });
 
-test('a cancel applies to what has not run, in both directions, and keeps the items that have', () => {
+test('a cancel merges in both directions, and keeps finished items', () => {
   const foreach = {
     source: { type: 'value', module: 0, output: 'list' },
     failFast: true,
@@ -104,7 +104,7 @@ test('a cancel applies to what has not run, in both directions, and keeps the it
   }
 });
 
-test('a result from other inputs does not stand in for the work, but is kept', () => {
+test('a result from different inputs is kept but does not complete the module', () => {
   const { there, here } = parted((cell) => cell.submit(release, 'k'));
   execute(there, 0, succeeded({ built: 'there' }));
   execute(there, 1, { ...succeeded({ tested: 'there' }), log });
@@ -122,7 +122,7 @@ test('a result from other inputs does not stand in for the work, but is kept', (
   assert.equal(phases(runOf(restored, 'again')), 'queued: succeeded ready waiting');
 });
 
-test('a result from other inputs does not stand in for the work after a second merge', () => {
+test('a result from different inputs does not complete the module after a second merge', () => {
   const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
   const third = copyOf(here);
   goOn(third, [], { agreed: here.index, name: cellId('3'.repeat(32)) });
@@ -161,7 +161,7 @@ test('a run fails if a module needs output values that the other side dropped at
   }
 });
 
-test('a success there does not turn a failure here into a run that succeeds without its work', () => {
+test('an imported success does not make a failed run succeed with modules that never ran', () => {
   const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
   execute(there, 0);
   execute(here, 0, failed());
@@ -180,7 +180,7 @@ function submitTo(
   cell.apply({ type: 'submit', requestKey, spec: { ...spec(modules), concurrency } });
 }
 
-test('a run that was replaced while it waited here cleans up what it did there', () => {
+test('a run superseded while queued cleans up the work it did on the other side', () => {
   const { there, here } = parted((cell) => {
     submitTo(cell, 'first', [module('x')]);
     submitTo(cell, 'k', [module('lock'), module('work', [0]), module('unlock', [1], always)]);
@@ -305,7 +305,7 @@ const foreach = {
 } as const;
 const phasesOf = (run: RunRecord) => run.modules.map(({ phase }) => phase);
 
-test('a result gathered from a list of another length does not stand in for the work', () => {
+test('a result gathered from a list of a different length does not complete the module', () => {
   const { there, here } = parted((cell) =>
     cell.submit(
       [
@@ -414,7 +414,7 @@ test('a cancel of a duplicate between two attempts to merge applies to the other
   );
 });
 
-test('items that an effectful module needed there do not fill in for another list here', () => {
+test('imported items that an effectful module used are not reused for a different list', () => {
   const { there, here } = parted((cell) =>
     cell.submit(
       [

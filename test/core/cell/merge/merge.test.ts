@@ -57,7 +57,7 @@ for (const [mine, theirs] of [
   [1, 2],
   [2, 1],
 ] as const)
-  test(`entries that were not agreed on: two runs with one number, of ${mine} and ${theirs} modules, stay two`, () => {
+  test(`two uncommitted runs with the same index, of ${mine} and ${theirs} modules, stay separate`, () => {
     const there = new TestCell();
     there.open('a');
     const here = copyOf(there);
@@ -124,7 +124,7 @@ test("a run's old ID does not attract the request key of the imported run that h
   isWhole(here);
 });
 
-test('a run that was committed, though its successor did not know, stays one on the way back', () => {
+test("a run committed without the forked cell's knowledge is not duplicated by the merge", () => {
   const there = new TestCell();
   there.open('a');
   const agreed = there.index;
@@ -139,7 +139,7 @@ test('a run that was committed, though its successor did not know, stays one on 
   isWhole(there);
 });
 
-test('two parts that each go on with a run that nobody had agreed on bring it back as one', () => {
+test('an uncommitted run that both sides continue merges into one run', () => {
   const first = new TestCell();
   first.open('a');
   const agreed = first.index;
@@ -158,7 +158,7 @@ test('two parts that each go on with a run that nobody had agreed on bring it ba
   isWhole(first);
 });
 
-test('who led before the cut does not count as come over by its old session', () => {
+test("the previous leader's old session does not count as having rejoined", () => {
   const { here } = parted([module('x')]);
   here.open('b');
   announce(here, cellName, ['a', 'b']);
@@ -172,7 +172,7 @@ test('who led before the cut does not count as come over by its old session', ()
   assert.deepEqual(copy.state.lineage.divergedCells.get(cellName)!.absent, [nodeId('a')]);
 });
 
-test('what only one may do is not done again: of other inputs, failed for good, or done and removed', () => {
+test('an exclusive module is not repeated after different inputs, a permanent failure or removal', () => {
   const effectful = { effectful: true, timeoutMs: 1000 };
   const made = parted([module('make'), module('deploy', [0], effectful)]);
   const { there, here, a, b, run } = made;
@@ -198,7 +198,7 @@ test('what only one may do is not done again: of other inputs, failed for good, 
   assert.equal(removed.here.phase(removed.run), 'cancelled');
 });
 
-test('who announced itself and vanished holds up nothing but its own runs', () => {
+test('a cell that starts a merge and disappears blocks only its own runs', () => {
   const here = elsewhere();
   const z = here.open('z');
   const policy = { limits: [{ key: 'nas', max: 1 }] };
@@ -216,7 +216,7 @@ test('who announced itself and vanished holds up nothing but its own runs', () =
   assert.equal(here.claim(findRun(here.state, runId)!.number, 0, z), 0);
 });
 
-test('request keys keep their answers, also of runs that are forgotten, and how far back they go', () => {
+test('a merge keeps request keys and their retention horizon, even for removed runs', () => {
   const there = new TestCell();
   const a = there.open('a');
   const run = there.submit([module('x')], 'k');
@@ -232,7 +232,7 @@ test('request keys keep their answers, also of runs that are forgotten, and how 
   assert.equal(here.state.requestHorizon, 77);
 });
 
-test('a success counts more than a failure, and a run that can still succeed more than one that failed', () => {
+test('a merge prefers a successful or still viable run to a failed one', () => {
   const made = parted([module('x')]);
   const { there, here, a, b, run } = made;
   const { runId } = there.state.runs.get(run)!;
@@ -252,7 +252,7 @@ test('a success counts more than a failure, and a run that can still succeed mor
   assert.deepEqual(phases, ['failed', 'queued']);
 });
 
-test('what was taken in and removed here stays removed when it comes again', () => {
+test('an imported run that was removed stays removed on a second import', () => {
   const there = new TestCell();
   const run = there.submit([module('x')], 'k');
   there.result(run, 0, there.claim(run, 0, there.open('a')), succeeded());
@@ -265,7 +265,7 @@ test('what was taken in and removed here stays removed when it comes again', () 
   isWhole(here);
 });
 
-test('effectful items that were done there are not done here, where their list is not known yet', () => {
+test('imported effectful items are not repeated when their list is expanded later', () => {
   const source = { type: 'value', module: 0, output: 'hosts' } as const;
   const foreach = { source, failFast: true, parallelMax: 0 };
   const modules = [module('list'), module('deploy', [0], { effectful: true, foreach })];
@@ -294,7 +294,7 @@ test('effectful items that were done there are not done here, where their list i
   assert.match(other.here.module(other.run, 1).note, /has 3 items, and had 2/);
 });
 
-test('a cancel comes along while the run cleans up, and one on each side is one cancel', () => {
+test('a cancel merges during clean-up, and cancels on both sides count as one', () => {
   const condition = { text: 'always()', under: ALL_STATUSES_MASK, open: false };
   for (const sides of [['there'], ['there', 'here']] as const) {
     const made = parted([module('work'), module('tidy', [0], { condition })]);
@@ -310,7 +310,7 @@ test('a cancel comes along while the run cleans up, and one on each side is one 
   }
 });
 
-test('a pause comes along, unless it is from before the parting and was ended here', () => {
+test('a merge imports a pause unless it predates the partition and was resumed locally', () => {
   const pause = (cell: TestCell, run: RunNumber, on: boolean): void => {
     cell.now += 1000;
     cell.apply({ type: 'runPause', run, on, reason: 'wait' });
@@ -333,7 +333,7 @@ test('a pause comes along, unless it is from before the parting and was ended he
   assert.equal(here.state.queuePaused, null);
 });
 
-test('results that stand for executions are found where their runs have come', () => {
+test('cached results remain usable after their runs are imported', () => {
   const modules = [module('x', [], { cache: true })];
   const made = parted(modules);
   const { there, here, a, run } = made;
@@ -345,7 +345,7 @@ test('results that stand for executions are found where their runs have come', (
   assert.deepEqual([...here.state.cache.keys()], [...there.state.cache.keys()]);
 });
 
-test('a run from a clock that is years behind has ended a moment ago', () => {
+test('a run imported from a clock that is years behind counts as recently finished', () => {
   const there = new TestCell();
   const run = there.submit([module('x')], 'k');
   there.result(run, 0, there.claim(run, 0, there.open('a')), succeeded());
@@ -357,7 +357,7 @@ test('a run from a clock that is years behind has ended a moment ago', () => {
   isWhole(here);
 });
 
-test('a node brings its claim along, but not under a fence that lives here', () => {
+test('a node keeps its claim through a merge unless the fence is already in use', () => {
   for (const isTaken of [false, true]) {
     const [there, here] = [new TestCell(), elsewhere()];
     const [a, z] = [there.open('a'), here.open('z')];
@@ -378,7 +378,7 @@ test('a node brings its claim along, but not under a fence that lives here', () 
   }
 });
 
-test('who insists in the middle of a merge does not get what only one may do', () => {
+test('forcing a cell during a merge does not allow exclusive modules to run', () => {
   const there = new TestCell();
   const run = there.submit([module('mail', [], { effectful: true }), module('x')], 'k');
   const here = elsewhere();

@@ -154,7 +154,7 @@ test('a trigger that cannot start its run reports that like a failed run', () =>
   assert.deepEqual(deliver(cell), ['ops recovery 3']);
 });
 
-test('a merge brings only what is still owed, under the same ID', () => {
+test('a merge imports only pending notifications, with their IDs', () => {
   const source = newCell();
   add(source, 'ops', ['success']);
   const shared = start(source);
@@ -186,7 +186,7 @@ test('a run that fails again after a merge has reopened it counts as one failure
   assert.deepEqual(deliver(restored), ['ops failure 1', 'ops recovery 1']);
 });
 
-test('an approval is owed once, and a replaced run names the holder', () => {
+test("an approval is notified once, and a superseded run names the group's holder", () => {
   const cell = newCell();
   add(cell, 'ops', ['approval']);
   const [waiting, behind] = [cell.module(start(cell), 0), cell.module(start(cell), 0)];
@@ -221,7 +221,7 @@ test('the outbox of the whole cluster is bounded, and spares a short queue [full
   assert.equal(owed(cell)[0]!.name, 'rare');
 });
 
-test('removing a receiver removes what it is owed and its problem, also through a merge', () => {
+test('removing a receiver clears its pending notifications and error, also across a merge', () => {
   const source = newCell();
   add(source, 'ops', ['failure']);
   const target = copyOf(source);

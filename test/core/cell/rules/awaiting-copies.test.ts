@@ -45,7 +45,7 @@ class Rendered extends Files {
   }
 }
 
-test('while its files are copied others have its cpu, its memory, its mutex and its place in the run; the claim stays', () => {
+test('a claim awaiting replication releases its CPU, memory, mutex and parallelism slot', () => {
   const cell = new Rendered('ab', {
     ...frame,
     policy: { priority: 0, limits: [{ key: 'licence', max: 1 }], hedgeFactor: 0 },
@@ -71,7 +71,7 @@ test('while its files are copied others have its cpu, its memory, its mutex and 
   );
 });
 
-test('however such a claim ends, all is free afterwards, and nothing twice', () => {
+test('a claim awaiting replication frees its resources exactly once, however it ends', () => {
   const ends: Record<string, (cell: Rendered) => unknown> = {
     result: (cell) => cell.deliver(cell.run, 0, cell.fence, left('o'), 'ab'),
     'lost files': (cell) => cell.deliver(cell.run, 0, cell.fence, failed('OUTPUT_LOST'), 'a'),
@@ -112,7 +112,7 @@ test('however such a claim ends, all is free afterwards, and nothing twice', () 
   }
 });
 
-test('in another session of its process it still holds nothing; one that was given up and comes back is told of anew', () => {
+test('a claim awaiting replication holds no resources in a new session, and must be reported again after expiry', () => {
   const cell = new Rendered();
   const running = [{ run: cell.run, module: 0, fence: cell.fence }];
   cell.sessions['a'] = cell.open('a', { running });
@@ -130,7 +130,7 @@ test('in another session of its process it still holds nothing; one that was giv
   assert.deepEqual(used(cell), [0, 0, 0, 0]);
 });
 
-test('a node has as much work waiting for copies as it has slots; what is more holds its slots', () => {
+test("claims awaiting replication release their slots only up to the node's slot count", () => {
   const cell = new Rendered();
   const next = cell.claim(cell.run, 1, cell.sessions['a']!);
   cell.told(next, next);
@@ -140,7 +140,7 @@ test('a node has as much work waiting for copies as it has slots; what is more h
   assert.deepEqual([cell.events.length, used(cell)], [1, [0, 0, 0, 0]]);
 });
 
-test('what another session holds, nobody holds, or has been told already changes nothing', () => {
+test('ignores replication reports for foreign, unknown or already reported claims', () => {
   const cell = new Rendered();
   cell.told(cell.fence, cell.fence + 1, 0);
   cell.apply({ type: 'committing', session: cell.sessions['b']!, fences: [cell.fence] });
@@ -148,7 +148,7 @@ test('what another session holds, nobody holds, or has been told already changes
   assert.deepEqual([cell.events, used(cell)], [[], [0, 0, 0, 0]]);
 });
 
-test('nobody executes a second copy of what has been executed', () => {
+test('does not hedge a module that is awaiting replication', () => {
   const cell = new Rendered('ab', {
     ...frame,
     policy: { priority: 0, limits: [], hedgeFactor: 2 },
@@ -163,7 +163,7 @@ test('nobody executes a second copy of what has been executed', () => {
   );
 });
 
-test('a snapshot that names a claim that is none is damaged', () => {
+test('a snapshot that refers to a nonexistent claim is damaged', () => {
   const { header, runs } = toSections(new Rendered().state);
   const damaged = (header as unknown[]).map((field) =>
     Array.isArray(field) && field.length === 1 && typeof field[0] === 'number'

@@ -29,7 +29,7 @@ function tell(cell: TestCell, run: number, fence: number, files: FilesRef, index
   return cell.events.some(({ type }) => type === 'checkpointed');
 }
 
-test('the newest checkpoint of the live claim counts, until the module has succeeded', () => {
+test("keeps the live claim's newest checkpoint until the module succeeds", () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([kept(2), module('plain')]);
@@ -53,7 +53,7 @@ test('the newest checkpoint of the live claim counts, until the module has succe
   assert.equal(checkpointFor(cell.state, cell.module(run, 0)), null);
 });
 
-test('not taken: of a module without, of one that is gone, what is no list of files', () => {
+test('rejects a checkpoint that is undeclared, malformed or for an unknown module', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([kept(), module('plain')]);
@@ -65,7 +65,7 @@ test('not taken: of a module without, of one that is gone, what is no list of fi
   assert.equal(checkpointFor(cell.state, cell.module(run, 0)), null);
 });
 
-test('a snapshot carries it; a rerun of what failed begins with it', () => {
+test('a checkpoint survives a snapshot, and a rerun of the failure starts from it', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([kept()]);
@@ -109,7 +109,7 @@ test('a snapshot carries it; a rerun of what failed begins with it', () => {
   assert.equal(cell.module(anew.run, 0).checkpoint, null);
 });
 
-test('a folder is one below the work folder, and the pause is sane', () => {
+test('validates the checkpoint directory and interval', () => {
   for (const folder of ['', '/x', '../x', 'a//b', 'a/./b', 'a\\b', 'a\0'])
     assert.equal(
       specProblem(spec([module('m', [], { checkpoint: { folder, everyMs: 30_000 } })]))?.code,

@@ -47,7 +47,7 @@ class GroupCell extends TestCell {
   }
 }
 
-test('one run of a group at a time: the second waits until the first has ended, however it did', () => {
+test('a concurrency group runs one run at a time, whatever the outcome', () => {
   for (const end of [succeeded(), failed()]) {
     const cell = new GroupCell();
     const session = cell.open('a');
@@ -67,7 +67,7 @@ test('one run of a group at a time: the second waits until the first has ended, 
   }
 });
 
-test('a third run takes the place of the one that waits, and its request key keeps naming it', () => {
+test('a third run supersedes the queued run, which keeps its request key', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const [one, two] = [
@@ -83,7 +83,7 @@ test('a third run takes the place of the one that waits, and its request key kee
   assert.deepEqual([again.type === 'run' && again.run, cell.phase(three)], [two, 'queued']);
 });
 
-test('queue: max lets all of them wait, in the order in which they came, up to a limit', () => {
+test('`queue: max` queues runs in submission order, up to a limit', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const one = [module('x')];
@@ -104,7 +104,7 @@ test('queue: max lets all of them wait, in the order in which they came, up to a
   assert.equal(live.length, 2, 'one that does not say so replaces all that wait');
 });
 
-test('cancel-in-progress: what is under way is cancelled, cleans up to its end, and stops, before the next begins', () => {
+test('cancel-in-progress lets the active run clean up and stop before the next starts', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const cleaning = [module('x'), { ...module('clean', [0]), condition: ALWAYS }];
@@ -122,7 +122,7 @@ test('cancel-in-progress: what is under way is cancelled, cleans up to its end, 
   assert.deepEqual([cell.problem(three, session), cell.turns], ['', [three]]);
 });
 
-test('an execution that was told to stop has stopped when its session ends', () => {
+test('a cancelled execution counts as stopped when its session ends', () => {
   const cell = new GroupCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const one = cell.enter();
@@ -134,7 +134,7 @@ test('an execution that was told to stop has stopped when its session ends', () 
   assert.deepEqual([cell.problem(two, b), cell.turns], ['', [two]]);
 });
 
-test('one that waits and is cancelled has nothing to clean up; one that is paused keeps its place', () => {
+test('a cancelled queued run skips clean-up, and a paused one keeps its position', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const one = cell.enter({ queue: 'max' }, [module('x')]);
@@ -154,7 +154,7 @@ test('one that waits and is cancelled has nothing to clean up; one that is pause
   );
 });
 
-test('a rerun waits as any other run; cached results are not taken before its turn', () => {
+test('a rerun queues like any other run, and uses no cached results before its turn', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const cached = [{ ...module('x'), cache: true as const }, module('y', [0])];
@@ -179,7 +179,7 @@ test('a rerun waits as any other run; cached results are not taken before its tu
   assert.equal(cell.module(reply.run, 0).phase, 'succeeded');
 });
 
-test('a snapshot keeps who waits for whom, also for executions that are to stop', () => {
+test('a snapshot preserves group queues, including executions that are stopping', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const one = cell.enter();

@@ -62,7 +62,7 @@ class Two {
   }
 }
 
-test('a second copy is granted to another node with room, of a module that asks for it and is executed once', () => {
+test('grants a hedge on another node with capacity if the module opts in and has one execution', () => {
   const { cell, run, sessions, module: record } = new Two();
   assert.equal(
     hedgeProblem(cell.state, record, cell.state.sessions.get(sessions[2])),
@@ -93,7 +93,7 @@ test('a second copy is granted to another node with room, of a module that asks 
   );
 });
 
-test('the first result that counts ends both, whichever it is; the other one is told to stop, and its result is a duplicate', () => {
+test('the first accepted result wins, and the other execution is cancelled and its result discarded', () => {
   for (const winner of ['first', 'second'] as const) {
     const two = new Two();
     const loser = winner === 'first' ? 'second' : 'first';
@@ -120,7 +120,7 @@ test('the first result that counts ends both, whichever it is; the other one is 
   }
 });
 
-test('one copy that fails is one copy less; the failure of the last one is an attempt', () => {
+test('a hedged module uses up an attempt only when its last execution fails', () => {
   for (const code of ['MODULE_EXIT', 'MODULE_FENCED', 'NODE_STOPPING', 'MODULE_CANCELLED']) {
     const two = new Two();
     assert.equal(two.cell.result(two.run, 0, two.first, failed(code)), 'accepted');
@@ -140,7 +140,7 @@ test('one copy that fails is one copy less; the failure of the last one is an at
   two.goesOn(two.first, two.sessions[0]);
 });
 
-test('a failure that `never` names ends both copies; after any other the second one goes on', () => {
+test('only a failure listed in `never` stops both executions of a hedged module', () => {
   for (const at of ['first', 'second'] as const) {
     const two = new Two({ never: ['1'] });
     assert.equal(two.cell.result(two.run, 0, two[at], failed()), 'accepted');
@@ -160,7 +160,7 @@ test('a failure that `never` names ends both copies; after any other the second 
   }
 });
 
-test('a node that is lost under one copy is no loss; if that copy delivers after all, it wins', () => {
+test('losing one hedged execution counts no loss, and its late result can still win', () => {
   for (const how of ['expire', 'release'] as const) {
     const two = new Two();
     const lose = (session: SessionId, fence: Fence): unknown =>
@@ -183,7 +183,7 @@ test('a node that is lost under one copy is no loss; if that copy delivers after
   }
 });
 
-test('a returning node goes on with its copy, first or second, in its new session', () => {
+test('a reconnecting node continues its original or hedged execution in its new session', () => {
   for (const [node, at] of [
     ['a', 0],
     ['b', 1],
@@ -203,7 +203,7 @@ test('a returning node goes on with its copy, first or second, in its new sessio
   assert.deepEqual(two.stops(), [[two.second, 'released']], 'it does not name it any more');
 });
 
-test('declined, handed back or timed out: one copy less, and no other before the next claim', () => {
+test('a declined, requeued or timed-out execution is not hedged again until the next claim', () => {
   for (const reason of ['declined', 'released', 'timeout'] as const) {
     const two = new Two();
     two.cell.apply({
@@ -227,7 +227,7 @@ test('declined, handed back or timed out: one copy less, and no other before the
   }
 });
 
-test('Cancel stops both', () => {
+test('Cancel stops both executions of a hedged module', () => {
   const two = new Two();
   two.cell.apply({ type: 'cancel', run: two.run, reason: '' });
   assert.deepEqual(two.stops(), [

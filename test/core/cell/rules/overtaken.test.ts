@@ -32,7 +32,7 @@ function overtaken(more: Partial<ModuleSpec> = {}): {
 
 const another: Outcome = { ...succeeded(), files: { o: { ...ref, name: 'other' } } };
 
-test('a result on what was recorded before counts, if that is made again as it was, or is not there yet', () => {
+test('accepts a result from earlier inputs if they are rebuilt identically or are still pending', () => {
   for (const madeAgain of [false, true]) {
     const { cell, run, fence, hash } = overtaken();
     if (madeAgain) cell.done(run, 0, 'c', left('o'));
@@ -41,7 +41,7 @@ test('a result on what was recorded before counts, if that is made again as it w
   }
 });
 
-test('a result on what was recorded before does not count when that is something else now: the module is executed on what there is', () => {
+test('discards a result and reruns the module if its inputs were rebuilt differently', () => {
   const { cell, run, fence, hash } = overtaken();
   cell.done(run, 0, 'c', another);
   assert.equal(cell.deliver(run, 1, fence, succeeded(), 'b', { inputsHash: hash }), 'accepted');
@@ -61,14 +61,14 @@ test('a result on what was recorded before does not count when that is something
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('what touched the world has touched it, on whatever it was', () => {
+test('accepts an effectful result even if its inputs have changed', () => {
   const { cell, run, fence, hash } = overtaken({ effectful: true });
   cell.done(run, 0, 'c', another);
   assert.equal(cell.deliver(run, 1, fence, succeeded(), 'b', { inputsHash: hash }), 'accepted');
   assert.equal(cell.module(run, 1).phase, 'succeeded');
 });
 
-test('of two copies the one that began before is the one that ends', () => {
+test('of two hedged executions, the one with outdated inputs ends', () => {
   const { cell, run, fence, hash } = overtaken({
     policy: { priority: 0, limits: [], hedgeFactor: 2 },
   });
@@ -87,7 +87,7 @@ test('of two copies the one that began before is the one that ends', () => {
   assert.equal(cell.module(run, 1).phase, 'succeeded');
 });
 
-test('a result stands for others only on the inputs that it was worked out from', () => {
+test('a result is cached only for the inputs that produced it', () => {
   for (const how of ['while it is made again', 'after that']) {
     const { cell, run, fence, hash } = overtaken({ cache: true });
     if (how === 'after that') cell.done(run, 0, 'c', another);
@@ -98,7 +98,7 @@ test('a result stands for others only on the inputs that it was worked out from'
   }
 });
 
-test('a checkpoint is of use as long as what it was worked out from is there', () => {
+test('a checkpoint is valid only while its inputs are unchanged', () => {
   for (const [again, expected] of [
     [left('o'), true],
     [another, false],

@@ -12,7 +12,7 @@ function problem(cell: TestCell, run: RunNumber, index: number, session: Session
   return claimProblem(cell.state, cell.module(run, index), cell.state.sessions.get(session));
 }
 
-test('a paused run: nothing new is claimed, what is claimed goes on, resumed it is what it was', () => {
+test('pausing a run blocks new claims until it resumes, and lets existing claims continue', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y', [0]), module('z')]);
@@ -42,7 +42,7 @@ test('a paused run: nothing new is claimed, what is claimed goes on, resumed it 
   assert.ok(cell.claim(run, 1, session) > 0);
 });
 
-test('a paused run ends by its last result, or by Cancel, and keeps no pause', () => {
+test('a paused run can finish or be cancelled, which clears the pause', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const [one, two] = [cell.submit([module('x')]), cell.submit([module('x')])];
@@ -64,7 +64,7 @@ test('a paused run ends by its last result, or by Cancel, and keeps no pause', (
   );
 });
 
-test('what a returning node still executes is its own again, whatever is paused', () => {
+test('a reconnecting node regains its running claims despite a pause', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -76,7 +76,7 @@ test('what a returning node still executes is its own again, whatever is paused'
   assert.deepEqual([cell.module(run, 0).session, cell.phase(run)], [back, 'paused']);
 });
 
-test('a paused queue: no claim of any run, until it is resumed', () => {
+test('a paused queue grants no claims until it is resumed', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -122,7 +122,7 @@ test('a limit holds across runs, within one batch, and until the result', () => 
   assert.deepEqual([holdersOf(cell.state, 'nas'), problem(cell, second, 0, b)], [[], '']);
 });
 
-test('whoever is only told to stop holds its limit until its node says that it has', () => {
+test('a cancelled execution holds its concurrency limit until its node confirms the stop', () => {
   for (const how of ['result', 'decline', 'session'] as const) {
     const cell = new TestCell();
     const [a, b] = [cell.open('a'), cell.open('b')];
@@ -157,7 +157,7 @@ test('whoever is only told to stop holds its limit until its node says that it h
   }
 });
 
-test('a node that comes back while it still stops something goes on holding the limit', () => {
+test('a node that reconnects while stopping an execution still holds the limit', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   void a;
@@ -189,7 +189,7 @@ test('a limited module is not claimed again before the session of its node has e
   );
 });
 
-test('a claim whose limit was given to another meanwhile is not taken back', () => {
+test('does not restore a claim whose concurrency permit was reassigned', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('x', [], nas), module('y', [], nas)]);
@@ -205,7 +205,7 @@ test('a claim whose limit was given to another meanwhile is not taken back', () 
   );
 });
 
-test('a leader that gives up waiting for a limited module keeps its limit, and its next attempt waits for it', () => {
+test('a module timed out by the leader keeps its permit, which its next attempt waits for', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -240,7 +240,7 @@ test('max-parallel bounds the claims of one run', () => {
   assert.ok(cell.claim(run, 2, session) > 0);
 });
 
-test('barrier: a wave begins when all earlier ones have ended, however they did', () => {
+test('with a barrier, a wave starts when all earlier waves end, whatever their outcome', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 10 } });
   //  fast → next → last      slow → skipped

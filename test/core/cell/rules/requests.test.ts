@@ -16,7 +16,7 @@ function key(at: number, n = 0): string {
   return uuidV7(at, new Uint8Array([1, 2, 3, n >> 8, n, 4, 5, 6, 7, 8]));
 }
 
-test('the same key gives the same run, whatever becomes of it', () => {
+test('a request key always returns the same run, whatever its state', () => {
   const cell = new TestCell();
   const requestKey = key(start);
   const run = cell.submit([module('a')], requestKey);
@@ -30,7 +30,7 @@ test('the same key gives the same run, whatever becomes of it', () => {
   assert.deepEqual(cell.events, []);
 });
 
-test('keys that are none are refused', () => {
+test('rejects malformed request keys', () => {
   const cell = new TestCell();
   for (const requestKey of ['', 'x'.repeat(201), '\ud800'])
     assert.equal(cell.refusal({ type: 'submit', requestKey, spec: one }), 'REQUEST_INVALID');
@@ -57,13 +57,13 @@ function crowded(
 const submitted = (cell: TestCell, requestKey: string): string =>
   cell.refusal({ type: 'submit', requestKey, spec: one });
 
-test('however old, a key that cannot have been forgotten is new', () => {
+test('accepts an old request key as new if it cannot have been evicted', () => {
   const cell = new TestCell();
   cell.now = start + month;
   assert.equal(submitted(cell, key(start, 1)), '');
 });
 
-test('a log whose time is ahead shuts out no client, and none of its requests runs twice [full]', () => {
+test('a log clock that is ahead neither rejects clients nor runs a request twice [full]', () => {
   const cell = new TestCell();
   const keys = crowded(
     cell,
@@ -74,7 +74,7 @@ test('a log whose time is ahead shuts out no client, and none of its requests ru
   assert.equal(submitted(cell, key(start + limits.REQUEST_KEYS_MAX, 99_999)), '');
 });
 
-test('a request that a leader with a late clock accepted is not forgotten when the next one has the right time', () => {
+test('a request key accepted by a leader with a slow clock survives a leader change', () => {
   const cell = new TestCell();
   cell.now = start - month;
   const early = key(start, 1);
@@ -90,7 +90,7 @@ test('a request that a leader with a late clock accepted is not forgotten when t
   });
 });
 
-test('one client whose clock is ahead shuts out no other [full]', () => {
+test('a client with a fast clock does not lock out other clients [full]', () => {
   const cell = new TestCell();
   const keys = crowded(
     cell,
@@ -102,7 +102,7 @@ test('one client whose clock is ahead shuts out no other [full]', () => {
   assert.ok(cell.state.requests.has(keys[0]!), 'its own key is the newest');
 });
 
-test('over 10,000 keys the oldest are forgotten, and then expired rather than run twice [full]', () => {
+test('beyond 10,000 request keys, the oldest are evicted and rejected as expired [full]', () => {
   const cell = new TestCell();
   const first = key(start, 0);
   for (let i = 0; i <= limits.REQUEST_KEYS_MAX; i++) {
@@ -155,7 +155,7 @@ function send(
   return reply.type === 'error' ? reply.code : reply.type;
 }
 
-test('parts make one Submit: it takes effect with the last one, at its index', () => {
+test('a multipart Submit takes effect at the index of its last part', () => {
   const cell = new TestCell();
   assert.deepEqual(
     [send(cell, 'k', 0), send(cell, 'k', 1), send(cell, 'k', 2)],
@@ -167,7 +167,7 @@ test('parts make one Submit: it takes effect with the last one, at its index', (
   assert.equal(cell.state.runs.size, 1);
 });
 
-test('a client that starts again half-way ends with one run', () => {
+test('restarting a multipart Submit halfway creates only one run', () => {
   const cell = new TestCell();
   for (const part of [0, 1, 0, 1, 1]) assert.equal(send(cell, 'k', part), 'ok');
   assert.equal(send(cell, 'k', 2), 'run');
@@ -180,7 +180,7 @@ test('parts of two submits do not mix', () => {
   assert.equal(cell.state.runs.size, 2);
 });
 
-test('a last part without the others, parts of another count, and bytes that are no Submit are refused', () => {
+test('rejects missing parts, inconsistent part counts and a malformed Submit', () => {
   const cell = new TestCell();
   send(cell, 'k', 0);
   assert.equal(send(cell, 'k', 2), 'REQUEST_INVALID');
@@ -199,7 +199,7 @@ test('a last part without the others, parts of another count, and bytes that are
   assert.equal(send(cell, 'z', 0, 3, new Uint8Array()), 'REQUEST_INVALID');
 });
 
-test('parts are bounded per part, per Submit, in number and together', () => {
+test('limits the size and number of Submit parts', () => {
   const big = new Uint8Array(limits.PART_BYTES_MAX);
   const cell = new TestCell();
   assert.equal(
@@ -217,7 +217,7 @@ test('parts are bounded per part, per Submit, in number and together', () => {
   assert.equal(send(many, 'one more', 0), 'LIMIT_EXCEEDED');
 });
 
-test('all submits under way together are bounded', () => {
+test('limits the total size of submits in progress', () => {
   const cell = new TestCell();
   const big = new Uint8Array(limits.PART_BYTES_MAX);
   const fit = limits.UNFINISHED_BYTES_MAX / limits.PART_BYTES_MAX;
@@ -226,7 +226,7 @@ test('all submits under way together are bounded', () => {
   assert.equal(send(cell, 'last', 0, 3, big), 'LIMIT_EXCEEDED');
 });
 
-test('parts that nobody finishes are dropped after 10 minutes', () => {
+test('drops an incomplete multipart Submit after 10 minutes', () => {
   const cell = new TestCell();
   send(cell, 'k', 0);
   cell.now += limits.UNFINISHED_AGE_MAX_MS + 1;

@@ -131,7 +131,7 @@ for (const [what, prepare] of refusals) {
   });
 }
 
-test('cpu and memory are reserved when a claim is committed, within one batch too, and given back when it ends', () => {
+test('a claim reserves CPU and memory on commit, even within a batch, and releases them when it ends', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 4, memory: 1_000 } });
   const run = cell.submit([
@@ -149,7 +149,7 @@ test('cpu and memory are reserved when a claim is committed, within one batch to
   assert.notEqual(cell.claim(run, 1, session), 0);
 });
 
-test('a label without value, a gpu and a registered function fit', () => {
+test('matches a valueless label, a GPU and a registered function', () => {
   const cell = new TestCell();
   const session = cell.open('a', {
     capabilities: { gpus: ['RTX'], labels: { ssd: '', zone: 'a=b' }, functions: ['f'] },
@@ -189,7 +189,7 @@ function claimedTwice(more: ModuleSketch = {}): {
   return { cell, run, older, newer: cell.claim(run, 1, b), b };
 }
 
-test('already final: the first record stands', () => {
+test('a finished module keeps its first result', () => {
   const { cell, run, older, newer } = claimedTwice();
   assert.equal(cell.result(run, 1, newer, succeeded({ from: 'b' })), 'accepted');
   assert.equal(cell.result(run, 1, newer, succeeded({ from: 'b' })), 'duplicate');
@@ -198,13 +198,13 @@ test('already final: the first record stands', () => {
   assert.deepEqual(cell.module(run, 1).outcome?.values, { from: 'b' });
 });
 
-test('another generation is stale', () => {
+test('a result from another generation is stale', () => {
   const { cell, run, newer } = claimedTwice();
   for (const generation of [0, 2, NaN])
     assert.equal(cell.result(run, 1, newer, succeeded(), { generation }), 'stale');
 });
 
-test('the last fence is accepted even if its session expired, even effectful', () => {
+test('accepts a result with the latest fence after its session expires, even if effectful', () => {
   for (const effectful of [false, true]) {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -264,13 +264,13 @@ for (const [what, more, { inputsHash, ok = true, fence }] of stale) {
   });
 }
 
-test('fence 0 never counts, not even for a module that was never claimed', () => {
+test('never accepts fence 0, even for an unclaimed module', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')]);
   assert.equal(cell.result(run, 0, 0, succeeded()), 'stale');
 });
 
-test('unknown run or module', () => {
+test('handles a result for an unknown run or module', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')]);
   assert.equal(cell.result(run + 9, 0, 1, succeeded()), 'unknown');
@@ -305,7 +305,7 @@ for (const [code, waitMs] of [
   ['MODULE_FENCED', 0],
   ['NODE_EXHAUSTED', DECLINED_WAIT_MS],
 ] as const) {
-  test(`${code} is no attempt, and no loss: the module is ready again${waitMs === 0 ? ' at once' : ', and waits a moment'}`, () => {
+  test(`${code} requeues the module without counting an attempt or a loss${waitMs === 0 ? ', immediately' : ', after a short delay'}`, () => {
     const cell = new TestCell();
     const session = cell.open('a');
     const run = cell.submit([module('x')]);
@@ -332,7 +332,7 @@ test('a lost node is not counted a second time when it reports that it was fence
   assert.deepEqual([cell.module(run, 0).phase, cell.module(run, 0).losses], ['ready', 1]);
 });
 
-test('inputsHash depends on the values of the needs and on nothing else', () => {
+test("inputsHash depends only on the dependencies' values", () => {
   const hash = (values: Record<string, number>, name: string): string => {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -347,7 +347,7 @@ test('inputsHash depends on the values of the needs and on nothing else', () => 
   assert.equal(inputsHashOf(new TestCell().state, 1, 0), '');
 });
 
-test('release: declined waits a moment, handed back does not, only the live fence counts', () => {
+test('a release requires the live fence, and delays a declined module but not a requeued one', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -367,7 +367,7 @@ test('release: declined waits a moment, handed back does not, only the live fenc
   assert.deepEqual([cell.module(run, 0).failures, cell.module(run, 0).losses], [0, 0]);
 });
 
-test('release lost counts a loss, but an effectful claim waits for its session to expire', () => {
+test('releasing a claim as lost counts a loss, but an effectful claim waits for session expiry', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y', [], { effectful: true })]);
@@ -381,7 +381,7 @@ test('release lost counts a loss, but an effectful claim waits for its session t
   assert.deepEqual([cell.module(run, 1).phase, cell.module(run, 1).losses], ['claimed', 0]);
 });
 
-test('release timeout is a failed attempt; an effectful module is not tried again, since nobody saw it stop', () => {
+test('a timeout release fails the attempt, and an effectful module is not retried', () => {
   for (const effectful of [false, true]) {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -401,7 +401,7 @@ test('release timeout is a failed attempt; an effectful module is not tried agai
   }
 });
 
-test('values over 4 KB, or no JSON, make the attempt fail with MODULE_OUTPUT', () => {
+test('values over 4 KB or invalid JSON fail the attempt with MODULE_OUTPUT', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const bad = [
@@ -422,7 +422,7 @@ test('values over 4 KB, or no JSON, make the attempt fail with MODULE_OUTPUT', (
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('text of an outcome is cut to its limits: the end of the tail, the start of the message', () => {
+test('truncates an outcome to the end of its log tail and the start of its message', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);

@@ -25,7 +25,7 @@ import {
   succeeded,
 } from '../support/cells.ts';
 
-test('a module starts when its own needs are done; there is no barrier', () => {
+test('a module starts as soon as its own dependencies finish', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a'), module('b'), module('c', [0]), module('d', [0, 1])]);
@@ -60,7 +60,7 @@ test('a run is queued until its first claim, and succeeded when all its modules 
   });
 });
 
-test('a failed module skips its descendants, independent branches go on, and the run fails at the end', () => {
+test('a failure skips its descendants, lets independent branches continue, and then fails the run', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -85,7 +85,7 @@ test('a failed module skips its descendants, independent branches go on, and the
   );
 });
 
-test('retry: backoff × factor, capped, in whole ms; not to be claimed before', () => {
+test('a retry waits for a capped exponential backoff in whole milliseconds', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -106,7 +106,7 @@ test('retry: backoff × factor, capped, in whole ms; not to be claimed before', 
   assert.equal(cell.phase(run), 'failed');
 });
 
-test('`only` and `never` say after which failures there is another attempt', () => {
+test('`only` and `never` select which failures are retried', () => {
   const exit = (exitCode: number): Outcome => ({ ...failed(), exitCode });
   const stopped = { ...failed('MODULE_TIMEOUT'), exitCode: 75 };
   const starved = (exitCode: number | null): Outcome => ({ ...failed('MODULE_MEMORY'), exitCode });
@@ -164,7 +164,7 @@ test('jitter spreads the wait over [0.5, 1.5) of itself, differently per module 
   assert.ok(mean > 8_500 && mean < 11_500, `mean ${mean}`);
 });
 
-test('Cancel ends every open module, tells who executes, and refuses a second time', () => {
+test('Cancel ends all unfinished modules, notifies their nodes, and is rejected when repeated', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a'), module('b'), module('c', [0])]);
@@ -189,7 +189,7 @@ test('Cancel ends every open module, tells who executes, and refuses a second ti
   assert.equal(cell.refusal({ type: 'cancel', run: 12_345, reason: '' }), 'RUN_NOT_FOUND');
 });
 
-test('a finished run is a summary: names, needs and results stay, commands go', () => {
+test('a finished run keeps names, dependencies and results, and drops commands', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -224,7 +224,7 @@ test('a finished run is a summary: names, needs and results stay, commands go', 
   );
 });
 
-test('a summary is bounded: tails of failed modules stay before those of succeeded ones', () => {
+test('a run summary is bounded, and prefers the log tails of failed modules', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 600 } });
   const run = cell.submit(Array.from({ length: 600 }, (_, i) => module(`m${i}`)));
@@ -262,7 +262,7 @@ test('Retire removes finished runs and never a live one', () => {
   assert.equal(cell.state.finishedModules, 0);
 });
 
-test('retirable: by age and by number, oldest first', () => {
+test('selects runs to retire by age and count, oldest first', () => {
   const cell = new TestCell();
   const runs: number[] = [];
   for (let i = 0; i < 3; i++) {
@@ -346,7 +346,7 @@ test('too many live modules are refused until some end', () => {
   );
 });
 
-test('Close: one-way, not for an established cell, and nothing is accepted afterwards', () => {
+test('Close is irreversible, is rejected by an established cell, and blocks later commands', () => {
   const established = new TestCell();
   established.submit([module0]);
   assert.equal(established.refusal({ type: 'close', senior: cellId('bb') }), 'REQUEST_INVALID');
@@ -369,7 +369,7 @@ test('Close: one-way, not for an established cell, and nothing is accepted after
   assert.equal(cell.state.closedFor, 'bb');
 });
 
-test('before Genesis everything else is refused; there is one Genesis', () => {
+test('Genesis must be the first command, and is accepted only once', () => {
   const cell = new TestCell(false);
   assert.equal(
     cell.refusal({ type: 'submit', requestKey: 'k', spec: spec([module0]) }),

@@ -5,7 +5,7 @@ import { sessionOf } from '../../../../src/core/cell/state/accessors.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { TestCell, capabilities, failed, module, succeeded } from '../support/cells.ts';
 
-test('SessionOpen with a new bootId supersedes the old session at once, and what it held is lost', () => {
+test('SessionOpen with a new bootId replaces the old session and marks its claims as lost', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -21,7 +21,7 @@ test('SessionOpen with a new bootId supersedes the old session at once, and what
   );
 });
 
-test('running fences whose module was not claimed by another are claimed for it again, under the same fence', () => {
+test('a new session regains its running claims under the same fences unless they were reassigned', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -36,7 +36,7 @@ test('running fences whose module was not claimed by another are claimed for it 
   assert.equal(cell.result(run, 0, fence, succeeded()), 'accepted');
 });
 
-test('the same after the old session had expired: the loss is taken back', () => {
+test('regaining a claim after session expiry reverts the loss count', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -47,7 +47,7 @@ test('the same after the old session had expired: the loss is taken back', () =>
   assert.deepEqual([cell.module(run, 0).session, cell.module(run, 0).losses], [fresh, 0]);
 });
 
-test('a fence that another node has claimed over is not given back', () => {
+test('does not restore a claim that another node has taken over', () => {
   const cell = new TestCell();
   const first = cell.open('a');
   const second = cell.open('b');
@@ -59,7 +59,7 @@ test('a fence that another node has claimed over is not given back', () => {
   assert.equal(cell.module(run, 0).session, second);
 });
 
-test('a node is not given a fence of another node, one that never was, or one whose module is final', () => {
+test('does not restore a claim that is foreign, unknown or finished', () => {
   const cell = new TestCell();
   const first = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -88,7 +88,7 @@ test('a fence whose failure was counted is not claimed again', () => {
   assert.equal(cell.module(run, 0).phase, 'ready');
 });
 
-test('a node that returns in the same boot without a claim it held has not lost it: nothing is counted', () => {
+test('counts no loss when a node reconnects in the same boot without one of its claims', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -102,7 +102,7 @@ test('a node that returns in the same boot without a claim it held has not lost 
   );
 });
 
-test('SessionExpire is a log entry: its claims are ready again and a loss is counted, not an attempt', () => {
+test("SessionExpire requeues the session's claims, and counts a loss but not an attempt", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -117,7 +117,7 @@ test('SessionExpire is a log entry: its claims are ready again and a loss is cou
   );
 });
 
-test('after 3 losses under one module it fails with POISON', () => {
+test('a module fails with POISON after 3 node losses', () => {
   const cell = new TestCell();
   const run = cell.submit([
     module('x', [], { retry: { attempts: 9 } }),
@@ -135,7 +135,7 @@ test('after 3 losses under one module it fails with POISON', () => {
   assert.equal(cell.module(run, 2).phase, 'ready', 'an independent branch goes on');
 });
 
-test('losses that turned out to be none do not add up to POISON', () => {
+test('reverted losses do not count towards POISON', () => {
   const cell = new TestCell();
   let session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -147,7 +147,7 @@ test('losses that turned out to be none do not add up to POISON', () => {
   assert.deepEqual([cell.module(run, 0).phase, cell.module(run, 0).losses], ['claimed', 0]);
 });
 
-test('a node that left handed its work back: no loss, and its drain mark goes', () => {
+test('a graceful leave requeues work without a loss, and clears the drain flag', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -158,7 +158,7 @@ test('a node that left handed its work back: no loss, and its drain mark goes', 
   assert.notEqual(cell.claim(run, 0, cell.open('a')), 0);
 });
 
-test('drain keeps a node from new claims, not from those it has', () => {
+test('draining blocks new claims and keeps existing ones', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -170,7 +170,7 @@ test('drain keeps a node from new claims, not from those it has', () => {
   assert.notEqual(cell.claim(run, 1, session), 0);
 });
 
-test('the stamp of the state never goes back and ignores what is no time', () => {
+test("the state's timestamp is monotonic and ignores invalid times", () => {
   const cell = new TestCell();
   const { now } = cell.state;
   for (const stamp of [now - 5_000, NaN, -1, Infinity]) {
@@ -183,7 +183,7 @@ test('the stamp of the state never goes back and ignores what is no time', () =>
   assert.equal(cell.state.now, now + 1);
 });
 
-test('capabilities that cannot be kept are refused', () => {
+test('rejects capabilities that cannot be stored', () => {
   const cell = new TestCell();
   const bad = [
     { slots: NaN },

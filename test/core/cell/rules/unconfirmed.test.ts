@@ -51,7 +51,7 @@ class Cached extends Files {
   }
 }
 
-test('all is answered from the cache: the run ends when somebody has said of each module that its files are there', () => {
+test("a fully cached run finishes once every module's artifacts are confirmed", () => {
   const cell = new Cached('a');
   cell.first();
   const run = cell.again();
@@ -77,7 +77,7 @@ test('a result without files ends its run at once', () => {
   assert.equal(cell.phase(cell.again(plain)), 'succeeded');
 });
 
-test('what is not there is made again in that run, also when whoever took it is done', () => {
+test('rebuilds missing cached artifacts in the same run, even if their consumers have finished', () => {
   const cell = new Cached('a');
   cell.first();
   const run = cell.again();
@@ -97,7 +97,7 @@ test('what is not there is made again in that run, also when whoever took it is 
   assert.deepEqual([cell.phases(run), cell.phase(run)], ['succeeded succeeded', 'succeeded']);
 });
 
-test('what was lost is not taken from another run that does not know yet whether it is there', () => {
+test('does not reuse a lost result from a run that has yet to confirm it', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const [one, other] = [cell.again([work]), cell.again([work])];
@@ -114,7 +114,7 @@ test('what was lost is not taken from another run that does not know yet whether
   );
 });
 
-test('a run that has failed, or is cancelled, waits for nothing', () => {
+test('a failed or cancelled run does not wait for artifact confirmation', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const broken = cell.again([work, module('bad')]);
@@ -125,7 +125,7 @@ test('a run that has failed, or is cancelled, waits for nothing', () => {
   assert.equal(cell.restored().phase(unwanted), 'cancelled');
 });
 
-test('a paused run ends when the answer comes, and makes nothing again before it is resumed', () => {
+test('a paused run finishes on confirmation, but rebuilds nothing until it is resumed', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const [one, other] = [cell.again([work]), cell.again([work])];
@@ -140,7 +140,7 @@ test('a paused run ends when the answer comes, and makes nothing again before it
   assert.equal(cell.phase(other), 'succeeded');
 });
 
-test('with a barrier and one module at a time the wave of what is lost is open again', () => {
+test('a lost artifact reopens its wave in a serial run with a barrier', () => {
   const cell = new Cached('a');
   cell.first();
   const run = cell.again(both, undefined, 'waves', { parallelMax: 1, barrier: 'wave' });
@@ -152,7 +152,7 @@ test('with a barrier and one module at a time the wave of what is lost is open a
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('items of a list are waited for one by one', () => {
+test('confirms the artifacts of each foreach item separately', () => {
   const cell = new Cached('a');
   const list = module('a', [], {
     ...makes([], 'o'),
@@ -175,7 +175,7 @@ test('items of a list are waited for one by one', () => {
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('a run that is run again waits for what it took over, but not for what is not done twice', () => {
+test('a rerun waits for confirmation of reused results, except effectful ones', () => {
   for (const effectful of [false, true]) {
     const cell = new Cached('a');
     const before = cell.submit([module('a', [], { ...makes([], 'o'), effectful }), module('bad')]);

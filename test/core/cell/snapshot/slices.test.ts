@@ -61,7 +61,7 @@ function compare(commands: Iterable<(state: CellState) => Command>, stepsPerSlic
   return sliced;
 }
 
-test('any log: the same answers, events and state, whatever the size of the slices', () => {
+test('responses, events and state do not depend on the slice size', () => {
   fc.assert(
     fc.property(steps(60), fc.integer({ min: 1, max: 300 }), (list, stepsPerSlice) => {
       const log = new RandomLog();
@@ -113,7 +113,7 @@ function* inParts(requestKey: string, whole: RunSpec, partBytes: number): Genera
     };
 }
 
-test('in one entry, in parts, with parts that come twice or not at all', () => {
+test('slicing handles single-entry and multipart submits, with duplicate or missing parts', () => {
   let taken = 0;
   let runs = 0;
   fc.assert(
@@ -155,7 +155,7 @@ test('in one entry, in parts, with parts that come twice or not at all', () => {
   assert.ok(taken > 1000 && runs > 100, `${taken} slices, ${runs} runs: too little happened`);
 });
 
-test('one module that needs thousands is looked at in many slices', () => {
+test('processes a module with thousands of dependencies in many slices', () => {
   const modules = Array.from({ length: 3001 }, (_, i) =>
     module(`m${i}`, i < 3000 ? [] : Array.from({ length: 3000 }, (_need, k) => k)),
   );

@@ -94,7 +94,7 @@ test('S15: the same log gives the same hash and the same answers, whatever the o
   );
 });
 
-test('S15: snapshot and restore give the same hash, and so does the same tail on top of it [full]', () => {
+test('S15: a restored snapshot has the same hash, also after applying further entries [full]', () => {
   fc.assert(
     fc.property(steps(120), fc.nat({ max: 100 }), (list, percent) => {
       const state = founded(list.length % (LEVEL + 1));
@@ -146,7 +146,7 @@ test('a section keeps its revision until its run changes', () => {
   );
 });
 
-test('a section that is encoded after its run moved on is a bug that is caught', () => {
+test('detects a section that is encoded after its run has changed', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')]);
   const [section] = toSections(cell.state).runs;
@@ -199,7 +199,7 @@ test('a damaged snapshot is LOG_DAMAGED or some valid state, never another error
   assert.ok(refused > 100, `${refused} were refused`);
 });
 
-test('one run that does not fit costs none of the others, and few looks at the rest', () => {
+test('salvage drops only the inconsistent run, and needs few passes over the rest', () => {
   const cell = new TestCell();
   for (let i = 0; i < 500; i++) cell.submit([module('one')]);
   const { header, runs } = toSections(cell.state);

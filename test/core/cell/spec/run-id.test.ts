@@ -16,7 +16,7 @@ const index = fc.oneof(
   fc.constantFrom(2 ** 20 - 1, 2 ** 20, 2 ** 25 - 1, 2 ** 25, 2 ** 40),
 );
 
-test('a short id leads back to its index', () => {
+test('a short ID decodes to its log index', () => {
   fc.assert(
     fc.property(index, fc.stringMatching(/^[0-9a-f]{32}$/), (number, name) => {
       const cell = cellId(name);
@@ -40,7 +40,7 @@ test('short ids are unique, 4 characters up to a million entries, and neighbours
   assert.equal(shortIdOf(cellName, 2 ** 20).length, 5);
 });
 
-test('text that is no short id of this length stands for no run', () => {
+test('an invalid short ID matches no run', () => {
   for (const bad of ['', 'abc', 'ab!d', 'ABCD', 'l0o1', 'a'.repeat(11)])
     assert.equal(runNumberOfShort(cellName, bad), undefined, bad);
   fc.assert(

@@ -65,7 +65,7 @@ test('text from other files that the reducer stores is frozen too', () => {
   assert.equal(sizeText(1.5 * 2 ** 30), '1.5 GiB');
 });
 
-test('every sentence gives its values back, and is shown with all of them', () => {
+test('every message template round-trips and displays all its values', () => {
   for (const [code, { stored, shown = stored }] of all) {
     const values = Object.fromEntries(placeholders(stored).map((name) => [name, `<${name}>`]));
     const text = (sentence as (code: string, values: object) => string)(code, values);

@@ -40,7 +40,7 @@ class Story {
 
 const once: ModuleSketch = { retry: { attempts: 1 } };
 
-test('after a failure comes what is for it, and the run stays failed', () => {
+test('failure handlers run after a failure, and the run stays failed', () => {
   const story = new Story(
     module('build', [], once),
     module('deploy', [0]),
@@ -70,7 +70,7 @@ test('a module whose `if` is true names the dependency that stopped it', () => {
   );
 });
 
-test('who cleans up after a cancel gets the values of the items that had succeeded', () => {
+test('a clean-up after a cancel receives the values of successful items', () => {
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const story = new Story(
     module('start', [], { foreach: { source, failFast: true, parallelMax: 0 } }),
@@ -93,7 +93,7 @@ test('a cancel ends a pause for the clean-up, and says so', () => {
   assert.equal(cell.phase(run), 'queued');
 });
 
-test('what is skipped skips what needs it, and the run succeeds', () => {
+test('a skipped module skips its dependents, and the run succeeds', () => {
   const story = new Story(
     module('never', [], when(0)),
     module('behind', [0]),
@@ -127,7 +127,7 @@ test('a cancelled run cleans up, and a second cancel ends that', () => {
   assert.equal(twice.phases, 'cancelled cancelled cancelled cancelled cancelled cancelled');
 });
 
-test('a module that may fail costs nobody anything, and others know what became of it', () => {
+test('an allowed failure does not block dependents, which can read its outcome', () => {
   const items = { source: { type: 'list', values: ['a', 'b', 'c'] } } as const;
   const story = new Story(
     module('shrink', [], {
@@ -148,7 +148,7 @@ test('a module that may fail costs nobody anything, and others know what became 
   assert.equal(story.phases, 'succeeded failed succeeded succeeded failed succeeded');
 });
 
-test('where only some items may fail, another one that does is a failure as ever', () => {
+test('an item without continue-on-error fails normally even if other items have it', () => {
   const foreach = {
     source: { type: 'list', values: ['a', 'nightly', 'c'] },
     failFast: true,
@@ -171,7 +171,7 @@ test('where only some items may fail, another one that does is a failure as ever
   assert.equal(other.cell.state.runs.get(other.run)!.reason, 'test[2] failed: MODULE_EXIT');
 });
 
-test('an open condition waits for its answer, which counts for these inputs only', () => {
+test('a pending condition waits for an evaluation that is valid only for the current inputs', () => {
   const story = new Story(module('a'), module('b', [0], when(ALL_STATUSES_MASK, true)));
   story.ends(0, succeeded({ version: 7 }));
   assert.equal(story.phases, 'running succeeded waiting');
@@ -198,7 +198,7 @@ test('an open condition waits for its answer, which counts for these inputs only
   assert.equal(wrong.cell.module(wrong.run, 0).outcome?.error?.code, 'MODULE_CONDITION');
 });
 
-test('run again, the failed item of a list with an open condition is ready, and the skipped one stays so', () => {
+test('a rerun of a conditional foreach requeues the failed item and keeps the skipped one skipped', () => {
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const foreach = { source, failFast: false, parallelMax: 0 };
   const story = new Story(module('each', [], { ...once, ...when(SUCCESS, true), foreach }));

@@ -18,7 +18,7 @@ import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { chain, Files, left, makes, nodes, takes } from '../support/files-cells.ts';
 
-test('what nobody takes, and what touches the world, needs two copies; the rest one', () => {
+test('final and effectful artifacts need two replicas, and others need one', () => {
   const two = module('t', [], makes([], 'o', 'x'));
   const table: readonly (readonly [readonly ModuleSpec[], readonly number[]])[] = [
     [chain, [1, 1, 2]],
@@ -43,7 +43,7 @@ test('what nobody takes, and what touches the world, needs two copies; the rest 
     );
 });
 
-test('holders are counted against the nodes that could be ones', () => {
+test('the required replica count depends on the eligible nodes', () => {
   // Nodes with a session, who holds it, who cannot, and what that comes to for a module that gives files to the user.
   const table: readonly (readonly [string, string, string, string])[] = [
     ['a', 'a', '', 'accepted'],
@@ -67,7 +67,7 @@ test('holders are counted against the nodes that could be ones', () => {
   }
 });
 
-test('a result that needs copies is no attempt, keeps its claim, and counts when it comes again', () => {
+test('an under-replicated result keeps its claim, uses no attempt, and is accepted when resent', () => {
   const cell = new Files('ab');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   const fence = cell.claim(run, 0, cell.sessions['a']!);
@@ -91,7 +91,7 @@ test('when only one node is left, one copy is enough', () => {
   assert.equal(cell.deliver(run, 0, fence, left('o'), 'a'), 'accepted');
 });
 
-test('a maker without a session is no holder until it has one again', () => {
+test('a producer counts as a replica holder only while it has a session', () => {
   const cell = new Files('ab');
   const run = cell.submit(chain);
   const fence = cell.claim(run, 0, cell.sessions['a']!);
@@ -101,7 +101,7 @@ test('a maker without a session is no holder until it has one again', () => {
   assert.equal(cell.deliver(run, 0, fence, left('o'), 'a'), 'accepted');
 });
 
-test('a late result under an earlier fence needs its copies, too', () => {
+test('a late result under an earlier fence also needs replicas', () => {
   const cell = new Files('abc');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   const late = cell.claim(run, 0, cell.sessions['a']!);
@@ -114,7 +114,7 @@ test('a late result under an earlier fence needs its copies, too', () => {
   assert.equal(cell.deliver(run, 0, late, left('o'), 'ac'), 'accepted');
 });
 
-test('a failure needs no copies, nor does what cannot be kept', () => {
+test('failures and unstorable results need no replicas', () => {
   const cell = new Files('ab');
   const run = cell.submit([module('a', [], { ...makes([], 'o'), retry: { attempts: 2 } })]);
   assert.equal(
@@ -129,7 +129,7 @@ test('a failure needs no copies, nor does what cannot be kept', () => {
   assert.equal(cell.module(run, 0).outcome?.error?.code, 'MODULE_OUTPUT');
 });
 
-test('more nodes than can be named as unable: that many are enough', () => {
+test('accepts a result once the list of nodes unable to replicate it is full', () => {
   const cell = new TestCell();
   for (let i = 0; i <= UNABLE_MAX + 1; i++) cell.open(`n${i}`);
   const run = cell.submit([module('a', [], makes([], 'o'))]);
@@ -145,7 +145,7 @@ test('more nodes than can be named as unable: that many are enough', () => {
   );
 });
 
-test('holders come and go, of the generation that is meant, and stay few', () => {
+test('replica holders are added and removed per generation, up to a limit', () => {
   const cell = new Files('abcdefghij');
   const run = cell.submit(chain);
   cell.done(run, 0, 'a', left('o'));
@@ -178,7 +178,7 @@ test('holders come and go, of the generation that is meant, and stay few', () =>
   cell.restored();
 });
 
-test('files that are lost and needed are made again, and who waited for them waits again', () => {
+test('rebuilds lost artifacts that are still needed, and blocks their dependents again', () => {
   const cell = new Files('abc');
   const run = cell.submit(chain);
   cell.done(run, 0, 'a', left('o'));
@@ -207,7 +207,7 @@ test('files that are lost and needed are made again, and who waited for them wai
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('nothing runs again while somebody has it, or nobody needs it', () => {
+test('does not rebuild an artifact that has a replica or is not needed', () => {
   const cell = new Files('ab');
   const run = cell.submit(chain);
   cell.done(run, 0, 'a', left('o'), 'ab');
@@ -229,7 +229,7 @@ test('nothing runs again while somebody has it, or nobody needs it', () => {
   assert.equal(cell.phases(run), 'ready waiting waiting', 'now it is needed for that');
 });
 
-test('who is executed goes on when what it needs is made again, and may hand it back', () => {
+test('a running module continues while its dependency is rebuilt, and can be requeued', () => {
   const cell = new Files('abc');
   const run = cell.submit([chain[0]!, chain[1]!, module('c', [0], makes([takes(0)], 'q'))]);
   cell.done(run, 0, 'a', left('o'));
@@ -252,7 +252,7 @@ test('who is executed goes on when what it needs is made again, and may hand it 
   assert.equal(cell.deliver(run, 1, again, left('p'), 'bc'), 'accepted');
 });
 
-test('what ended while its need was open again stays ended, and is counted once', () => {
+test('a module that finishes while its dependency is rebuilt stays finished and is counted once', () => {
   const cell = new Files('abc');
   const run = cell.submit([
     chain[0]!,
@@ -269,7 +269,7 @@ test('what ended while its need was open again stays ended, and is counted once'
   assert.equal(cell.restored().phases(run), 'succeeded succeeded ready');
 });
 
-test('a module that fails in its second generation ends those below it, also one that is executed', () => {
+test('a failed rebuild ends its dependents, including running ones', () => {
   const cell = new Files('abc');
   const run = cell.submit([
     chain[0]!,
@@ -286,7 +286,7 @@ test('a module that fails in its second generation ends those below it, also one
   assert.equal(cell.restored().phase(run), 'failed');
 });
 
-test('what is lost cannot be made again when what it needs has failed since: the run does not wait for ever', () => {
+test("a run does not hang if a lost artifact's dependency has since failed", () => {
   const cell = new Files('abcd');
   const run = cell.submit([chain[0]!, chain[1]!, chain[2]!, module('d', [0], makes([takes(0)]))]);
   cell.done(run, 0, 'a', left('o'));
@@ -307,7 +307,7 @@ test('what is lost cannot be made again when what it needs has failed since: the
   assert.equal(cell.restored().phases(run), 'failed succeeded cancelled skipped');
 });
 
-test('with a barrier the later waves wait again', () => {
+test('with a barrier, a rebuild blocks later waves again', () => {
   const cell = new Files('abc');
   const modules = [
     chain[0]!,
@@ -327,7 +327,7 @@ test('with a barrier the later waves wait again', () => {
   assert.equal(cell.restored().phases(run), 'succeeded succeeded succeeded ready');
 });
 
-test('what touches the world outside is not done again: the run fails and says what was lost', () => {
+test("losing an effectful module's artifacts fails the run instead of repeating it", () => {
   const cell = new Files('ab');
   const run = cell.submit([
     module('e', [], { ...makes([], 'o'), effectful: true }),
@@ -351,7 +351,7 @@ test('what touches the world outside is not done again: the run fails and says w
   assert.equal(cell.restored().phases(run), 'succeeded cancelled cancelled');
 });
 
-test('what is lost again and again is made so often and no more', () => {
+test('limits how often a lost artifact is rebuilt', () => {
   const cell = new Files('b');
   const run = cell.submit(chain);
   for (let generation = 1; generation <= GENERATIONS_MAX; generation++) {
@@ -365,7 +365,7 @@ test('what is lost again and again is made so often and no more', () => {
   assert.match(cell.state.runs.get(run)!.reason, /^OUTPUT_LOST: .*8th time/);
 });
 
-test('a module whose input never comes fails in the end', () => {
+test('a module eventually fails if its input never arrives', () => {
   const cell = new Files('a');
   const run = cell.submit([
     chain[0]!,
@@ -394,7 +394,7 @@ test('an execution of an earlier generation is not claimed again by its node', (
   assert.equal(cell.module(run, 0).phase, 'ready');
 });
 
-test('a finished run is not touched', () => {
+test('losing artifacts does not change a finished run', () => {
   const cell = new Files('ab');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   cell.done(run, 0, 'a', left('o'), 'ab');
@@ -413,7 +413,7 @@ test('a finished run is not touched', () => {
   );
 });
 
-test('a result of an earlier run brings its holders along, and stands for nothing when they are gone', () => {
+test('a cached result inherits its replica holders, and is unusable without them', () => {
   const cell = new Files('ab');
   const work = module('a', [], { ...makes([], 'o'), cache: true });
   const first = cell.submit([work]);
@@ -444,7 +444,7 @@ test('a result of an earlier run brings its holders along, and stands for nothin
   assert.equal(cell.module(third, 0).phase, 'ready');
 });
 
-test('a run that is run again has the holders of what it takes over, and makes again what is lost', () => {
+test('a rerun inherits the replica holders of reused results, and rebuilds lost ones', () => {
   const cell = new Files('ab');
   const before = cell.submit([chain[0]!, module('b', [0], makes([takes(0)]))]);
   cell.done(before, 0, 'a', left('o'), 'a');

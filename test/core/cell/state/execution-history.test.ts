@@ -34,7 +34,7 @@ const slow = (outcome: Outcome): Outcome => ({
   beginning: { filesMs: 40, beganMs: 50 },
 });
 
-test('attempts that failed, a lost node and the one that succeeded, each with its times', () => {
+test('records the times of failed, lost and successful executions', () => {
   const cell = cellAt(LEVEL);
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -72,7 +72,7 @@ test('attempts that failed, a lost node and the one that succeeded, each with it
   assert.deepEqual(told(restored.runs.get(run)!.modules[1]!), told(record));
 });
 
-test('a node that comes back goes on with its execution: it was not lost', () => {
+test('an execution is not recorded as lost if its node reconnects', () => {
   const cell = cellAt(LEVEL);
   const a = cell.open('a');
   const run = cell.submit([module('only')]);
@@ -84,7 +84,7 @@ test('a node that comes back goes on with its execution: it was not lost', () =>
   assert.deepEqual(told(cell.module(run, 0)), ['a running 0 0 0 -']);
 });
 
-test('a result that comes after its node was given up for lost has the times of its execution', () => {
+test('a late result from an expired node keeps its execution times', () => {
   const cell = cellAt(LEVEL);
   const a = cell.open('a');
   const run = cell.submit([module('only')]);
@@ -96,7 +96,7 @@ test('a result that comes after its node was given up for lost has the times of 
   assert.deepEqual(told(cell.module(run, 0)), ['a succeeded 0 0 0 1000']);
 });
 
-test('of two executions at once both are told, whichever is quicker', () => {
+test('records both concurrent executions, whichever finishes first', () => {
   for (const winner of [0, 1]) {
     const cell = cellAt(LEVEL);
     const [a, b] = [cell.open('a'), cell.open('b')];
@@ -117,7 +117,7 @@ test('of two executions at once both are told, whichever is quicker', () => {
   }
 });
 
-test('a result of a node that was given up for lost counts, with its own times', () => {
+test('accepts a result from an expired node with its own times', () => {
   const cell = cellAt(LEVEL);
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('only')]);
@@ -133,7 +133,7 @@ test('a result of a node that was given up for lost counts, with its own times',
   assert.equal(countingTimes(record).claimedAt, start);
 });
 
-test('what is cancelled was stopped, and what never began has no execution', () => {
+test('records a cancelled execution as stopped, and none for a module that never started', () => {
   const cell = cellAt(LEVEL);
   const run = cell.submit([module('runs'), module('waits', [0])]);
   cell.claim(run, 0, cell.open('a'));
@@ -143,7 +143,7 @@ test('what is cancelled was stopped, and what never began has no execution', () 
   assert.deepEqual(told(cell.module(run, 1)), []);
 });
 
-test('a module that fails for ever keeps the newest executions only', () => {
+test('a repeatedly failing module keeps only its newest executions', () => {
   const cell = cellAt(LEVEL);
   const a = cell.open('a');
   const attempts = 3 * PAST_EXECUTIONS_MAX;
@@ -157,7 +157,7 @@ test('a module that fails for ever keeps the newest executions only', () => {
   assert.equal(executionsOf(cell.module(run, 0)).at(-1)!.attempt, attempts);
 });
 
-test('a cell below level 2 keeps none of it, so that older versions can read it', () => {
+test('a cell below level 2 stores no execution history, for compatibility', () => {
   const fields = [1, 2].map((level) => {
     const cell = cellAt(level);
     const run = cell.submit([module('bad', [], { retry: { attempts: 2 } })]);

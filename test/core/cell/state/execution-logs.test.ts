@@ -16,7 +16,7 @@ function stopped(code: string, tail = 'half way\n'): Outcome {
   return { ...failed(code), tail, log };
 }
 
-test('of a run that was cancelled the output of what was stopped is kept, once, and goes with the run', () => {
+test('stores the log of a cancelled execution once, and removes it with the run', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -36,7 +36,7 @@ test('of a run that was cancelled the output of what was stopped is kept, once, 
   assert.equal(cell.state.finishedBytes, 0);
 });
 
-test('one that had just succeeded when its run was cancelled is heard too; others are not', () => {
+test('keeps the log of an execution that succeeded just as its run was cancelled', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -60,7 +60,7 @@ test('one that had just succeeded when its run was cancelled is heard too; other
   );
 });
 
-test('one that printed nothing leaves nothing, and the output of one that counts is not kept twice', () => {
+test('stores no empty log, and does not duplicate the log of an accepted result', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -76,7 +76,7 @@ test('one that printed nothing leaves nothing, and the output of one that counts
 });
 
 for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
-  test(`what a module printed before it was handed back with ${code} is kept beside what counts`, () => {
+  test(`keeps the log of an execution that was requeued with ${code}`, () => {
     const cell = new TestCell();
     const [a, b] = [cell.open('a'), cell.open('b')];
     const run = cell.submit([module('x')]);
@@ -92,7 +92,7 @@ for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
   });
 }
 
-test('what was believed to be lost with its node is known when the node tells it, also when another one executes the module by then', () => {
+test("stores a lost execution's log when its node reports it, even after reassignment", () => {
   for (const again of [false, true]) {
     const cell = new TestCell();
     const [a, b] = [cell.open('a'), cell.open('b')];
@@ -116,7 +116,7 @@ test('what was believed to be lost with its node is known when the node tells it
   }
 });
 
-test('short outputs of finished runs have their bound, long ones are blobs and stay', () => {
+test('inline logs of finished runs are bounded, and logs stored as blobs are kept', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 1000 } });
   const count = Math.ceil(SUMMARY_TAILS_LENGTH_MAX / TAIL_LENGTH_MAX) + 2;

@@ -34,7 +34,7 @@ const withFiles = (files: Outcome['files']): Outcome => ({
   ...(files === undefined ? {} : { files }),
 });
 
-test('what is reported must be what was declared', () => {
+test('reported outputs must match the declared outputs', () => {
   const bad: readonly (readonly [Outcome['files'], RegExp])[] = [
     [undefined, /0 outputs with files were reported, 1 are declared/],
     [{}, /0 outputs/],
@@ -65,7 +65,7 @@ test('what is reported must be what was declared', () => {
   }
 });
 
-test('a run refers to what its modules left, while it lives and when it has ended', () => {
+test('both live and finished runs reference their artifacts', () => {
   const cell = new TestCell();
   const two = module(
     'a',
@@ -98,14 +98,14 @@ test('a run refers to what its modules left, while it lives and when it has ende
   assert.deepEqual(refs(), expected);
 });
 
-test('a module that declares none may report none', () => {
+test('a module without declared outputs cannot report files', () => {
   const cell = new TestCell();
   const run = cell.submit([module('a')]);
   cell.result(run, 0, cell.claim(run, 0, cell.open('a')), withFiles({ parts: tree }));
   assert.equal(cell.module(run, 0).outcome?.error?.code, 'MODULE_OUTPUT');
 });
 
-test('a failed module reports none, and that is all right', () => {
+test('a failed module does not have to report files', () => {
   const cell = new TestCell();
   const run = cell.submit([source]);
   cell.result(run, 0, cell.claim(run, 0, cell.open('a')), {
@@ -116,7 +116,7 @@ test('a failed module reports none, and that is all right', () => {
   assert.equal(cell.module(run, 0).outcome?.error?.code, 'MODULE_EXIT');
 });
 
-test('of a failure that is kept of its outputs which it was asked for, and can be kept', () => {
+test('a failure keeps the outputs that were requested and can be stored', () => {
   const two = makes({
     outputs: [
       { name: 'parts', pattern: 'out/*' },
@@ -139,7 +139,7 @@ test('of a failure that is kept of its outputs which it was asked for, and can b
   assert.equal(keptBy({}), undefined);
 });
 
-test('other files are other inputs, the same files under another node are not', () => {
+test('the inputs hash depends on file content, not on the producing node', () => {
   const hashOf = (ref: FilesRef): string => {
     const cell = new TestCell();
     const run = cell.submit([source, sink]);
@@ -176,7 +176,7 @@ function submitWith(cell: TestCell, params: RunSpec['params']): RunNumber {
   return reply.run;
 }
 
-test('other files of the submitter are other inputs, under whatever name', () => {
+test('changing a submitted file changes the inputs hash, regardless of its name', () => {
   const hashOf = (ref: FilesRef): string => {
     const cell = new TestCell();
     const run = submitWith(cell, { src: { ...ref } });
@@ -188,7 +188,7 @@ test('other files of the submitter are other inputs, under whatever name', () =>
   assert.notEqual(hashOf(film), hashOf({ ...film, cid: other }));
 });
 
-test('what came with a run is known as long as the run is', () => {
+test('submitted files stay referenced for the lifetime of the run', () => {
   const cell = new TestCell();
   const run = submitWith(cell, {
     src: { ...film, marks: { mode: 0o600, changedUs: 5 } },
@@ -225,7 +225,7 @@ test('what came with a run is known as long as the run is', () => {
   ]);
 });
 
-test('an input of a parameter that is no files is refused', () => {
+test('rejects an input that refers to a non-file parameter', () => {
   for (const src of [
     undefined,
     null,
@@ -252,7 +252,7 @@ test('an input of a parameter that is no files is refused', () => {
   assert.equal(specProblem({ ...spec([taker]), params: { src: { ...film } } }), undefined);
 });
 
-test('a snapshot brings declarations and files back, live and ended', () => {
+test('a snapshot restores the declarations and files of live and finished runs', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const details = { cid: other, digest: 'a'.repeat(32) };
@@ -284,7 +284,7 @@ test('a snapshot brings declarations and files back, live and ended', () => {
   );
 });
 
-test('declarations that cannot work are refused', () => {
+test('rejects invalid file declarations', () => {
   const input = (variable: string, from = 0, output = 'parts'): ModuleSpec[] => [
     source,
     module('c'),
@@ -331,7 +331,7 @@ const calls = module('f', [], {
 });
 const withBundle = (bundles: RunSpec['bundles']): RunSpec => ({ ...spec([calls]), bundles });
 
-test('a bundle that is a blob is needed as what came with the run is, also when it has ended, and is there again in a rerun', () => {
+test('a bundle blob is retained like a submitted file, and is available to a rerun', () => {
   const cell = new TestCell();
   const submitted = cell.apply({
     type: 'submit',
@@ -368,7 +368,7 @@ test('a bundle that is a blob is needed as what came with the run is, also when 
   assert.deepEqual(cell.state.runs.get(again.run)!.spec.bundles, { [other]: bundle, abc: 'small' });
 });
 
-test('a bundle that is neither a text nor the blob of its name is refused', () => {
+test('rejects a bundle that is neither inline text nor a blob with a matching CID', () => {
   assert.equal(specProblem(withBundle({ [other]: bundle })), undefined);
   for (const wrong of [
     7,

@@ -98,7 +98,7 @@ function overLost(): {
   };
 }
 
-test('a list that is lost is made again; its items wait for it, those that are executed go on', () => {
+test('pending items wait while a lost list is rebuilt, and running items continue', () => {
   const { cell, run, leave, lose, b, c, check } = overLost();
   const fence = cell.claim(run, 3, b);
   lose('a', 0);
@@ -138,7 +138,7 @@ test('a list that is lost is made again; its items wait for it, those that are e
   assert.equal(cell.module(run, 2).phase, 'ready');
 });
 
-test('a list that is another one when it is made again fails its module', () => {
+test('a foreach module fails if its rebuilt list differs', () => {
   const { cell, run, lose, c, check, split } = overLost();
   const fence = cell.claim(run, 3, c);
   lose('a', 0);
@@ -177,7 +177,7 @@ test('a list that is another one when it is made again fails its module', () => 
   check();
 });
 
-test('what makes the list fails for good when it is made again: nothing of its items is left open', () => {
+test('all items end if the rebuild of their list fails permanently', () => {
   const { cell, run, lose, b, c, check } = overLost();
   cell.claim(run, 3, b);
   lose('a', 0);
@@ -193,7 +193,7 @@ test('what makes the list fails for good when it is made again: nothing of its i
   check();
 });
 
-test('what an item left is lost: that item runs again, and what needs its module waits again', () => {
+test("an item with lost artifacts runs again, and blocks its module's dependents", () => {
   const { cell, run, leave, lose, b, c, check } = overLost();
   leave(3, b, 'b');
   leave(4, c, 'c');

@@ -15,7 +15,7 @@ import { ENTRY_DATA_BYTES_MAX } from '../../../../src/protocol/limits.ts';
 import { agesAt, hooks, module, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end, list, over } from '../support/foreach-cells.ts';
 
-test('items are the files in the order of their lists, however they are spread', () => {
+test('file items follow list order, however the files are distributed', () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 3 }), { maxLength: 12 }), (counts) => {
       const cell = new TestCell();
@@ -50,7 +50,7 @@ test('items are the files in the order of their lists, however they are spread',
   );
 });
 
-test('digests of all lists that a module leaves fit into one result: a list that is one too many has none, and its items depend on the whole', () => {
+test('a list whose digests do not fit in the result makes its items depend on the whole list', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const outputs = ['p', 'q', 'r'].map((name) => ({ name, pattern: name }));
@@ -101,7 +101,7 @@ test('digests of all lists that a module leaves fit into one result: a list that
   assert.notEqual(first, second, 'which file it is counts all the same');
 });
 
-test('a run has no more modules than can be kept when it has ended [full]', () => {
+test('limits a run to as many modules as a finished run can store [full]', () => {
   const cell = new TestCell();
   const values = Array.from({ length: 10_000 }, () => 0);
   const run = cell.submit(
@@ -120,7 +120,7 @@ test('a run has no more modules than can be kept when it has ended [full]', () =
   assert.deepEqual(retirable(cell.state, agesAt(cell.now)), []);
 });
 
-test('a snapshot that claims more items than it has is damaged, and no records are made for them', () => {
+test('rejects a snapshot with an inflated item count without allocating records', () => {
   const cell = new TestCell();
   cell.submit([module('a', [], over(list(1, 2))), module('b', [], over(list(1)))]);
   const { header, runs } = toSections(cell.state);

@@ -99,7 +99,7 @@ test('each item is a module, and the module ends with the last of them', () => {
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('lists that can be used, and those that cannot', () => {
+test('accepts valid foreach lists and rejects invalid ones', () => {
   const problems: readonly (readonly [Json, RegExp | number])[] = [
     [[], 0],
     [[1, [2], { a: 3 }, null], 4],
@@ -129,7 +129,7 @@ test('lists that can be used, and those that cannot', () => {
   }
 });
 
-test('numbers of a list that came as text keep it, and count where all members know of it', () => {
+test('numbers in a list keep their original spelling, which is significant once all members support it', () => {
   const items = (value: string, more: ModuleSketch): readonly [unknown[], string[]] => {
     const { cell, run } = listed(value, more);
     const records = cell.state.runs.get(run)!.modules.slice(2);
@@ -151,7 +151,7 @@ test('numbers of a list that came as text keep it, and count where all members k
   assert.deepEqual(items('[01067]', noted)[0], [{ type: 'value', value: '01067' }]);
 });
 
-test('an output that is not there is named, with those that are', () => {
+test('the error for a missing output lists the available outputs', () => {
   const { cell, run } = listed(1, over(valueOf(0, 'lists')));
   assert.equal(
     cell.module(run, 1).outcome?.error?.message,
@@ -160,7 +160,7 @@ test('an output that is not there is named, with those that are', () => {
   assert.equal(cell.state.runs.get(run)!.reason, 'b failed: MODULE_FOREACH');
 });
 
-test('the first item that fails for good cancels the others', () => {
+test('the first permanently failed item cancels the others', () => {
   const { cell, run, session } = listed([1, 2, 3], { retry: { attempts: 2 } }, [module('c', [1])]);
   const fences = [3, 4].map((at) => cell.claim(run, at, session));
   cell.result(run, 3, fences[0]!, failed());
@@ -190,7 +190,7 @@ test('the first item that fails for good cancels the others', () => {
   assert.equal(cell.state.sessions.get(session)!.claims.size, 0);
 });
 
-test('without fail-fast the others go on, and then the module fails', () => {
+test('without fail-fast, the other items finish before the module fails', () => {
   const { cell, run, session } = listed([1, 2, 3], over(valueOf(0), { failFast: false }));
   end(cell, run, 2, session, failed());
   end(cell, run, 3, session, failed('MODULE_SIGNAL'));
@@ -207,7 +207,7 @@ test('without fail-fast the others go on, and then the module fails', () => {
   assert.equal(cell.state.runs.get(run)!.reason, 'b[0] failed: MODULE_EXIT, and 1 more');
 });
 
-test('POISON is the end of an item like any other', () => {
+test('POISON fails an item like any other error', () => {
   const { cell, run } = listed([1, 2]);
   for (let loss = 0; loss < 3; loss++) {
     const session = cell.open(`victim${loss}`);
@@ -218,7 +218,7 @@ test('POISON is the end of an item like any other', () => {
   assert.equal(cell.module(run, 2).outcome?.error?.code, 'POISON');
 });
 
-test('a node is lost with two items, and the loss of one of them ends the other', () => {
+test('when a node with two items is lost, the failure of one ends the other', () => {
   const { cell, run } = listed([1, 2]);
   for (let loss = 0; loss < 3; loss++) {
     const session = cell.open(`victim${loss}`);
@@ -237,7 +237,7 @@ test('max-parallel counts the items of one module', () => {
   assert.ok(cell.claim(run, 3, session) > 0);
 });
 
-test('a claim that comes back may exceed max-parallel: it is executed anyway', () => {
+test('a restored claim may exceed max-parallel', () => {
   const { cell, run, session } = listed([1, 2], over(valueOf(0), { parallelMax: 1 }));
   const fence = cell.claim(run, 2, session);
   cell.apply({ type: 'release', claims: [{ run, module: 2, fence }], reason: 'lost' });
@@ -247,7 +247,7 @@ test('a claim that comes back may exceed max-parallel: it is executed anyway', (
   assert.deepEqual([cell.module(run, 2).phase, cell.module(run, 3).phase], ['claimed', 'claimed']);
 });
 
-test('cancel ends all of it, pause keeps items from being claimed', () => {
+test('cancel ends all items, and pause blocks new claims', () => {
   const { cell, run, session } = listed([1, 2]);
   cell.apply({ type: 'runPause', run, on: true, reason: '' });
   assert.equal(cell.claim(run, 2, session), 0);
@@ -289,7 +289,7 @@ test('a barrier waits for all items', () => {
   assert.equal(cell.module(run, 2).phase, 'ready');
 });
 
-test('empty lists one behind the other end at once, however many [full]', () => {
+test('a chain of empty lists of any length finishes immediately [full]', () => {
   for (const barrier of ['none', 'wave'] as const) {
     const cell = new TestCell();
     const modules = Array.from({ length: 20_000 }, (_, at) =>
@@ -300,7 +300,7 @@ test('empty lists one behind the other end at once, however many [full]', () => 
   }
 });
 
-test('too many items are a failure of the module', () => {
+test('a module fails if it has too many items', () => {
   const cell = new TestCell();
   const tree: FilesRef = { kind: 'tree', cid: cids[0]!, name: '', size: 1, count: 10_001 };
   const session = cell.open('a');
@@ -337,7 +337,7 @@ function overFiles(
   return { cell, run, session, outcome };
 }
 
-test('a list of files: each item is one of them, and a file that changed changes the inputs of one item', () => {
+test("each file is an item, and changing a file affects only that item's inputs", () => {
   const files = [file('out/1'), file('out/2'), file('out/3')];
   const { cell, run, session } = overFiles(files);
   const { files: ref } = cell.module(run, 0).outcome!;
@@ -376,7 +376,7 @@ test('a list of files: each item is one of them, and a file that changed changes
   );
 });
 
-test('a result without the digests of its list is none', () => {
+test('rejects a result without the digests of its list', () => {
   for (const digests of [
     undefined,
     {},
@@ -402,7 +402,7 @@ test('a result without the digests of its list is none', () => {
   }
 });
 
-test('what items gave or left can be gone over again', () => {
+test("foreach can iterate over the outputs of another module's items", () => {
   const { cell, run, session } = listed([10, 20], {}, [module('c', [1], over(valueOf(1, 'out')))]);
   end(cell, run, 4, session, succeeded({ out: 'second', beside: 2 }));
   end(cell, run, 3, session, succeeded({ out: 'first', beside: 1 }));
@@ -445,7 +445,7 @@ test('what items gave or left can be gone over again', () => {
   assert.equal(other.module(second, 1).phase, 'succeeded');
 });
 
-test('files of items can be gone over: their lists one after the other', () => {
+test("foreach iterates over the concatenated file lists of another module's items", () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const makes = { files: { inputs: [], outputs: [{ name: 'parts', pattern: 'out/*' }] } };
@@ -480,7 +480,7 @@ test('files of items can be gone over: their lists one after the other', () => {
   assert.equal(hashes[0], hashes[2]);
 });
 
-test('a cell that is restored in the middle goes on as before', () => {
+test('a cell restored during a foreach continues identically', () => {
   const { cell, run, session } = overFiles(
     [file('out/1'), file('out/2'), file('out/3')],
     over({ type: 'files', module: 0, output: 'parts' }, { parallelMax: 2 }),
@@ -534,7 +534,7 @@ function rerun(cell: TestCell, run: RunNumber): RunNumber {
   return reply.run;
 }
 
-test('one item that succeeded is executed again, and what needs the list', () => {
+test("rerunning one successful item also reruns the list's dependents", () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const run = cell.submit([module('a'), module('b', [0], over(valueOf(0))), module('c', [1])]);
@@ -551,7 +551,7 @@ test('one item that succeeded is executed again, and what needs the list', () =>
   );
 });
 
-test('a run that is run again takes over the items that succeeded', () => {
+test('a rerun reuses successful items', () => {
   for (const barrier of ['none', 'wave'] as const) {
     const cell = new TestCell();
     const session = cell.open('a', { capabilities: { slots: 64 } });
@@ -619,7 +619,7 @@ test('a run that is run again takes over the items that succeeded', () => {
   }
 });
 
-test('cached items: an equal file is not worked on again, wherever it stands in the list', () => {
+test('an unchanged file item is a cache hit at any position in the list', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const makes = { files: { inputs: [], outputs: [{ name: 'parts', pattern: 'out/*' }] } };
@@ -673,7 +673,7 @@ test('cached items: an equal file is not worked on again, wherever it stands in 
   assert.deepEqual(go([two, one], asking).phases, ['cached', 'cached']);
 });
 
-test('specifications that cannot be', () => {
+test('rejects invalid foreach specifications', () => {
   const good = module('a', [], {
     files: { inputs: [], outputs: [{ name: 'parts', pattern: '*' }] },
   });
@@ -719,7 +719,7 @@ test('specifications that cannot be', () => {
   );
 });
 
-test('an output may be named like something that every record answers to', () => {
+test('an output may be named after an Object.prototype property', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const run = cell.submit([
@@ -739,7 +739,7 @@ test('an output may be named like something that every record answers to', () =>
   assert.notEqual(inputsHashOf(cell.state, run, 4), inputsHashOf(cell.state, run, 5));
 });
 
-test('what a worker reports of outputs with such names is judged, whatever it is', () => {
+test('validates reported outputs that are named after Object.prototype properties', () => {
   for (const name of ['__proto__', 'constructor', 'toString']) {
     const cell = new TestCell();
     const session = cell.open('a', { capabilities: { slots: 64 } });
@@ -778,7 +778,7 @@ test('what a worker reports of outputs with such names is judged, whatever it is
   }
 });
 
-test('items of a run that is run again wait for their wave, and begin with it', () => {
+test('the items of a rerun start with their wave', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const run = cell.submit(

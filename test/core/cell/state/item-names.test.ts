@@ -44,7 +44,7 @@ function cellOver(names: string): { cell: TestCell; run: RunNumber; session: num
   return { cell, run, session };
 }
 
-test('names of files have folders only where the same name is there twice, and keep their ends', () => {
+test('file item names include directories only to disambiguate, and keep their suffix', () => {
   assert.equal(fileNames(['a/x.mov', 'b/x.mov', 'b/holiday.mov']), 'a/x.mov\nb/x.mov\nholiday.mov');
   assert.equal(fileNames(['a\nb\t c.txt']), 'a b c.txt');
   assert.equal(fileNames([`${'x'.repeat(200)}.mov`]), `…${'x'.repeat(75)}.mov`);
@@ -53,7 +53,7 @@ test('names of files have folders only where the same name is there twice, and k
   assert.ok(many.endsWith('-9999'));
 });
 
-test('an item that is a file has its name, in failures, too, and when the run has ended', () => {
+test('a file item keeps its name in failures and in finished runs', () => {
   const { cell, run, session } = cellOver('harbour.jpg\nlake.jpg');
   assert.deepEqual(titles(cell, run), ['encode (harbour.jpg)', 'encode (lake.jpg)']);
   end(cell, run, 2, session);
@@ -64,7 +64,7 @@ test('an item that is a file has its name, in failures, too, and when the run ha
   assert.deepEqual(titles(cell, run), ['encode (harbour.jpg)', 'encode (lake.jpg)']);
 });
 
-test('names that do not fit their files are not kept', () => {
+test('discards item names that do not match their files', () => {
   const cell = newCell();
   const session = cell.open('a');
   const run = cell.submit([

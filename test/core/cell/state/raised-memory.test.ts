@@ -22,7 +22,7 @@ function cellWith(): TestCell {
   return cell;
 }
 
-test('each attempt after such a kill asks for more, up to what the largest node has that could take it', () => {
+test('each retry after an out-of-memory kill requests more, up to the largest eligible node', () => {
   const cell = cellWith();
   const [small, large] = cell.state.sessions.keys();
   const run = cell.submit([
@@ -70,7 +70,7 @@ test('each attempt after such a kill asks for more, up to what the largest node 
   );
 });
 
-test('who asks for no memory, or not for more, goes on as before', () => {
+test('does not raise memory for a module that requests none or has not opted in', () => {
   for (const sketch of [
     { retry: { attempts: 3, memoryFactor: 2 } },
     { requires: { memory: GIB }, retry: { attempts: 3 } },
@@ -86,7 +86,7 @@ test('who asks for no memory, or not for more, goes on as before', () => {
   }
 });
 
-test('nobody waits for the memory of a node that is drained or gone', () => {
+test('a raised memory request does not wait for a drained or offline node', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const small = cell.open('small', { capabilities: capabilities({ memory: 8 * GIB }) });

@@ -11,7 +11,7 @@ import { over } from '../support/foreach-cells.ts';
 const common = { machine: 'ubuntu-24.04', options: 'x'.repeat(90) };
 const targets = ['glibc', 'musl'].map((target) => ({ variant: { ...common, target } }));
 
-test('a name has the plain fields, and the telling fields of a map', () => {
+test('an item name includes scalar fields and the distinguishing fields of a map', () => {
   const cases: readonly (readonly [readonly Json[], readonly string[]])[] = [
     [
       [{ os: 'linux', node: 22 }, 'a', [1, 2]],
