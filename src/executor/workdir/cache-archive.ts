@@ -133,7 +133,7 @@ async function tar(
   const result = await runProgram({
     ...streams,
     argv: ['tar', ...args],
-    // tar stays in the supervisor's process group, so that it is killed with the supervisor.
+    // tar stays in the supervisor's process group, so that signals to that group reach it.
     mode: 'foreground',
     timeoutMs: Infinity,
     signal: over,
