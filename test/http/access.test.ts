@@ -44,7 +44,7 @@ async function statusOf(url: string, headers: Record<string, string> = {}): Prom
 }
 
 test(
-  'the own user needs no token, also with a wrong one; a forwarded request does',
+  "the node's own user needs no valid token, but a forwarded request does",
   { skip: apart },
   async (t) => {
     const { url } = await listen(t);
@@ -62,7 +62,7 @@ test(
 );
 
 test(
-  'a node that listens everywhere knows its own user on every address of the machine',
+  'a node listening on all interfaces recognises its own user on every local address',
   { skip: apart },
   async (t) => {
     const { port } = await listen(t, 'file', '0.0.0.0');
@@ -71,7 +71,7 @@ test(
   },
 );
 
-test('a token that was given is asked of everybody', async (t) => {
+test('an explicitly configured token is required of every client', async (t) => {
   const { url } = await listen(t, 'environment');
   assert.equal(await statusOf(url), 401);
   assert.equal(await statusOf(url, { authorization: `Bearer ${TOKEN}` }), 200);
@@ -81,7 +81,7 @@ const asOther = promisify(execFile);
 const script =
   "const [url, token] = process.argv.slice(1); const answer = await fetch(url + '/api/v1/status', { headers: token === '' ? {} : { authorization: 'Bearer ' + token } }); console.log(JSON.stringify([answer.status, await answer.json()]))";
 
-test('another account needs the token, and is told no path', { skip: root }, async (t) => {
+test('another user needs the token, and is not shown its path', { skip: root }, async (t) => {
   const { url } = await listen(t);
   const ask = async (token: string): Promise<[number, { detail: string; hint: string }]> => {
     const args = ['--input-type=module', '-e', script, url, token];
@@ -104,7 +104,7 @@ function folder(t: TestContext): string {
   return path;
 }
 
-test('the token is made once, beside the key, for its owner alone; else in the data directory', (t) => {
+test('creates the token once with owner-only permissions, beside the key or in the data directory', (t) => {
   const home = folder(t);
   const init = {
     token: '',

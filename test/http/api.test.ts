@@ -16,7 +16,7 @@ import { testServer } from './support.ts';
 
 const runs = '/api/v1/runs';
 
-test('what is answered fits the schemas of the API document', async () => {
+test('responses match the OpenAPI schemas', async () => {
   const { api, request } = testServer();
   api.play((await api.submit(fakeSpec())).runId);
   const answers: [string, { parse(value: unknown): unknown }][] = [
@@ -44,7 +44,7 @@ test('what is answered fits the schemas of the API document', async () => {
   for (const event of api.events) eventView.runEventSchema.parse(eventView.presentEvent(event));
 });
 
-test('submit: 202, Location, one run per Idempotency-Key', async () => {
+test('submit returns 202 with a Location header, and creates one run per Idempotency-Key', async () => {
   const { api, request } = testServer();
   const submit = (headers: Record<string, string>) =>
     request({ method: 'POST', url: runs, payload: { spec: fakeSpec() }, headers });
@@ -73,7 +73,7 @@ test('submit: 202, Location, one run per Idempotency-Key', async () => {
   }
 });
 
-test('submit takes a pipeline as text, and says where it is wrong', async () => {
+test('submit accepts pipeline text, and reports error locations', async () => {
   const compiled: unknown[] = [];
   const { api, request } = testServer({
     compile: (text, file, params) => {
@@ -121,7 +121,7 @@ test('submit takes a pipeline as text, and says where it is wrong', async () => 
 
 const blobName = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
 
-test('a wrong body names every place by its path', async () => {
+test('reports the path of every invalid field in a body', async () => {
   const { request } = testServer();
   const good = fakeSpec();
   const change = (at: number, patch: object): unknown => ({
@@ -236,7 +236,7 @@ function nest(depth: number): unknown {
   return depth === 0 ? 1 : [nest(depth - 1)];
 }
 
-test('garbage, wrong types of content, too much', async () => {
+test('rejects malformed bodies, wrong content types and oversized requests', async () => {
   const { request } = testServer({ bodyBytesMax: 1000 });
   const post = (payload: string, type = 'application/json') =>
     request({ method: 'POST', url: runs, payload, headers: { 'content-type': type } });
@@ -267,7 +267,7 @@ test('garbage, wrong types of content, too much', async () => {
   }
 });
 
-test('unknown paths, methods, verbs and queries', async () => {
+test('rejects unknown paths, methods, verbs and query parameters', async () => {
   const { request } = testServer();
   const cases: ['GET' | 'POST' | 'DELETE' | 'PUT', string, number, RegExp][] = [
     ['GET', '/nope', 404, /No such route: GET \/nope/],
@@ -363,7 +363,7 @@ test('runs are found by name and time, and removed when they have ended', async 
   assert.deepEqual(await named(''), ['nightly-build', 'nightly']);
 });
 
-test('runs are counted by phase, and given by pipeline', async () => {
+test('counts runs by phase and groups them by pipeline', async () => {
   const { api, request } = testServer();
   for (const name of ['nightly', 'release', 'nightly']) {
     const { runId } = await api.submit(fakeSpec({ a: [] }, name));
@@ -431,7 +431,7 @@ test('cancel and drain take an empty body of any kind', async () => {
   );
 });
 
-test('rerun: a new run, once per key; refused while the first one lives, and with a body that does not fit', async () => {
+test('rerun creates one run per key, and rejects a live run or an invalid body', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   const post = (payload?: object, key = 'k') =>
@@ -544,7 +544,7 @@ test('health follows the node: 503 with the reason when not ready, while livez a
   assert.equal((await request({ url: '/livez' })).statusCode, 200);
 });
 
-test('errors of the node have their status; bugs are 500 without details, and are noted', async () => {
+test('node errors map to HTTP statuses, and bugs are logged and return a bare 500', async () => {
   const { api, request, notes } = testServer();
   const expected: { [code in ErrorCode]?: number } = {
     NO_LEADER: 503,
@@ -640,12 +640,12 @@ test('any text and any bytes as a body are answered, never with 500', async () =
   );
 });
 
-test('what the schema takes is a RunSpec as the core knows it', () => {
+test('every body that passes the schema is a valid RunSpec', () => {
   const checked: RunSpec = runSpecSchema.parse(fakeSpec());
   assert.deepEqual(checked, fakeSpec());
 });
 
-test('a compiled run cannot name folders outside of the work folder either', async () => {
+test('a compiled run cannot refer to paths outside the working directory', async () => {
   const { request } = testServer();
   const files = (inputs: object[], outputs: object[] = []): object => ({
     files: { inputs, outputs },
@@ -684,7 +684,7 @@ test('a compiled run cannot name folders outside of the work folder either', asy
   }
 });
 
-test('a route that does not say what it does is refused', () => {
+test('rejects an undocumented route', () => {
   const { app } = testServer();
   assert.throws(
     () => app.get('/api/v1/news', () => 'none'),

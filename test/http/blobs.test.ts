@@ -58,7 +58,7 @@ test('a file is stored, listed, given back with its length, verified and removed
   assert.equal((await request({ url: `/api/v1/blobs/${cid}` })).statusCode, 404);
 });
 
-test('a download goes on where it broke off, and is not made again for who has the file', async () => {
+test('downloads support range and conditional requests', async () => {
   const { request } = testServer();
   const bytes = randomBytes(1000);
   const put = await request({
@@ -98,7 +98,7 @@ test('a download goes on where it broke off, and is not made again for who has t
   );
 });
 
-test('an upload that broke off is asked for, and goes on', async () => {
+test('an interrupted upload can be queried and resumed', async () => {
   const { request } = testServer();
   const bytes = randomBytes(2 * BLOB_CHUNK_BYTES + 10);
   const state = async (): Promise<unknown> =>
@@ -151,7 +151,7 @@ test('a file may be larger than any other body', async () => {
   assert.equal(run.statusCode, 413);
 });
 
-test('a pipeline that comes as text takes files that were put before, and none of this machine', async () => {
+test("a pipeline submitted as text can use uploaded files, but not the node's local files", async () => {
   const { request, api } = testServer({ compile: compileTextWith(sharedBlobs()) });
   const put = await request({
     method: 'POST',
@@ -186,7 +186,7 @@ test('a pipeline that comes as text takes files that were put before, and none o
   assert.equal(problemSchema.parse((await submit(`blob:${cid}x`)).json()).code, 'BLOB_INVALID');
 });
 
-test('a blob that is looked for is 202 until it is here', async () => {
+test('returns 202 for a blob until it has been fetched', async () => {
   const { request } = testServer();
   const answer = await request({
     method: 'POST',
@@ -290,7 +290,7 @@ for (const [what, options, status, code] of refused) {
   });
 }
 
-test('pinned, listed with why it stays, and what would go', async () => {
+test('pins blobs, lists why they are retained, and previews garbage collection', async () => {
   const { request } = testServer();
   const { cid } = blobStoredSchema.parse(
     (
@@ -350,7 +350,7 @@ test('pinned, listed with why it stays, and what would go', async () => {
   );
 });
 
-test('many small files in one request, stored and named as if each had come alone', async () => {
+test('a batch upload stores small files under the same CIDs as single uploads', async () => {
   const { request } = testServer();
   const files = ['', 'one', 'two', 'one', 'x'.repeat(PACKED_BYTES_MAX)].map((text) =>
     Buffer.from(text),
@@ -381,7 +381,7 @@ test('many small files in one request, stored and named as if each had come alon
   }
 });
 
-test('a pack that breaks off, or holds what is too large, is refused; in whatever pieces it comes, it is read', async () => {
+test('parses a pack in any chunking, and rejects a truncated pack or an oversized entry', async () => {
   const { request } = testServer();
   const whole = Buffer.from(encodePack([Buffer.from('first'), Buffer.from('second')]));
   const send = (payload: Buffer): ReturnType<typeof request> =>
@@ -410,7 +410,7 @@ test('a pack that breaks off, or holds what is too large, is refused; in whateve
   );
 });
 
-test('many small files are read in one request, in the order asked for; what fits into no pack is named', async () => {
+test('a batch download returns small files in order, and names those that are too large', async () => {
   const { request } = testServer();
   const files = ['three', '', 'one', 'three'].map((text) => Buffer.from(text));
   const { blobs } = blobPackSchema.parse(
@@ -457,7 +457,7 @@ test('many small files are read in one request, in the order asked for; what fit
     assert.equal((await read(wrong)).statusCode, 400, JSON.stringify(wrong).slice(0, 80));
 });
 
-test('files that are here are listed for a parameter of type files; what no folder can hold is refused', async () => {
+test('builds a file list from stored blobs, and rejects invalid paths', async () => {
   const { request, api } = testServer({ compile: compileTextWith(sharedBlobs()) });
   const put = async (text: string): Promise<string> =>
     (await request({ method: 'POST', url: '/api/v1/blobs', headers: octets, payload: text })).json<{
@@ -503,7 +503,7 @@ test('files that are here are listed for a parameter of type files; what no fold
     assert.equal((await list(wrong)).statusCode, status, JSON.stringify(wrong));
 });
 
-test('a download has the name that was asked for, and is never anything but a file to be saved', async () => {
+test('serves a download as an attachment with the requested name', async () => {
   const { request } = testServer();
   const put = await request({
     method: 'POST',
@@ -530,7 +530,7 @@ test('a download has the name that was asked for, and is never anything but a fi
   assert.equal((await request({ url: `${url}?as=zip` })).statusCode, 400);
 });
 
-test('a list of files comes as one archive', async () => {
+test('downloads a file list as one archive', async () => {
   const { request } = testServer();
   const files = [];
   for (const [path, text] of [

@@ -10,7 +10,7 @@ import {
 const tag = '"a"';
 const part = (range: string, size = 100): unknown => parseRangeHeader({ range }, tag, size);
 
-test('one part: from a byte on, some between, the last ones', () => {
+test('parses open-ended, bounded and suffix ranges', () => {
   assert.deepEqual(part('bytes=0-0'), { from: 0, to: 1 });
   assert.deepEqual(part('bytes=99-'), { from: 99, to: 100 });
   assert.deepEqual(part('Bytes=10-19'), { from: 10, to: 20 });
@@ -18,7 +18,7 @@ test('one part: from a byte on, some between, the last ones', () => {
   assert.deepEqual(part('bytes=-1000'), { from: 0, to: 100 });
 });
 
-test('the whole file for what is not understood; nothing for what lies behind its end', () => {
+test('ignores an invalid range, and rejects one past the end of the file', () => {
   for (const range of ['', 'bytes=', 'bytes=-', 'bytes=9-1', 'bytes=0-1,5-6', 'lines=1-2', '1-2'])
     assert.equal(part(range), 'whole', range);
   assert.equal(part('bytes=0-', 0), 'whole');
@@ -26,7 +26,7 @@ test('the whole file for what is not understood; nothing for what lies behind it
     assert.equal(part(range), 'none', range);
 });
 
-test('any text gives a part that lies within the file', () => {
+test('any Range header yields a range within the file', () => {
   fc.assert(
     fc.property(
       fc.oneof(fc.string(), fc.stringMatching(/^bytes=\d{0,4}-\d{0,4}$/)),
@@ -40,7 +40,7 @@ test('any text gives a part that lies within the file', () => {
   );
 });
 
-test('a file is known by its tag, in whichever form and among others', () => {
+test('matches an ETag in any form, including in a list', () => {
   for (const known of [tag, `W/${tag}`, '*', `"b" , ${tag}`])
     assert.equal(matchesIfNoneMatch({ 'if-none-match': known }, tag), true, known);
   for (const known of ['', 'a', '"ab"'])

@@ -7,7 +7,7 @@ import { testServer } from './support.ts';
 
 const url = '/api/v1/status';
 
-test('a Host that is no name of this node is refused: a rebound DNS name reaches nothing', async () => {
+test('rejects an unknown Host header to prevent DNS rebinding', async () => {
   const { request, api } = testServer({ allowedHosts: ['build-box'] });
   for (const host of [
     'evil.example',
@@ -79,7 +79,7 @@ test('a browser that uses an unknown name gets a page with the remedy', async ()
   assert.match(String((await open('<b>')).headers['content-type']), /json/);
 });
 
-test('who sends no Host is no browser, and may ask what needs no token', async () => {
+test('a request without a Host header can reach routes that need no token', async () => {
   const { app } = testServer({ token: 'a-token-of-some-length' });
   const status = async (path: string): Promise<number> =>
     (await app.inject({ url: path, headers: { host: '' } })).statusCode;
@@ -87,7 +87,7 @@ test('who sends no Host is no browser, and may ask what needs no token', async (
   assert.equal(await status(url), 401);
 });
 
-test('a page of another origin is refused, our own is not', async () => {
+test('rejects cross-origin requests and accepts same-origin ones', async () => {
   const { request } = testServer();
   for (const origin of [
     'http://evil.example',
@@ -144,7 +144,7 @@ test('an unknown path is guarded as well', async () => {
   );
 });
 
-test('host names', () => {
+test('validates host names', () => {
   assert.equal(hostName('LOCALHOST:1'), 'localhost');
   assert.equal(hostName('[FE80::1]'), 'fe80::1');
   for (const none of [undefined, '', 'a:b:c', ':80']) assert.equal(hostName(none), undefined);

@@ -13,19 +13,19 @@ function join(b: string): string {
   return joinPython(new Map(Object.entries(parts)));
 }
 
-test('a part follows those that it imports', () => {
+test('orders each Python module after its imports', () => {
   assert.match(
     join('import os\nB = 1\n'),
     /^"""Doc."""\n\nfrom __f.*\n\nimport os\n\n[^]*B = 1[^]*A = B/,
   );
 });
 
-test('parts that would break in one file are refused', () => {
+test('rejects Python modules that would break when joined into one file', () => {
   assert.throws(() => join('def A(): ...\n'), /_b.py and _a.py both define A/);
   assert.throws(() => join('from ._a import A as B\n'), /renames an import/);
   assert.throws(() => join('def f():\n    from ._a import A\n'), /nested relative import/);
 });
 
-test('the parts of the real client follow the rules', async () => {
+test('the modules of the real client can be joined', async () => {
   assert.match(await readPythonClient(), /^class Client:$/m);
 });

@@ -76,7 +76,7 @@ async function occupy(t: TestContext): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test('a busy default port moves up; one that was asked for is an error that names it', async (t) => {
+test('tries the next port if the default is busy, but fails if an explicit port is busy', async (t) => {
   const busy = await occupy(t);
   const { listener } = await listen(t, { port: { port: busy, fixed: false } });
   assert.ok(listener.port > busy && listener.port < busy + 100);
@@ -135,7 +135,7 @@ test('a server that is bound already is served, and stays open when HTTP closes'
   assert.equal(server.listenerCount('connection'), 0);
 });
 
-test('events: what was, what comes, then the whole run and the end', async (t) => {
+test('the event stream sends past events, live events, the final run and an end marker', async (t) => {
   const { api, listener } = await listen(t);
   const { runId } = await api.submit(fakeSpec({ a: [] }));
   const stream = await open(`${listener.url}/api/v1/runs/7f/events?after=0`);
@@ -170,7 +170,7 @@ test('`valuesOf` adds output values only to the events of runs with that name', 
   assert.deepEqual(await phasesWithValues(''), []);
 });
 
-test('a reader that leaves is forgotten; the number of readers is bounded', async (t) => {
+test('releases a disconnected reader, and limits the number of readers', async (t) => {
   const { api, listener } = await listen(t);
   const stream = await open(`${listener.url}/api/v1/events`);
   assert.equal(api.watcherCount, 1);
@@ -197,7 +197,7 @@ test('closing ends the streams and does not wait for idle connections', async (t
   await assert.rejects(read(`${listener.url}/livez`));
 });
 
-test('a reader that does not keep up is cut off at the bound', () => {
+test('disconnects a slow reader at the buffer limit', () => {
   let written = 0;
   const never = new Writable({
     highWaterMark: 1,
@@ -218,7 +218,7 @@ test('a reader that does not keep up is cut off at the bound', () => {
   stream.send('run', {});
 });
 
-test('a reader that takes nothing from one comment to the next is cut off', async () => {
+test('disconnects a reader that reads nothing between two keep-alive comments', async () => {
   const stuck = new Writable({ highWaterMark: 1, write: () => undefined });
   const response = Object.assign(stuck, { writeHead: () => stuck }) as unknown as ServerResponse;
   const hold = setTimeout(() => undefined, 5000);
@@ -246,7 +246,7 @@ test('comments keep a quiet stream alive', async () => {
   stream.end();
 });
 
-test('a request that never ends its body does not hold others', async (t) => {
+test('an unfinished request body does not block other requests', async (t) => {
   const { listener } = await listen(t);
   const slow = httpRequest(`${listener.url}/api/v1/runs`, {
     method: 'POST',
@@ -271,7 +271,7 @@ async function rawConnection(t: TestContext, port: number, text: string): Promis
 
 const head = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n`;
 
-test('unauthenticated connections make way for the owner, whose own stay open', async (t) => {
+test("evicts unauthenticated connections and keeps the owner's open", async (t) => {
   const { listener } = await listen(t, { token: 'secret', connectionsMax: 4 });
   const status = `${head('/api/v1/status')}Authorization: Bearer secret\r\n\r\n`;
   const owner = await rawConnection(t, listener.port, status);

@@ -26,7 +26,7 @@ async function* printed(text: string, piece: number, fence = 1): AsyncGenerator<
   }
 }
 
-test('every hit counts, wherever the log is cut into pieces; places are the beginnings of lines', async () => {
+test('finds every match across chunk boundaries, and reports line-start offsets', async () => {
   const sign = fc.constantFrom('a', 'A', 'b', 'ü', 'Ü', 'ß', '\n', '.', '\u001b[31m');
   await fc.assert(
     fc.asyncProperty(
@@ -56,13 +56,13 @@ test('every hit counts, wherever the log is cut into pieces; places are the begi
   );
 });
 
-test('what was written over is not found, nor what a colour only seems to separate missed', async () => {
+test('search ignores overwritten text and matches across colour codes', async () => {
   const text = 'error 1 %\rerror 2 %\rdone\r\nan \u001b[1;31merr\u001b[0mor\n';
   const { count, places } = await findInLog(printed(text, 1000), 'Error');
   assert.deepEqual([count, places], [1, [{ fence: 1, offset: text.indexOf('an ') }]]);
 });
 
-test('over executions and over what was cut out, places stay those of the log', async () => {
+test('match offsets stay correct across executions and truncated ranges', async () => {
   const mark = Buffer.from(truncationMarker(5000));
   const { places } = await findInLog(
     (async function* (): AsyncGenerator<LogEvent> {
@@ -87,7 +87,7 @@ test('over executions and over what was cut out, places stay those of the log', 
   );
 });
 
-test('of very many lines the last ones are named, and all are counted', async () => {
+test('counts all matching lines but lists only the last ones', async () => {
   const lines = 3 * LOG_HITS_MAX;
   const found = await findInLog(printed('ab ab\n'.repeat(lines), 131_072), 'ab');
   assert.deepEqual(

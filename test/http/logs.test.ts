@@ -115,7 +115,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return text;
 }
 
-test('as bytes: all that was printed, whatever it is, and nothing else', async () => {
+test('the raw log contains exactly the printed bytes', async () => {
   const { request } = await withRun();
   const answer = await request({ url: log });
   assert.deepEqual(
@@ -134,7 +134,7 @@ test('as bytes: all that was printed, whatever it is, and nothing else', async (
   assert.equal((await request({ url: `${log}?attempt=2` })).payload, 'event: final\ndata: {}\n\n');
 });
 
-test('as events: what a module prints is data and cannot be an event of its own; each says where to go on', async () => {
+test('module output cannot inject events, and each log event has a resume ID', async () => {
   const { request } = await withRun();
   const answer = await request({ url: log, headers: asEvents });
   assert.equal(answer.headers['content-type'], 'text/event-stream; charset=utf-8');
@@ -163,7 +163,7 @@ test('as events: what a module prints is data and cannot be an event of its own;
   assert.deepEqual(events.at(-1)?.data, { type: 'end', phase: 'ready', final: true });
 });
 
-test('from any id the rest comes, once', async () => {
+test('resumes from any event ID without duplicates', async () => {
   const { request } = await withRun();
   const all = eventsOf((await request({ url: log, headers: asEvents })).payload);
   for (const [at, { id }] of all.entries()) {
@@ -200,7 +200,7 @@ for (const [url, headers, status, detail] of [
   ],
   [log, { 'last-event-id': '8.1e3' }, 400, /Last-Event-ID/],
 ] as const) {
-  test(`${url.slice(12)} ${JSON.stringify(headers)} is a problem, not a broken stream`, async () => {
+  test(`${url.slice(12)} ${JSON.stringify(headers)} returns an error response, not a broken stream`, async () => {
     const { request } = await withRun();
     const answer = await request({ url, headers });
     assert.equal(answer.statusCode, status);
@@ -208,7 +208,7 @@ for (const [url, headers, status, detail] of [
   });
 }
 
-test('a reader that leaves ends the reading, in both forms', async (t) => {
+test('a disconnect stops both raw and event log streams', async (t) => {
   for (const headers of [{}, asEvents]) {
     let ended = (): void => undefined;
     const over = new Promise<void>((resolve) => (ended = resolve));
@@ -238,7 +238,7 @@ test('the log stream of a queued run opens before its first event', async (t) =>
   assert.match(await textOf(response), /^event: final$/m);
 });
 
-test('a log that cannot be read to its end is not given as if it ended there', async (t) => {
+test('a read error is not presented as the end of the log', async (t) => {
   const { saw } = await listen(t, async function* () {
     yield output(8, 1, 0, Buffer.from('first'));
     throw new SkeinError('BLOB_NOT_FOUND', 'no node has it');
@@ -251,7 +251,7 @@ test('a log that cannot be read to its end is not given as if it ended there', a
   );
 });
 
-test('a reader that reads slowly is given no more than it takes', async (t) => {
+test('applies backpressure for a slow reader', async (t) => {
   let given = 0;
   const piece = Buffer.alloc(100_000, 'x');
   const { saw } = await listen(t, async function* () {
@@ -272,7 +272,7 @@ test('a reader that reads slowly is given no more than it takes', async (t) => {
   }
 });
 
-test('the number of streams is bounded, and one too many is told so', async (t) => {
+test('rejects log streams over the limit', async (t) => {
   const { saw } = await listen(t, async function* ({ signal }) {
     yield output(8, 1, 0, Buffer.from('first'));
     await new Promise((resolve) => signal?.addEventListener('abort', resolve));
@@ -287,7 +287,7 @@ test('the number of streams is bounded, and one too many is told so', async (t) 
   for (const response of open) response.destroy();
 });
 
-test('progress fits its schema; of a run that nobody knows there is none', async () => {
+test('progress matches its schema, and an unknown run has none', async () => {
   const { api, request } = await withRun();
   api.progressNow = {
     etaMs: 250_000,
@@ -301,7 +301,7 @@ test('progress fits its schema; of a run that nobody knows there is none', async
   assert.equal((await request({ url: '/api/v1/runs/zzz/progress' })).statusCode, 404);
 });
 
-test('where to begin and to end is in the query too; whoever comes back had the last lines', async (t) => {
+test('the query can set the log range, and a reconnecting reader skips the tail', async (t) => {
   const given: LogOptions[] = [];
   const { saw } = await listen(t, async function* (options) {
     given.push(options);
@@ -323,7 +323,7 @@ test('where to begin and to end is in the query too; whoever comes back had the 
   assert.equal((await saw(`${log}?before=8.100&follow=true`)).statusCode, 400);
 });
 
-test('a text is looked for in all that was printed', async () => {
+test('searches the whole log for text', async () => {
   const { request } = await withRun();
   const { statusCode, payload } = await request({ url: `${log}/hits?text=EVENT` });
   assert.deepEqual(
@@ -333,7 +333,7 @@ test('a text is looked for in all that was printed', async () => {
   assert.equal((await request({ url: `${log}/hits?text=a%0Ab` })).statusCode, 400);
 });
 
-test('all modules of a run in one: whole lines, each with its module, also while they run', async () => {
+test('the combined run log streams whole lines labelled with their module', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec({ split: [], join: ['split'], idle: [] }));
   api.printed.set('split', [

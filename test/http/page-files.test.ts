@@ -7,7 +7,7 @@ import fastify from 'fastify';
 import { webUiRoutes } from '../../src/http/server/web-files.ts';
 import { folderWith } from '../pipeline/helpers.ts';
 
-test('who asks while the package is being updated gets the new page a moment later', async (t) => {
+test('a request during a package update gets the new web UI shortly afterwards', async (t) => {
   const folder = await folderWith(t, { 'files.json': '["index.html"]', 'index.html': 'old' });
   const app = fastify();
   t.after(() => app.close());
@@ -23,7 +23,7 @@ test('who asks while the package is being updated gets the new page a moment lat
   assert.equal(await ask('/'), 'new');
 });
 
-test('who loads the page again after an update gets the new one', async (t) => {
+test('reloading after an update serves the new web UI', async (t) => {
   const folder = await folderWith(t, {
     'files.json': '["index.html", "old.js"]',
     'index.html': 'old',

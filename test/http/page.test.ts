@@ -50,7 +50,7 @@ test('every view is the same document, without a token and with a strict policy'
   assert.deepEqual([small.body, small.headers['content-encoding']], ['small', 'br']);
 });
 
-test('the modules of a run are asked for with its page, by who is let in', async () => {
+test("a run's page preloads its modules for authenticated users", async () => {
   const { request } = testServer({ pageFolder: folder, token: 'secret' });
   const linkOf = async (url: string, headers = {}) =>
     (await request({ url, headers })).headers.link;
@@ -63,7 +63,7 @@ test('the modules of a run are asked for with its page, by who is let in', async
   assert.equal(await linkOf('/runs', { authorization }), undefined);
 });
 
-test('only files of the page are sent; their names change with them, so they are kept for ever', async () => {
+test('serves only web UI assets, with hashed names and immutable caching', async () => {
   const { request } = testServer({ pageFolder: folder });
   const program = await request({ url: '/page/page-AB12.js' });
   assert.equal(program.body, 'program');
@@ -77,7 +77,7 @@ test('only files of the page are sent; their names change with them, so they are
     assert.equal((await request({ url })).statusCode, 404, url);
 });
 
-test('whoever has shown the token once needs it no more; a wrong one opens nothing', async () => {
+test('a valid token starts a session, and a wrong token does not', async () => {
   let user: number | undefined = 1000;
   const { request } = testServer({ token: 'secret', userOf: async () => user });
   const login = (token: string) =>
@@ -113,7 +113,7 @@ test('a session outlasts a restart, but not a change of the token or 12 hours', 
     assert.equal(read({}, cookie.replace(/=[^.]*/, `=${content}`)), undefined);
 });
 
-test('a link logs in once, and for a minute; only who is let in gets one', async () => {
+test('a login link requires authentication, works once and expires after a minute', async () => {
   const { request } = testServer({ token: 'secret', pageUrls: () => ['http://127.0.0.1:8080'] });
   const post = (url: string, payload: object, headers = {}) =>
     request({ method: 'POST', url: `/api/v1/${url}`, payload, headers });
@@ -141,7 +141,7 @@ test('a link logs in once, and for a minute; only who is let in gets one', async
   assert.equal(sessions.takeLink(late), undefined);
 });
 
-test('all modules as columns, and one by its name', async () => {
+test('returns all modules in columnar form, or one by name', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   const table = await request({ url: `/api/v1/runs/${runId}/table` });
@@ -152,7 +152,7 @@ test('all modules as columns, and one by its name', async () => {
   assert.equal((await request({ url: `/api/v1/runs/${runId}/modules/none` })).statusCode, 404);
 });
 
-test('a reader who needs no whole run at the end gets its summary', async () => {
+test('an event stream can end with a summary instead of the full run', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   api.finish(runId, 'succeeded');
@@ -162,7 +162,7 @@ test('a reader who needs no whole run at the end gets its summary', async () => 
   assert.deepEqual([told['phase'], told['moduleList']], ['succeeded', undefined]);
 });
 
-test('a pipeline is looked at, and nothing is submitted', async () => {
+test('previews a pipeline without submitting it', async () => {
   const { api, request } = testServer();
   const check = (payload: object) =>
     request({ method: 'POST', url: '/api/v1/pipelines:check', payload });

@@ -31,13 +31,13 @@ test('deeply nested JSON is a client error, unless the route ignores it', async 
   }
 });
 
-test('a body that is too large is told the limit', async () => {
+test('the error for an oversized body states the limit', async () => {
   const { statusCode, body } = await poster()('/jobs', ' '.repeat(20 * 2 ** 20));
   assert.equal(statusCode, 413);
   assert.match(body, /the limit is [\d.]+ [KM]i?B/);
 });
 
-test('a run with too many waits is not told to retry', async () => {
+test('the error for a run with too many waits is not retryable', async () => {
   const modules = Array.from({ length: 257 }, (_, at) => `  m${at}: { wait: { event: go } }\n`);
   const compile = compileTextWith(sharedBlobs());
   const spec = await compile(`modules:\n${modules.join('')}`, 'waits.yaml', {});

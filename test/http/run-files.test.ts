@@ -6,7 +6,7 @@ import type { Cid } from '../../src/core/lib/ids.ts';
 import { fakeSpec } from '../support/fake-node.ts';
 import { testServer } from './support.ts';
 
-test('the files of a run lie in folders of their modules, and none of them above', async () => {
+test("a run's files stay inside their modules' directories", async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec({ 'a/b': [], '..': [], idle: [] }));
   const put = await request({

@@ -34,7 +34,7 @@ function uploads(t: TestContext) {
   };
 }
 
-test('large bodies take turns, and small ones pass them', async (t) => {
+test('large bodies are queued, and small ones bypass the queue', async (t) => {
   const send = uploads(t);
   const all = [await send(3 * MIB), await send(3 * MIB), await send(MIB), await send(10)];
   const states = (): string[] => all.map(({ state }) => state);

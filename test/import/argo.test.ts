@@ -177,7 +177,7 @@ test("the workflow's deadline is exact only for one pod, and spares the exit han
   assert.deepEqual([pipeline['todo'], timeouts], [undefined, ['1m', 0]]);
 });
 
-test('what cannot be translated becomes a todo of its module', async () => {
+test('an untranslatable feature becomes a todo on its module', async () => {
   const shell = (script: string): Keys => ({
     container: { image: 'alpine', command: ['sh', '-c', script] },
   });

@@ -120,7 +120,7 @@ test('invalid scales and a task that is too long for a module are rejected', asy
   );
 });
 
-test('more problems than are listed are counted', async () => {
+test('counts the problems beyond the listed ones', async () => {
   const error = await failure(
     () =>
       importWorkflow(
@@ -165,7 +165,7 @@ function replaced(value: unknown, path: readonly (string | number)[], by: unknow
   );
 }
 
-test('any value in any place is either imported into a pipeline that loads, or refused with its place', async () => {
+test('any value in any field either imports to a valid pipeline or is rejected with its location', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.constantFrom(...pathsOf(base)),

@@ -8,7 +8,7 @@ import { outline } from '../../src/core/plan/preview/schedule.ts';
 import { imported, needsOf, readFixture, references, skip } from './support.ts';
 
 test(
-  'all visible graphs: tasks, edges, run times and critical path are those of the reference, there and back [full]',
+  'the tasks, edges, durations and critical path of every fixture match the reference after a round trip [full]',
   { skip },
   async (t) => {
     const all = references();
@@ -66,27 +66,23 @@ test('the same workflow in schema 1.3, 1.4 and 1.5 is the same pipeline', { skip
   assert.deepEqual(old && needsOf(old.spec), recent && needsOf(recent.spec));
 });
 
-test(
-  'cores and memory are asked for as recorded, nothing where nothing was recorded',
-  { skip },
-  async () => {
-    for (const name of [
-      'wfinstances/blast-chameleon-small-001.json',
-      'wfinstances/seismology-chameleon-100p-001.json',
-      'real-builds/lua-build.wfformat.json',
-    ]) {
-      const { workflow } = JSON.parse(readFixture(name)) as {
-        workflow: { execution: { tasks: { coreCount?: number; memoryInBytes?: number }[] } };
-      };
-      const { spec } = await imported(readFixture(name));
-      assert.deepEqual(
-        spec.modules.map(({ requires: { cpu, memory } }) => [cpu, memory]),
-        workflow.execution.tasks.map(({ coreCount = 1, memoryInBytes = 0 }) => [
-          coreCount,
-          memoryInBytes,
-        ]),
-        name,
-      );
-    }
-  },
-);
+test('requests cores and memory only where they were recorded', { skip }, async () => {
+  for (const name of [
+    'wfinstances/blast-chameleon-small-001.json',
+    'wfinstances/seismology-chameleon-100p-001.json',
+    'real-builds/lua-build.wfformat.json',
+  ]) {
+    const { workflow } = JSON.parse(readFixture(name)) as {
+      workflow: { execution: { tasks: { coreCount?: number; memoryInBytes?: number }[] } };
+    };
+    const { spec } = await imported(readFixture(name));
+    assert.deepEqual(
+      spec.modules.map(({ requires: { cpu, memory } }) => [cpu, memory]),
+      workflow.execution.tasks.map(({ coreCount = 1, memoryInBytes = 0 }) => [
+        coreCount,
+        memoryInBytes,
+      ]),
+      name,
+    );
+  }
+});

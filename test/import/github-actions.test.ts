@@ -106,7 +106,7 @@ test('a known action is left out or becomes its command', () => {
   );
 });
 
-test('what cannot be translated exactly stops the module [full]', () => {
+test('an action that cannot be translated exactly stops the module [full]', () => {
   const node = (version: string): string => use('actions/setup-node', `node-version: ${version}`);
   for (const [steps, reason] of [
     [use('someone/deploy'), /someone\/deploy.* is not supported/],

@@ -10,7 +10,7 @@ function said(seats: Partial<ClusterCounts>): string {
   return `${losses} | ${safer}`;
 }
 
-test('one machine, and two', () => {
+test('reports fault tolerance for one and two nodes', () => {
   assert.match(said({}), /^single node: if it fails, all work waits .* \| add a second node/);
   const two = { machines: 2, standbys: 1 };
   for (const oneCopy of [false, undefined])
@@ -20,7 +20,7 @@ test('one machine, and two', () => {
   assert.match(said({ machines: 2, hasNonVoter: true }), /--no-vote/);
 });
 
-test('three, five, and some of them gone', () => {
+test('reports fault tolerance for three and five nodes, with some offline', () => {
   assert.equal(said({ voters: 3 }), 'any one node can fail | with five nodes, any two can fail');
   assert.equal(said({ voters: 5, standbys: 2 }), 'any two nodes can fail | ');
   assert.match(said({ voters: 3, alive: 2 }), /^1 of 3 voters is offline: no other voter/);
@@ -28,12 +28,12 @@ test('three, five, and some of them gone', () => {
   assert.match(said({ voters: 5, alive: 3 }), /^2 of 5 voters are offline: no other/);
 });
 
-test('who hears no majority, or nothing of the voters, promises nothing', () => {
+test('a node without a quorum or voter information reports no fault tolerance', () => {
   assert.match(said({ voters: 5, quorum: false }), /^this node cannot reach a quorum.* \| $/);
   assert.match(said({ voters: 0 }), /^this node does not store the log/);
 });
 
-test('no loss is called harmless while files have only one copy, or may have', () => {
+test('does not report a node loss as safe while files may have a single replica', () => {
   const safe = { singleCopyFiles: 0, singleCopyBytes: 0, checking: false, outOfSpace: false };
   const single = { ...safe, singleCopyFiles: 1, singleCopyBytes: 2048 };
   const advice = (voters: number, alive: number, files: typeof safe): string => {

@@ -25,7 +25,7 @@ test('critical path, lower bound and makespan of a small pipeline', () => {
   assert.equal(new Set([two.workerOf[1], two.workerOf[2]]).size, 2);
 });
 
-test('the bound sees what must wait for the narrow start and the narrow end of a graph', () => {
+test('the lower bound accounts for bottlenecks at the start and end of a graph', () => {
   // a, then four side by side, then z: while a and z run, three of four slots idle.
   const wide = [
     module('a', [], { durationMs: 10 }),
@@ -63,7 +63,7 @@ test('a module holds its cpu slots on one worker; one that asks for more than a 
   assert.deepEqual(planSchedule(modules, { workers: 3, slots: 1 }).unplaced, [0, 1, 3]);
 });
 
-test('workers may differ', () => {
+test('schedules on workers of different sizes', () => {
   const modules = [
     module('a', [], { durationMs: 10, requires: { cpu: 3 } }),
     module('b', [], { durationMs: 10 }),
@@ -76,7 +76,7 @@ test('workers may differ', () => {
   );
 });
 
-test('memory of a worker is held like its slots', () => {
+test('reserves worker memory as well as slots', () => {
   const modules = [
     module('a', [], { durationMs: 10, requires: { memory: 600 } }),
     module('b', [], { durationMs: 10, requires: { memory: 600 } }),
@@ -90,7 +90,7 @@ test('memory of a worker is held like its slots', () => {
   assert.equal(planSchedule(modules, { workers: 1, slots: 4 }).makespanMs, 10);
 });
 
-test('unknown durations are taken for the average of the known ones, and zero ones are zero', () => {
+test('unknown durations default to the average, and zero durations stay zero', () => {
   const modules = [
     module('a', [], { durationMs: 10 }),
     module('b', [0]),
@@ -103,7 +103,7 @@ test('unknown durations are taken for the average of the known ones, and zero on
   );
 });
 
-test('a mutex, a width and a barrier take their time', () => {
+test('the makespan accounts for mutexes, max-parallel and barriers', () => {
   const nas = { policy: { priority: 0, limits: [{ key: 'nas', max: 1 }], hedgeFactor: 0 } };
   const workers = { workers: 3, slots: 1 };
   const free = [
@@ -137,7 +137,7 @@ test('a mutex, a width and a barrier take their time', () => {
   );
 });
 
-test('no pipeline, no time', () => {
+test('an empty pipeline has a makespan of zero', () => {
   const { waves, criticalPath, lowerBoundMs, makespanMs, unplaced } = planSchedule([], {
     workers: 1,
     slots: 1,
@@ -158,7 +158,7 @@ test('the same pipeline is planned the same way each time', () => {
   }
 });
 
-test('no schedule beats the lower bound, starts before its needs end, holds more slots than a worker has, or idles without need', () => {
+test('schedules respect the lower bound, dependencies and slot limits, and never idle needlessly', () => {
   fc.assert(
     fc.property(
       fc.nat({ max: 100_000 }),
@@ -210,7 +210,7 @@ test('no schedule beats the lower bound, starts before its needs end, holds more
   );
 });
 
-test('files: what is large stays where it is made, and what has to come takes the time of the network, one after the other', () => {
+test('large files stay on their producer, and transfers take network time sequentially', () => {
   const MB = 1e6;
   const worker = { slots: 1, bytesPerSecond: 100 * MB };
   const chains = [
@@ -246,7 +246,7 @@ test('files: what is large stays where it is made, and what has to come takes th
   );
 });
 
-test('files: a rehearsal waits for a holder, and goes on when the wait is over', () => {
+test('a simulated schedule waits for the node with the input until the locality wait expires', () => {
   const MB = 1e6;
   const modules = [
     module('make', [], { durationMs: 100 }),

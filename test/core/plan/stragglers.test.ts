@@ -42,7 +42,7 @@ function started(sketch: ModuleSketch = slow, slots = 1): { cell: Hedged; run: n
   return { cell, run };
 }
 
-test('a copy is made when factor × prediction has passed, not before, and the planner says when that is', () => {
+test('hedges after factor × predicted duration, and reports when that is due', () => {
   const { cell, run } = started();
   const at = cell.now + 8_000;
   assert.equal(cell.planner.nextWakeAt(cell.now), at);
@@ -55,7 +55,7 @@ test('a copy is made when factor × prediction has passed, not before, and the p
   assert.deepEqual([cell.hedges(), cell.planner.nextWakeAt(cell.now)], [[], Infinity]);
 });
 
-test('predicted is what was declared, else what was learned; else there is no copy; at least a second must have passed', () => {
+test('hedging needs a declared or learned duration, and at least one second of running time', () => {
   const { cell } = started({ policy: { hedgeFactor: 2 } });
   assert.equal(cell.planner.nextWakeAt(cell.now), Infinity);
   const [a] = [...cell.state.sessions.keys()];
@@ -70,7 +70,7 @@ test('predicted is what was declared, else what was learned; else there is no co
   assert.equal(unasked.planner.nextWakeAt(unasked.now), Infinity);
 });
 
-test('only on another node that fits and is idle after all ready work; as soon as there is one', () => {
+test('hedges only on another eligible node that is idle after all ready work is placed', () => {
   const { cell, run } = started({ ...slow, requires: { labels: ['gpu'] } });
   cell.now += 60_000;
   assert.deepEqual(cell.hedges(), [], 'the other node does not fit');
@@ -84,7 +84,7 @@ test('only on another node that fits and is idle after all ready work; as soon a
   assert.equal(cell.hedgeAll().length, 1);
 });
 
-test('a result in sight, an end, a copy that is on its way: no copy; one that came to nothing is not made again', () => {
+test('does not hedge a finishing, finished or already hedged module, or retry a failed hedge', () => {
   const { cell, run } = started();
   cell.now += 60_000;
   const end = {
@@ -109,7 +109,7 @@ test('a result in sight, an end, a copy that is on its way: no copy; one that ca
   assert.deepEqual(cell.hedges(), []);
 });
 
-test('both copies count for max-parallel and hold their room; the one that is left is not copied again', () => {
+test('both hedged executions count towards max-parallel and capacity, and the survivor is not hedged again', () => {
   const cell = new Hedged();
   cell.open('a', { capabilities: { slots: 1 } });
   const tight = cell.submit([module('x', [], slow), module('z')], undefined, 'pipeline', {
@@ -131,7 +131,7 @@ test('both copies count for max-parallel and hold their room; the one that is le
   assert.deepEqual(cell.hedges(), []);
 });
 
-test('a new leader watches what it finds', () => {
+test('a new leader monitors running modules for stragglers', () => {
   const { cell } = started();
   const fresh = new Planner();
   fresh.rebuild(cell.state);
@@ -140,7 +140,7 @@ test('a new leader watches what it finds', () => {
   assert.deepEqual(cell.hedges(fresh), cell.hedges());
 });
 
-test('modules that have ended are not watched until they would have been late', () => {
+test('stops monitoring a module as soon as it finishes', () => {
   const cell = new PlannedCell();
   const session = cell.open('a');
   const unapplied = new Unapplied();

@@ -46,7 +46,7 @@ class Flock extends PlannedCell {
   }
 }
 
-test('each attempt goes to a node on which it has not failed, then to that on which it failed least', () => {
+test('a retry prefers the node where the module has failed least often', () => {
   const flock = new Flock('abc');
   const seen: string[] = [];
   for (let attempt = 0; attempt < 4; attempt++) {
@@ -65,7 +65,7 @@ test('each attempt goes to a node on which it has not failed, then to that on wh
   );
 });
 
-test('what failed is kept from that node, not others like it', () => {
+test('only the failed module avoids the node, not similar modules', () => {
   const flock = new Flock('ab');
   assert.equal(flock.goes(), 'a');
   const other = flock.submit([module('y', [], patient), module('z', [], patient)]);
@@ -74,7 +74,7 @@ test('what failed is kept from that node, not others like it', () => {
   assert.deepEqual([flock.module(flock.run, 0).nodeId, flock.module(other, 0).nodeId], ['b', 'a']);
 });
 
-test('who lost it is not given it again while there is another', () => {
+test('requeues a lost module on another node', () => {
   const flock = new Flock('ab');
   assert.equal(flock.goes(), 'a');
   const { fence } = flock.module(flock.run, 0);
@@ -86,7 +86,7 @@ test('who lost it is not given it again while there is another', () => {
   assert.equal(flock.goes(), 'b');
 });
 
-test('it waits for another node that has room soon, for so long at most, and others go first meanwhile', () => {
+test('a retry waits a bounded time for another node without blocking other modules', () => {
   const flock = new Flock('ab', patient, 1);
   assert.equal(flock.goes(), 'a');
   const long = flock.submit([module('long', [], { durationMs: 2_000 })]);
@@ -108,7 +108,7 @@ test('it waits for another node that has room soon, for so long at most, and oth
   assert.equal(flock.goes(), 'a', 'nobody knows when there is room elsewhere');
 });
 
-test('it does not wait for a node that is taken for long, nor for one that does not fit', () => {
+test('a retry does not wait for a node that is ineligible or busy for long', () => {
   const flock = new Flock('ab', patient, 1);
   assert.equal(flock.goes(), 'a');
   flock.submit([module('long', [], { durationMs: 60_000 })]);
@@ -123,7 +123,7 @@ test('it does not wait for a node that is taken for long, nor for one that does 
   assert.equal(only.goes(), 'g');
 });
 
-test('a second copy is made where it has not failed', () => {
+test('a hedge avoids nodes where the module has failed', () => {
   const flock = new Flock('abc', { ...patient, policy: { hedgeFactor: 2 } });
   assert.equal(flock.goes(), 'a');
   flock.fails();

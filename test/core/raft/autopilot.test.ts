@@ -91,7 +91,7 @@ test('target sizes: 1, 1 and a standby, 3, 3, 5, never 7', () => {
   );
 });
 
-test('nothing to do is nothing done', () => {
+test('proposes no change to a healthy configuration', () => {
   assert.equal(step({ live: 'A', voters: 'A' }), '-');
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B' }), '-');
   assert.equal(step({ live: 'ABC', voters: 'ABC' }), '-');
@@ -99,7 +99,7 @@ test('nothing to do is nothing done', () => {
   assert.equal(step({ live: 'ABCDEFGHI', voters: 'ABCDE', standbys: 'FG' }), '-');
 });
 
-test('growth: newcomers become standbys, and voters at once when enough have caught up', () => {
+test('new nodes become standbys, and are promoted together once enough have caught up', () => {
   assert.equal(step({ live: 'AB', voters: 'A' }), 'A/B/');
   assert.equal(step({ live: 'ABC', voters: 'A' }), 'A/BC/');
   assert.equal(
@@ -134,7 +134,7 @@ test('growth: newcomers become standbys, and voters at once when enough have cau
   );
 });
 
-test('--no-vote keeps a node out', () => {
+test('--no-vote prevents a node from becoming a voter', () => {
   assert.equal(
     step({ live: 'ABC', voters: 'A', standbys: 'B', members: { C: { voteAllowed: false } } }),
     '-',
@@ -182,13 +182,13 @@ test('without a replacement the voters shrink to what the live members allow', (
   );
 });
 
-test('a dead standby goes, and another one takes its place', () => {
+test('replaces a dead standby', () => {
   assert.equal(step({ live: 'AC', voters: 'A', standbys: 'B', dead: { B: 10_000 } }), 'A/C/');
   assert.equal(step({ live: 'A', voters: 'A', standbys: 'B', dead: { B: 10_000 } }), 'A//');
   assert.equal(step({ live: 'AC', voters: 'A', standbys: 'BC', dead: { B: 5000 } }), '-');
 });
 
-test('members are removed for ever only after 10 minutes or for a bad disk', () => {
+test('removes a member permanently only after 10 minutes or a disk failure', () => {
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B', dead: { C: 599_999 } }), '-');
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B', dead: { C: 600_000 } }), 'A/B/C');
   assert.equal(
@@ -200,7 +200,7 @@ test('members are removed for ever only after 10 minutes or for a bad disk', () 
   assert.equal(step({ live: 'AB', voters: 'A', removed: 'B' }), '-', 'a removed id never returns');
 });
 
-test('a member that leaves is let go at once', () => {
+test('removes a leaving member immediately', () => {
   assert.equal(step({ live: 'ABC', voters: 'ABC', leaving: 'C' }), 'A/B/');
   assert.equal(
     step({
@@ -215,7 +215,7 @@ test('a member that leaves is let go at once', () => {
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B', leaving: 'B' }), 'A//');
 });
 
-test('a leader that leaves proposes voters without itself and without the dead, then hands over', () => {
+test('a leaving leader proposes a voter set without itself or dead members, then transfers leadership', () => {
   assert.equal(step({ live: 'ABC', voters: 'ABC', leaving: 'A' }), 'B/C/');
   assert.equal(step({ live: 'AB', voters: 'ABC', leaving: 'A', dead: { C: 1000 } }), 'B//');
   assert.equal(step({ live: 'ABCD', voters: 'ABC', standbys: 'D', leaving: 'A' }), 'BCD//');
@@ -255,7 +255,7 @@ test('a leader that leaves proposes voters without itself and without the dead, 
   );
 });
 
-test('the leader is never demoted, whatever the others have to show', () => {
+test('never demotes the leader in favour of a better candidate', () => {
   const better = { uptimeMs: 10_000_000 };
   assert.equal(
     step({
@@ -277,7 +277,7 @@ test('the leader is never demoted, whatever the others have to show', () => {
   );
 });
 
-test('choice: other hosts first, then fewer flaps, longer uptime, lower id', () => {
+test('ranks candidates by host diversity, then fewer flaps, longer uptime and lower ID', () => {
   const choose = (members: Readonly<Record<string, Partial<AutopilotMember>>>): string =>
     step({ live: 'ABCD', voters: 'A', standbys: 'BCD', members });
   assert.equal(choose({}), 'ABC/D/');

@@ -42,7 +42,7 @@ const operation = fc.oneof(
   }),
 );
 
-test('append, truncate and compact keep every answer', () => {
+test('log queries stay correct after append, truncate and compact', () => {
   fc.assert(
     fc.property(
       fc.array(operation, { maxLength: 30 }),
@@ -120,7 +120,7 @@ test('compaction keeps a bounded tail', () => {
   assert.ok(log.lastWithTermAtMost(10, 1) < log.firstIndex - 1);
 });
 
-test('and a longer one, bounded as well, for who is just catching up [full]', () => {
+test('compaction keeps a longer bounded tail for a follower that is catching up [full]', () => {
   const first = (bytes: number, needed: number | undefined): number => {
     const log = new RaftLog(NO_SNAPSHOT, [], 10);
     log.append(Array.from({ length: 5000 }, (_, i) => entry(i + 1, 1, false, bytes)));

@@ -56,7 +56,7 @@ function run(directive: Directive): string {
 
 const skip = existsSync(FOLDER) ? false : 'no ../shared/fixtures/raft here';
 
-test('the quorum and vote tables of etcd', { skip }, () => {
+test("passes etcd's quorum and vote test tables", { skip }, () => {
   let count = 0;
   for (const file of readdirSync(FOLDER)) {
     for (const directive of parseScript(readFileSync(join(FOLDER, file), 'utf8')).directives) {
@@ -93,7 +93,7 @@ const set = fc.uniqueArray(
   { maxLength: 7 },
 );
 
-test('commit index: the fast way agrees with counting', () => {
+test('the commit index matches a naive count', () => {
   fc.assert(
     fc.property(
       set,
@@ -111,7 +111,7 @@ test('commit index: the fast way agrees with counting', () => {
   );
 });
 
-test('votes: the fast way agrees with trying both ends', () => {
+test('the vote result matches a naive reference implementation', () => {
   fc.assert(
     fc.property(
       set,

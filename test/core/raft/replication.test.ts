@@ -51,7 +51,7 @@ test('many commands in one proposal make one persist and one Append per follower
   ]);
 });
 
-test('what is too much for one Append travels in several', () => {
+test('splits an oversized batch into several Appends', () => {
   const cell = led();
   const sizes = appendsTo(proposeBytes(cell, APPEND_ENTRIES_MAX * 2 + 1, 1), 'B').map(
     (message) => message.entries.length,
@@ -76,7 +76,7 @@ test('a follower that does not answer costs a bounded number of Appends, then on
   assert.equal(cell.raft('B').commitIndex, cell.raft('A').lastIndex);
 });
 
-test('and a bounded number of bytes, few until it has answered', () => {
+test('limits in-flight bytes to a follower, with a small window until it responds', () => {
   const cell = led();
   let bytes = 0;
   for (let i = 0; i < 100; i += 1)
@@ -88,7 +88,7 @@ test('and a bounded number of bytes, few until it has answered', () => {
   );
 });
 
-test('more of them under way while the answers are quick, fewer when they are slow', () => {
+test('the in-flight window grows with fast responses and shrinks with slow ones', () => {
   const cell = led();
   proposeBytes(cell, 200, ENTRY_BYTES_MAX);
   const underWay = (): number => cell.raft('A').load.inflightBytes;
@@ -117,7 +117,7 @@ test('more of them under way while the answers are quick, fewer when they are sl
   );
 });
 
-test('many small ones say nothing about how many large ones a link carries, and the answer to an earlier heartbeat neither', () => {
+test('small Appends and replies to earlier heartbeats do not grow the in-flight window', () => {
   const cell = led();
   const answered = (): void => {
     cell.now += 1;
@@ -153,7 +153,7 @@ test('proposals are refused when too large, when empty, and when too much is unc
   assert.equal(reason(proposeBytes(cell, 1, 1)), 'accepted');
 });
 
-test('reads that wait are bounded and share their rounds', () => {
+test('pending reads are bounded and share heartbeat rounds', () => {
   const cell = led();
   let rounds = 0;
   for (let id = 1; id <= READS_PENDING_MAX; id += 1)
@@ -166,7 +166,7 @@ test('reads that wait are bounded and share their rounds', () => {
   assert.equal(ready, READS_PENDING_MAX);
 });
 
-test('a snapshot is asked for again after E if it did not arrive', () => {
+test('retries a snapshot that has not arrived within an election timeout', () => {
   const cell = new Cell({ voters: 'A', others: 'D' });
   cell.elect('A');
   cell.propose('A', 'x');
@@ -191,7 +191,7 @@ test('a snapshot is asked for again after E if it did not arrive', () => {
   );
 });
 
-test('the log behind a snapshot that is on its way is kept, however often it is compacted meanwhile, and for who catches up after it', () => {
+test('compaction keeps the entries after an in-flight snapshot until the follower catches up', () => {
   const cell = new Cell({ voters: 'A', others: 'D' });
   cell.elect('A');
   cell.propose('A', 'x');
@@ -235,7 +235,7 @@ test('the log behind a snapshot that is on its way is kept, however often it is 
   assert.equal(cell.raft('A').entry(before), undefined);
 });
 
-test('a voter set of one commits and reads without anybody', () => {
+test('a single voter commits and reads on its own', () => {
   const cell = led('A');
   assert.ok(cell.raft('A').mayPlan(cell.now + 1e9));
   cell.propose('A', 'x');
@@ -253,7 +253,7 @@ test('a member that stepped down waits for 2E before it campaigns', () => {
   assert.equal(cell.raft('A').role, 'preCandidate');
 });
 
-test('one that may lead again lets the others stand first, and stands itself if they do not', () => {
+test('a member that is eligible to lead again campaigns only if the others do not', () => {
   const cell = led();
   cell.step('A', { type: 'stepDown', reason: 'test' });
   cell.step('A', { type: 'resume' });
@@ -341,7 +341,7 @@ const nonsense: fc.Arbitrary<RaftMessage> = fc.oneof(
   fc.record({ type: fc.constant('timeoutNow' as const), term, lastIndex: index, lastTerm: term }),
 );
 
-test('whatever peers send, a member lives and what it has committed stays', () => {
+test('arbitrary peer messages never crash a member or change committed entries', () => {
   fc.assert(
     fc.property(
       fc.constantFrom('A', 'B'),

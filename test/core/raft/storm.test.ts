@@ -25,14 +25,14 @@ function run(seed: number): StormReport {
 }
 
 test(
-  'seeds that once failed',
+  'passes the regression seeds',
   { skip: process.env['STORM_SEED'] === undefined ? false : 'STORM_SEED is set' },
   () => {
     for (const seed of CORPUS) run(seed);
   },
 );
 
-test(`${COUNT} cells survive`, (context) => {
+test(`${COUNT} cells survive random faults`, (context) => {
   const sum: Record<string, number> = {};
   for (let seed = FIRST; seed < FIRST + COUNT; seed += 1) {
     for (const [name, count] of Object.entries(run(seed)))

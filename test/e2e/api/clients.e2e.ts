@@ -55,11 +55,11 @@ async function runNamed(node: TestNode, name: string): Promise<RunJson> {
   return node.get<RunJson>(`/api/v1/runs/${found.runId}`);
 }
 
-scenario('clients', { size: 3 }, async (cluster, step) => {
+scenario('clients of a cluster', { size: 3 }, async (cluster, step) => {
   const worker = await cluster.launch('n3', { args: ['--no-vote'] });
   await cluster.ready(cluster.alive, 3);
 
-  await step('one Idempotency-Key at all nodes at once: one run', async () => {
+  await step('one Idempotency-Key sent to all nodes concurrently creates one run', async () => {
     assert.equal((await worker.status()).node.phase, 'worker');
     const nodes = [...cluster.alive, ...cluster.alive, ...cluster.alive];
     const accepted = oneRun(
@@ -75,48 +75,45 @@ scenario('clients', { size: 3 }, async (cluster, step) => {
     await cluster.check();
   });
 
-  await step(
-    'Ctrl-C at `run` detaches: exit code 130, the run goes on, and the command to watch it is told',
-    async () => {
-      const gate = join(cluster.root, 'gate');
-      const cli = new Cli(cluster, [
-        'run',
-        write(cluster, 'detached', {
-          ledger: cluster.ledger,
-          modules: { hold: { run: waitingFor(gate) } },
-        }),
-      ]);
-      const { runId } = await until('the module runs', async () => {
-        const run = await runNamed(worker, 'detached');
-        return run.modules.claimed > 0 && cli.stdout.includes('hold') ? run : undefined;
-      });
-      cli.kill('SIGINT');
-      assert.deepEqual(await cli.exited, { code: 130, signal: null }, cli.stderr);
-      const watch = /skein (runs watch \S+)/.exec(cli.stderr)?.[1];
-      assert.ok(watch !== undefined, cli.stderr);
-      assert.equal((await runNamed(worker, 'detached')).phase, 'running');
-      const watcher = new Cli(cluster, watch.split(' '));
-      writeFileSync(gate, '');
-      assert.deepEqual(await watcher.exited, { code: 0, signal: null }, watcher.stderr);
-      cluster.accepted.set(runId, 'succeeded');
-      await cluster.check();
-      // Told by the node without a log.
-      const waited = await runCli(cluster, [
-        'runs',
-        'wait',
-        runId,
-        '-o',
-        'json',
-        '--data-dir',
-        worker.dataDir,
-      ]);
-      assert.equal(waited.code, 0, waited.stderr);
-      assert.equal((JSON.parse(waited.stdout) as RunJson).phase, 'succeeded');
-    },
-  );
+  await step('Ctrl-C detaches `run` with exit code 130 and prints how to reattach', async () => {
+    const gate = join(cluster.root, 'gate');
+    const cli = new Cli(cluster, [
+      'run',
+      write(cluster, 'detached', {
+        ledger: cluster.ledger,
+        modules: { hold: { run: waitingFor(gate) } },
+      }),
+    ]);
+    const { runId } = await until('the module runs', async () => {
+      const run = await runNamed(worker, 'detached');
+      return run.modules.claimed > 0 && cli.stdout.includes('hold') ? run : undefined;
+    });
+    cli.kill('SIGINT');
+    assert.deepEqual(await cli.exited, { code: 130, signal: null }, cli.stderr);
+    const watch = /skein (runs watch \S+)/.exec(cli.stderr)?.[1];
+    assert.ok(watch !== undefined, cli.stderr);
+    assert.equal((await runNamed(worker, 'detached')).phase, 'running');
+    const watcher = new Cli(cluster, watch.split(' '));
+    writeFileSync(gate, '');
+    assert.deepEqual(await watcher.exited, { code: 0, signal: null }, watcher.stderr);
+    cluster.accepted.set(runId, 'succeeded');
+    await cluster.check();
+    // Told by the node without a log.
+    const waited = await runCli(cluster, [
+      'runs',
+      'wait',
+      runId,
+      '-o',
+      'json',
+      '--data-dir',
+      worker.dataDir,
+    ]);
+    assert.equal(waited.code, 0, waited.stderr);
+    assert.equal((JSON.parse(waited.stdout) as RunJson).phase, 'succeeded');
+  });
 
   await step(
-    'the node that they talk to is killed: `run` goes on at another one and ends with the right exit code',
+    '`run` fails over when its node is killed, and exits with the right code',
     async () => {
       const gate = join(cluster.root, 'contact-killed');
       const clis = [true, false].map(
@@ -160,7 +157,7 @@ scenario('clients', { size: 3 }, async (cluster, step) => {
   );
 
   await step(
-    'the leader is killed: a stream from a node without a log goes on, one key is still one run',
+    'a stream from a node without a log and an idempotency key both survive killing the leader',
     async () => {
       const leader = await cluster.leader();
       const others = cluster.others(leader);

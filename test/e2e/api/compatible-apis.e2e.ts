@@ -380,7 +380,7 @@ scenario(
     await step('the distributed orchestration API', () => orchestrationLines(shell));
     await step('a large result becomes an artifact', () => largeResult(cluster, shell));
     await step('failures and repeated requests', () => repeatedRequests(shell));
-    await step('an execution goes to the workers that fit', () => executionOnWorkers(shell));
+    await step('an execution is assigned to matching workers', () => executionOnWorkers(shell));
   },
 );
 

@@ -108,7 +108,7 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
   });
 
   await step(
-    'a rehearsal fires nothing, notifies nobody and stays apart, also after a restart',
+    'a restore rehearsal stays isolated and fires no triggers or notifications, even after a restart',
     async () => {
       const { stderr } = await runCli(cluster, ['restore', '--rehearse', path('backup')]);
       assert.match(stderr, /needs a data directory of its own/);

@@ -118,24 +118,27 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
   };
   await add(cluster, 'plain', { 'max-runs': 2 }, plain);
 
-  await step('only a signature admits, and strangers learn nothing', async () => {
-    await assert.rejects(
-      add(cluster, 'lost', { secret: 'LOST' }, plain),
-      /SECRET_UNAVAILABLE.*LOST/,
-    );
-    const wrong = { 'x-hub-signature-256': `sha256=${'0'.repeat(64)}` };
-    const refused = await deliver(a, 'plain', {}, wrong);
-    assert.equal(refused.code, 403);
-    assert.deepEqual(await deliver(a, 'unknown', {}), refused);
-    // The node's owner needs no token on the socket, but is refused all the same.
-    assert.equal((await a.ask('POST', '/hooks/plain', {})).status, 403);
-    const { httpUrl } = await a.status();
-    const ping = await post(`${httpUrl}/hooks/plain`, {}, { 'x-github-event': 'ping' });
-    assert.deepEqual([ping.code, ping.status], [200, 'ignored']);
-    for (const path of ['/', '/api/v1/status', '/api/v1/runs', '/metrics', '/hooks/../livez'])
-      assert.equal((await fetch(hookUrl(a) + path)).status, 404, path);
-    assert.deepEqual(await historyOf(a, 'plain'), []);
-  });
+  await step(
+    'requires a valid signature, and reveals nothing to unauthenticated callers',
+    async () => {
+      await assert.rejects(
+        add(cluster, 'lost', { secret: 'LOST' }, plain),
+        /SECRET_UNAVAILABLE.*LOST/,
+      );
+      const wrong = { 'x-hub-signature-256': `sha256=${'0'.repeat(64)}` };
+      const refused = await deliver(a, 'plain', {}, wrong);
+      assert.equal(refused.code, 403);
+      assert.deepEqual(await deliver(a, 'unknown', {}), refused);
+      // The node's owner needs no token on the socket, but is refused all the same.
+      assert.equal((await a.ask('POST', '/hooks/plain', {})).status, 403);
+      const { httpUrl } = await a.status();
+      const ping = await post(`${httpUrl}/hooks/plain`, {}, { 'x-github-event': 'ping' });
+      assert.deepEqual([ping.code, ping.status], [200, 'ignored']);
+      for (const path of ['/', '/api/v1/status', '/api/v1/runs', '/metrics', '/hooks/../livez'])
+        assert.equal((await fetch(hookUrl(a) + path)).status, 404, path);
+      assert.deepEqual(await historyOf(a, 'plain'), []);
+    },
+  );
 
   await step('a JSON number keeps its spelling unless only its value is allowed', async () => {
     await add(

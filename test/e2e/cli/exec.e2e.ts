@@ -13,7 +13,7 @@ import { Workspace } from '../support/workspace.ts';
 const example = join(import.meta.dirname, '../../../examples/exec/compress.sh');
 const AWKWARD = ['a b', `"it's"`, '$(touch x)', '`id`', '${{ params.x }}', '*', '\\n', '-n', 'é'];
 
-scenario('exec', { size: 2 }, async (cluster, step, t) => {
+scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
   const bed = new TestBed(t);
   const start = (user: Workspace, args: readonly string[], options: CliOptions = {}) =>
     bed.start(args, { env: cluster.env, now: Date.now, cwd: user.cwd, ...options });

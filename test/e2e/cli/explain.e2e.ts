@@ -39,7 +39,7 @@ async function said(cluster: Cluster, ...args: string[]): Promise<string> {
   return stdout;
 }
 
-scenario('explain', { size: 3 }, async (cluster, step) => {
+scenario('explaining why modules wait', { size: 3 }, async (cluster, step) => {
   const at = (name: string): string => join(cluster.root, name);
   const submit = (
     name: string,
@@ -48,7 +48,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     cluster.submit(cluster.alive[0]!, { ledger: cluster.ledger, name, modules });
   const gpu = { requires: { labels: ['gpu'] } };
 
-  await step('a label that no node has, until a node comes that has it', async () => {
+  await step('explains a missing label until a node with that label joins', async () => {
     const runId = await submit('labels', {
       render: { run: working(0.05), ...gpu },
       publish: { run: working(0.05), needs: ['render'] },
@@ -81,7 +81,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     await cluster.final(runId);
   });
 
-  await step('the only node that fits is drained', async () => {
+  await step('explains that the only eligible node is drained', async () => {
     await said(cluster, 'node', 'drain', 'n3');
     const runId = await submit('drained', { render: { run: working(0.05), ...gpu } });
     await explained(cluster, runId, 'render', /^the only matching node, n3, is drained$/, (nodes) =>
@@ -99,7 +99,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     await cluster.final(runId);
   });
 
-  await step('a mutex that another run holds', async () => {
+  await step('explains a mutex held by another run', async () => {
     const holder = await submit('holder', { hold: { run: waitingFor(at('mutex')), mutex: 'nas' } });
     const { shortId } = await cluster.run(holder, 'holds it', (run) => run.modules.claimed === 1);
     const runId = await submit('waiter', { copy: { run: working(0.05), mutex: ['tape', 'nas'] } });
@@ -129,7 +129,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     for (const { lastNs } of hold!) assert.ok(copy![0]!.beganNs >= lastNs, 'they never overlap');
   });
 
-  await step('all nodes are full, and the run is at its max-parallel', async () => {
+  await step('explains full nodes and a run at its max-parallel', async () => {
     const slots = cluster.alive.length * cluster.slots;
     const holder = await submit(
       'full',
@@ -168,7 +168,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
   });
 
   await step(
-    'the queue is paused, through a node without a log, and stays so without its leader',
+    'a queue pause made through a node without a log survives the loss of the leader',
     async () => {
       const worker = cluster.node('n3');
       assert.match(
@@ -208,7 +208,7 @@ scenario('explain', { size: 3 }, async (cluster, step) => {
     },
   );
 
-  await step('a straggler gets a second copy, which wins', async () => {
+  await step('a straggler is hedged, and the hedge wins', async () => {
     // The first execution takes the lock and hangs.
     const run = `${NOTE}; note begin; if mkdir '${at('lock')}'; then sleep 600; fi; until [ -e '${at('straggler')}' ]; do sleep 0.02; done; note end`;
     const runId = await submit('straggler', { slow: { run, duration: '200ms', hedge: true } });

@@ -8,7 +8,7 @@ import { scenario } from '../support/scenario.ts';
 
 const noFfmpeg = spawnSync('ffmpeg', ['-version']).status === 0 ? false : 'ffmpeg is not installed';
 
-scenario('init', {}, async (cluster, step, t) => {
+scenario('skein init', {}, async (cluster, step, t) => {
   const node = await cluster.launch('anser', { env: { PATH: process.env['PATH'] ?? '' } });
   await cluster.ready();
   const results = (name: string): string => join(cluster.root, name, 'results');
@@ -21,13 +21,13 @@ scenario('init', {}, async (cluster, step, t) => {
     assert.equal(ran.code, 0, ran.stdout + ran.stderr);
   };
 
-  await step('hello', async () => {
+  await step('the hello template runs', async () => {
     await initAndRun('hello');
     const text = readFileSync(join(results('hello'), 'loud.txt'), 'utf8');
     assert.equal(text, 'HELLO, WORLD, FROM ANSER\n');
   });
 
-  await step('sweep', async () => {
+  await step('the sweep template runs', async () => {
     await initAndRun('sweep');
     const rows = readFileSync(join(results('sweep'), 'ranking.csv'), 'utf8')
       .trim()

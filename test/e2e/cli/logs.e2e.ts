@@ -11,7 +11,7 @@ import { until } from '../support/until.ts';
 
 const LINES = 20_000;
 
-scenario('logs', { size: 4, slots: 1 }, async (cluster, step) => {
+scenario('logs across nodes', { size: 4, slots: 1 }, async (cluster, step) => {
   const gate = join(cluster.root, 'gate');
   const file = join(cluster.root, 'talk.yaml');
   const talk = `echo "on $SKEIN_NODE"; echo "0.5 half way" >> "$SKEIN_PROGRESS"; i=0; while [ ! -e ${gate} ]; do i=$((i + 1)); echo "tick $i"; sleep 0.05; done; seq ${LINES}; echo the end`;
@@ -22,7 +22,7 @@ scenario('logs', { size: 4, slots: 1 }, async (cluster, step) => {
   let runId = '';
   let before: RunJson;
 
-  await step('what a cancelled module printed is there to its last line', async () => {
+  await step('keeps the complete log of a cancelled module', async () => {
     const contact = cluster.alive[0]!;
     writeFileSync(
       join(cluster.root, 'long.yaml'),
@@ -62,7 +62,7 @@ scenario('logs', { size: 4, slots: 1 }, async (cluster, step) => {
   });
 
   await step(
-    'a node that does not execute it shows every line; its node is killed, the module runs elsewhere, and the lines go on',
+    'following a log from another node continues after the module is requeued',
     async () => {
       const submitted = await runCli(cluster, [
         'run',
@@ -123,50 +123,45 @@ scenario('logs', { size: 4, slots: 1 }, async (cluster, step) => {
     },
   );
 
-  await step(
-    'when the run has ended and its node is dead, a node that never ran it gives the whole log',
-    async () => {
-      const run = await cluster.final(runId);
-      const { log, node, tail } = run.moduleList.find(({ name }) => name === 'talk')!;
-      assert.ok(log !== null && log.size > LINES && tail.endsWith('the end\n'));
-      const maker = cluster.alive.find(({ name }) => name === node)!;
-      await until('a second copy', async () => {
-        for (const other of cluster.others(maker))
-          if (
-            (await other.get<BlobListJson>('/api/v1/blobs')).blobs.some(
-              ({ cid }) => cid === log.cid,
-            )
-          )
-            return true;
-        return false;
-      });
-      // If the node that was killed earlier is still a voter, a second loss could cost the quorum.
-      await cluster.ready();
-      await cluster.kill(maker);
-      for (const contact of cluster.alive) {
-        const { code, stdout, stderr } = await runCli(cluster, [
-          'logs',
-          runId,
-          'talk',
-          '--data-dir',
-          contact.dataDir,
-        ]);
-        assert.equal(code, 0, stderr);
-        assert.ok(
-          stdout.startsWith(`on ${node}\ntick 1\n`) && stdout.endsWith(`${LINES}\nthe end\n`),
-          stdout.slice(0, 200),
-        );
-        assert.equal(Buffer.byteLength(stdout), log.size);
-      }
-      const tailed = await runCli(cluster, [
+  await step('another node serves the full log of a finished run after its node dies', async () => {
+    const run = await cluster.final(runId);
+    const { log, node, tail } = run.moduleList.find(({ name }) => name === 'talk')!;
+    assert.ok(log !== null && log.size > LINES && tail.endsWith('the end\n'));
+    const maker = cluster.alive.find(({ name }) => name === node)!;
+    await until('a second copy', async () => {
+      for (const other of cluster.others(maker))
+        if (
+          (await other.get<BlobListJson>('/api/v1/blobs')).blobs.some(({ cid }) => cid === log.cid)
+        )
+          return true;
+      return false;
+    });
+    // If the node that was killed earlier is still a voter, a second loss could cost the quorum.
+    await cluster.ready();
+    await cluster.kill(maker);
+    for (const contact of cluster.alive) {
+      const { code, stdout, stderr } = await runCli(cluster, [
         'logs',
         runId,
-        '--tail',
-        '2',
+        'talk',
         '--data-dir',
-        cluster.alive[0]!.dataDir,
+        contact.dataDir,
       ]);
-      assert.equal(tailed.stdout, `talk  | ${LINES}\ntalk  | the end\n`);
-    },
-  );
+      assert.equal(code, 0, stderr);
+      assert.ok(
+        stdout.startsWith(`on ${node}\ntick 1\n`) && stdout.endsWith(`${LINES}\nthe end\n`),
+        stdout.slice(0, 200),
+      );
+      assert.equal(Buffer.byteLength(stdout), log.size);
+    }
+    const tailed = await runCli(cluster, [
+      'logs',
+      runId,
+      '--tail',
+      '2',
+      '--data-dir',
+      cluster.alive[0]!.dataDir,
+    ]);
+    assert.equal(tailed.stdout, `talk  | ${LINES}\ntalk  | the end\n`);
+  });
 });

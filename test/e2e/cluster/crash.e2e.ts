@@ -31,118 +31,122 @@ async function killInTheMiddle(
   return { run, killed, contact: contact! };
 }
 
-scenario('five nodes', { size: 5, env: WAIT_FOR_QUORUM }, async (cluster, step) => {
-  await step(
-    'the leader and a worker are killed at once: the others go on without them',
-    async () => {
-      const { run, contact } = await killInTheMiddle(cluster, (leader, others) => [
-        leader,
+scenario(
+  'crashes in a five-node cluster',
+  { size: 5, env: WAIT_FOR_QUORUM },
+  async (cluster, step) => {
+    await step(
+      'the cluster continues when the leader and a worker are killed together',
+      async () => {
+        const { run, contact } = await killInTheMiddle(cluster, (leader, others) => [
+          leader,
+          others[0]!,
+        ]);
+        assert.ok(lossesOf(await run.end(contact)) > 0, 'what they held was executed by others');
+        await cluster.check();
+        await cluster.ready(cluster.alive, 3);
+      },
+    );
+
+    await step('requeues the modules of a killed worker on other nodes', async () => {
+      const { run, killed, contact } = await killInTheMiddle(cluster, (_leader, others) => [
         others[0]!,
       ]);
-      assert.ok(lossesOf(await run.end(contact)) > 0, 'what they held was executed by others');
-      await cluster.check();
-      await cluster.ready(cluster.alive, 3);
-    },
-  );
-
-  await step('a worker is killed: its modules go to others', async () => {
-    const { run, killed, contact } = await killInTheMiddle(cluster, (_leader, others) => [
-      others[0]!,
-    ]);
-    assert.ok(lossesOf(await run.end(contact)) > 0);
-    await cluster.launch(killed[0]!.name);
-    await cluster.check();
-    await cluster.ready();
-  });
-
-  await step(
-    'leader and worker of three are killed: the third waits for one of them and loses nothing',
-    async () => {
-      const { run, killed, contact } = await killInTheMiddle(cluster, (leader, others) => [
-        leader,
-        others[0]!,
-      ]);
-      await never(
-        'the third takes over',
-        () => contact.event('cell-succeeded') !== undefined,
-        timingProfiles.test.stalledMs + timingProfiles.test.electionMs,
-      );
-      await cluster.launch(killed[1]!.name);
       assert.ok(lossesOf(await run.end(contact)) > 0);
       await cluster.launch(killed[0]!.name);
+      await cluster.check();
       await cluster.ready();
-      await cluster.check();
-    },
-  );
+    });
 
-  await step(
-    'all are killed and started again from their disks: it goes on as soon as two of three are there',
-    async () => {
-      const [a, b, c] = cluster.alive;
-      const gate = join(cluster.root, 'all-killed');
-      const first = await cluster.submit(a!, endingAt(gate, layers(cluster.ledger, 6, 5, 0.1)));
-      const before = await cluster.middle(first, a);
-      const { cellId } = await a!.status();
-      // Answered in the last moment: an accepted run survives although nothing of it was begun.
-      const second = await cluster.submit(a!, layers(cluster.ledger, 3, 2, 0.05));
-      await cluster.kill(...cluster.alive);
-      writeFileSync(gate, '');
-      for (const node of [c!, a!]) await cluster.launch(node.name);
-      const after = await cluster.final(first);
-      await cluster.final(second);
-      await cluster.launch(b!.name);
-      assert.equal((await cluster.ready()).cellId, cellId, 'the same cell');
-      await cluster.check();
-      const executions = readLedger(cluster.ledger).filter(
-        (execution) => execution.runId === first,
-      );
-      for (const module of before.moduleList.filter(({ phase }) => phase === 'succeeded')) {
-        assert.equal(
-          after.moduleList.find(({ name }) => name === module.name)?.fence,
-          module.fence,
-          `the result of ${module.name} is still the same`,
+    await step(
+      'when two of three nodes are killed, the third waits for a quorum and loses nothing',
+      async () => {
+        const { run, killed, contact } = await killInTheMiddle(cluster, (leader, others) => [
+          leader,
+          others[0]!,
+        ]);
+        await never(
+          'the third takes over',
+          () => contact.event('cell-succeeded') !== undefined,
+          timingProfiles.test.stalledMs + timingProfiles.test.electionMs,
         );
-        assert.equal(
-          executions.filter((execution) => execution.module === module.name).length,
-          1,
-          'it was not executed again',
-        );
-      }
-    },
-  );
+        await cluster.launch(killed[1]!.name);
+        assert.ok(lossesOf(await run.end(contact)) > 0);
+        await cluster.launch(killed[0]!.name);
+        await cluster.ready();
+        await cluster.check();
+      },
+    );
 
-  await step(
-    'clients ask on while a leader is killed and the next one stopped for seconds: what they were told is linearizable',
-    async () => {
-      const faults = async (): Promise<void> => {
-        const killed = await cluster.leader();
-        await cluster.kill(killed);
-        await cluster.leader();
-        await cluster.launch(killed.name);
-        await cluster.ready();
-        const stopped = await cluster.leader();
-        stopped.kill('SIGSTOP');
-        const others = cluster.others(stopped);
-        await until(
-          'another leader',
-          async () => (await cluster.leader(others)).name !== stopped.name,
+    await step(
+      'after all nodes are killed, the cluster resumes once two of three restart',
+      async () => {
+        const [a, b, c] = cluster.alive;
+        const gate = join(cluster.root, 'all-killed');
+        const first = await cluster.submit(a!, endingAt(gate, layers(cluster.ledger, 6, 5, 0.1)));
+        const before = await cluster.middle(first, a);
+        const { cellId } = await a!.status();
+        // Answered in the last moment: an accepted run survives although nothing of it was begun.
+        const second = await cluster.submit(a!, layers(cluster.ledger, 3, 2, 0.05));
+        await cluster.kill(...cluster.alive);
+        writeFileSync(gate, '');
+        for (const node of [c!, a!]) await cluster.launch(node.name);
+        const after = await cluster.final(first);
+        await cluster.final(second);
+        await cluster.launch(b!.name);
+        assert.equal((await cluster.ready()).cellId, cellId, 'the same cell');
+        await cluster.check();
+        const executions = readLedger(cluster.ledger).filter(
+          (execution) => execution.runId === first,
         );
-        stopped.kill('SIGCONT');
-        await cluster.ready();
-      };
-      let [operations, runs] = [0, 0];
-      const isEnough = (): boolean => operations > 50 && runs > 5;
-      // On a slow machine, few requests fit into one round of faults.
-      for (let round = 0; round < 4 && !isEnough(); round++) {
-        const history = await withClients(cluster, faults);
-        operations += history.operations;
-        runs += history.runs;
-      }
-      assert.ok(isEnough(), `${operations} operations on ${runs} runs`);
-      await cluster.check();
-    },
-  );
-});
+        for (const module of before.moduleList.filter(({ phase }) => phase === 'succeeded')) {
+          assert.equal(
+            after.moduleList.find(({ name }) => name === module.name)?.fence,
+            module.fence,
+            `the result of ${module.name} is still the same`,
+          );
+          assert.equal(
+            executions.filter((execution) => execution.module === module.name).length,
+            1,
+            'it was not executed again',
+          );
+        }
+      },
+    );
+
+    await step(
+      'client requests stay linearizable while one leader is killed and the next is suspended',
+      async () => {
+        const faults = async (): Promise<void> => {
+          const killed = await cluster.leader();
+          await cluster.kill(killed);
+          await cluster.leader();
+          await cluster.launch(killed.name);
+          await cluster.ready();
+          const stopped = await cluster.leader();
+          stopped.kill('SIGSTOP');
+          const others = cluster.others(stopped);
+          await until(
+            'another leader',
+            async () => (await cluster.leader(others)).name !== stopped.name,
+          );
+          stopped.kill('SIGCONT');
+          await cluster.ready();
+        };
+        let [operations, runs] = [0, 0];
+        const isEnough = (): boolean => operations > 50 && runs > 5;
+        // On a slow machine, few requests fit into one round of faults.
+        for (let round = 0; round < 4 && !isEnough(); round++) {
+          const history = await withClients(cluster, faults);
+          operations += history.operations;
+          runs += history.runs;
+        }
+        assert.ok(isEnough(), `${operations} operations on ${runs} runs`);
+        await cluster.check();
+      },
+    );
+  },
+);
 
 /** Long effectful modules, so many that every node holds one when its leader goes. */
 function effectful({ ledger }: Cluster): Work {
@@ -169,7 +173,7 @@ async function leaderAtWork(cluster: Cluster): Promise<{ leader: TestNode; runId
 
 scenario('a leader that executes effectful modules', { size: 3 }, async (cluster, step) => {
   await step(
-    'is stopped and goes on later: it gives way, returns as a follower, and nothing ran twice at once',
+    'a suspended leader rejoins as a follower, and no module runs twice concurrently',
     async () => {
       const { leader, runId } = await leaderAtWork(cluster);
       leader.kill('SIGSTOP');
@@ -187,30 +191,27 @@ scenario('a leader that executes effectful modules', { size: 3 }, async (cluster
     },
   );
 
-  await step(
-    'is stopped for a moment, three times: what it did meanwhile counts once',
-    async () => {
-      const contact = cluster.alive[0]!;
-      const runId = await cluster.submit(contact, layers(cluster.ledger, 6, 5, 0.1));
-      for (let times = 0; times < 3; times += 1) {
-        const leader = await cluster.leader();
-        const { term } = await leader.status();
-        leader.kill('SIGSTOP');
-        const others = cluster.others(leader);
-        await until('an election', async () =>
-          (await Promise.all(others.map((node) => node.status()))).some(
-            (status) => status.term > term,
-          ),
-        );
-        leader.kill('SIGCONT');
-      }
-      await cluster.final(runId, contact);
-      await cluster.ready();
-      await cluster.check();
-    },
-  );
+  await step('results count once when the leader is briefly suspended three times', async () => {
+    const contact = cluster.alive[0]!;
+    const runId = await cluster.submit(contact, layers(cluster.ledger, 6, 5, 0.1));
+    for (let times = 0; times < 3; times += 1) {
+      const leader = await cluster.leader();
+      const { term } = await leader.status();
+      leader.kill('SIGSTOP');
+      const others = cluster.others(leader);
+      await until('an election', async () =>
+        (await Promise.all(others.map((node) => node.status()))).some(
+          (status) => status.term > term,
+        ),
+      );
+      leader.kill('SIGCONT');
+    }
+    await cluster.final(runId, contact);
+    await cluster.ready();
+    await cluster.check();
+  });
 
-  await step('is killed: another one leads on, and nothing ran twice at once', async () => {
+  await step('a killed leader is replaced, and no module runs twice concurrently', async () => {
     const { leader, runId } = await leaderAtWork(cluster);
     await cluster.kill(leader);
     assert.ok(lossesOf(await cluster.final(runId)) > 0);

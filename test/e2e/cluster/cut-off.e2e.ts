@@ -6,7 +6,7 @@ import type { TestNode } from '../support/test-node.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
-scenario('a cut-off node waits until a client writes', { size: 2 }, async (cluster, step) => {
+scenario('a partitioned node waits until a client writes', { size: 2 }, async (cluster, step) => {
   const { name } = cluster.others(await cluster.leader())[0]!;
   const skein = (...args: string[]): ReturnType<typeof runCli> =>
     runCli(cluster, [...args, '--data-dir', cluster.dataDir(name)]);
@@ -35,7 +35,7 @@ scenario('a cut-off node waits until a client writes', { size: 2 }, async (clust
       assert.match(metrics, new RegExp(`^skein_${metric}(\\{.*\\})? ${value}$`, 'm'));
   });
 
-  await step('a new run founds one', async () => {
+  await step('submitting a run creates a new cell', async () => {
     assert.equal(
       (await cluster.final(await cluster.submit(node, pipeline), node)).phase,
       'succeeded',

@@ -61,38 +61,38 @@ scenario('a full disk', { profile: 'default' }, async (cluster, step, t) => {
   const [contact, small] = [cluster.node('n0'), cluster.node('n2')];
   const ballast = join(disk, 'ballast');
 
+  await step('modules that need more disk space run on another node in one attempt', async () => {
+    const modules = Object.fromEntries(
+      Array.from({ length: 6 }, (_, i) => [
+        `m${i}`,
+        { run: `head -c ${DISK_BYTES} /dev/zero > file; ${working(0.1)}` },
+      ]),
+    );
+    const runId = await cluster.submit(contact, { ledger: cluster.ledger, modules });
+    const { phase, moduleList } = await cluster.final(runId, contact);
+    assert.equal(phase, 'succeeded', JSON.stringify(moduleList));
+    assert.ok(moduleList.every(({ attempt }) => attempt === 1));
+  });
+
   await step(
-    'modules that need more than it has are executed elsewhere, in one attempt',
+    'a node with a full disk stays up, and the cluster reports its condition',
     async () => {
-      const modules = Object.fromEntries(
-        Array.from({ length: 6 }, (_, i) => [
-          `m${i}`,
-          { run: `head -c ${DISK_BYTES} /dev/zero > file; ${working(0.1)}` },
-        ]),
-      );
-      const runId = await cluster.submit(contact, { ledger: cluster.ledger, modules });
-      const { phase, moduleList } = await cluster.final(runId, contact);
-      assert.equal(phase, 'succeeded', JSON.stringify(moduleList));
-      assert.ok(moduleList.every(({ attempt }) => attempt === 1));
+      await until('it has room again', async () => !(await isTroubled(small)));
+      fill(ballast);
+      await until('it says so', () => isTroubled(small));
+      await works(cluster, contact);
+      await works(cluster, small);
     },
   );
 
-  await step('a node without a byte of room lives on, says so, and so do the others', async () => {
-    await until('it has room again', async () => !(await isTroubled(small)));
-    fill(ballast);
-    await until('it says so', () => isTroubled(small));
-    await works(cluster, contact);
-    await works(cluster, small);
-  });
-
-  await step('it can be started on the full disk', async () => {
+  await step('the node can start on a full disk', async () => {
     await cluster.kill(small);
     await cluster.launch('n2');
     await cluster.ready();
     await works(cluster, cluster.node('n2'));
   });
 
-  await step('with room again it works as before', async () => {
+  await step('the node recovers when disk space is freed', async () => {
     rmSync(ballast);
     const again = cluster.node('n2');
     await until('nothing troubles it', async () => !(await isTroubled(again)));

@@ -18,7 +18,7 @@ async function ended(node: TestNode): Promise<void> {
   assert.deepEqual(markedProcesses(node.mark), [], 'nothing of it is left');
 }
 
-scenario('going in good order', { size: 3 }, async (cluster, step) => {
+scenario('graceful shutdown', { size: 3 }, async (cluster, step) => {
   const workersOf = (runId: string): string[] =>
     readLedger(cluster.ledger)
       .filter((execution) => execution.runId === runId)
@@ -78,33 +78,30 @@ scenario('going in good order', { size: 3 }, async (cluster, step) => {
     await cluster.check();
   });
 
-  await step(
-    'SIGTERM to a worker: it finishes what it executes, takes nothing new, goes, and may come back',
-    async () => {
-      const leader = await cluster.leader();
-      const [node] = cluster.others(leader);
-      const held = await HeldRun.begin(cluster, leader);
-      node!.kill('SIGTERM');
-      await until('it says that it goes', () => node!.event('node-draining'));
-      const before = held.executions(node).length;
-      await until('the others know', async () =>
-        (await leader.get<NodeListJson>('/api/v1/nodes')).nodes.some(
-          (other) => other.name === node!.name && other.state !== 'alive',
-        ),
-      );
-      assert.ok(node!.alive, 'it waits for its modules');
-      const run = await held.end(leader);
-      await ended(node!);
-      assert.equal(lossesOf(run), 0);
-      assert.equal(held.executions(node).length, before);
-      await cluster.launch(node!.name);
-      await cluster.ready();
-      await cluster.check();
-    },
-  );
+  await step('on SIGTERM a worker drains and exits, and can rejoin', async () => {
+    const leader = await cluster.leader();
+    const [node] = cluster.others(leader);
+    const held = await HeldRun.begin(cluster, leader);
+    node!.kill('SIGTERM');
+    await until('it says that it goes', () => node!.event('node-draining'));
+    const before = held.executions(node).length;
+    await until('the others know', async () =>
+      (await leader.get<NodeListJson>('/api/v1/nodes')).nodes.some(
+        (other) => other.name === node!.name && other.state !== 'alive',
+      ),
+    );
+    assert.ok(node!.alive, 'it waits for its modules');
+    const run = await held.end(leader);
+    await ended(node!);
+    assert.equal(lossesOf(run), 0);
+    assert.equal(held.executions(node).length, before);
+    await cluster.launch(node!.name);
+    await cluster.ready();
+    await cluster.check();
+  });
 
   await step(
-    'SIGTERM twice to the leader: it hands back what it executes, and another one leads and executes it',
+    'a second SIGTERM makes the leader requeue its modules for the new leader',
     async () => {
       const leader = await cluster.leader();
       const held = await HeldRun.begin(cluster, leader);
@@ -119,35 +116,29 @@ scenario('going in good order', { size: 3 }, async (cluster, step) => {
     },
   );
 
-  await step(
-    'SIGTERM to the leader of two, then to the last one, in the middle of a run',
-    async () => {
-      const gate = join(cluster.root, 'leader-stopped');
-      const work = endingAt(gate, layers(cluster.ledger, 4, 8, 0.1));
-      const runId = await cluster.submit(cluster.alive[0]!, work);
-      await cluster.middle(runId);
-      const leader = await cluster.leader();
-      leader.kill('SIGTERM');
-      writeFileSync(gate, '');
-      await ended(leader);
-      const [last] = cluster.alive;
-      await cluster.ready();
-      assert.equal((await last!.status()).leader, last!.name, 'the last one leads itself');
-      assert.equal(lossesOf(await cluster.final(runId)), 0);
-      await cluster.check();
-      const lastGate = join(cluster.root, 'last-stopped');
-      const open = await cluster.submit(
-        last!,
-        endingAt(lastGate, layers(cluster.ledger, 4, 4, 0.1)),
-      );
-      await cluster.middle(open);
-      last!.kill('SIGTERM');
-      writeFileSync(lastGate, '');
-      await ended(last!);
-      // It kept the log: started again, it knows the run and ends it.
-      await cluster.launch(last!.name);
-      assert.equal(lossesOf(await cluster.final(open)), 0);
-      await cluster.check();
-    },
-  );
+  await step('both nodes of a cluster get SIGTERM during a run, leader first', async () => {
+    const gate = join(cluster.root, 'leader-stopped');
+    const work = endingAt(gate, layers(cluster.ledger, 4, 8, 0.1));
+    const runId = await cluster.submit(cluster.alive[0]!, work);
+    await cluster.middle(runId);
+    const leader = await cluster.leader();
+    leader.kill('SIGTERM');
+    writeFileSync(gate, '');
+    await ended(leader);
+    const [last] = cluster.alive;
+    await cluster.ready();
+    assert.equal((await last!.status()).leader, last!.name, 'the last one leads itself');
+    assert.equal(lossesOf(await cluster.final(runId)), 0);
+    await cluster.check();
+    const lastGate = join(cluster.root, 'last-stopped');
+    const open = await cluster.submit(last!, endingAt(lastGate, layers(cluster.ledger, 4, 4, 0.1)));
+    await cluster.middle(open);
+    last!.kill('SIGTERM');
+    writeFileSync(lastGate, '');
+    await ended(last!);
+    // It kept the log: started again, it knows the run and ends it.
+    await cluster.launch(last!.name);
+    assert.equal(lossesOf(await cluster.final(open)), 0);
+    await cluster.check();
+  });
 });

@@ -48,23 +48,29 @@ scenario('an offline node is named until it is removed', options, async (cluster
     );
   });
 
-  await step('it is named after a restart, also by a node without a log', async () => {
-    await cluster.kill(cluster.node(name));
-    await offlineOn(await cluster.launch(name), lost.name);
-    await offlineOn(await cluster.launch('worker', { args: ['--no-vote'] }), lost.name);
-    const { code, stdout } = await skein('status', '--check');
-    assert.equal(code, 1);
-    assert.match(stdout, new RegExp(`^Health: +${lost.name} is offline`));
-    assert.doesNotMatch(stdout, /add a second node/);
-    assert.match((await skein('node', 'list')).stdout, new RegExp(`^${lost.name} .* offline`, 'm'));
-    const metrics = await cluster.node(name).ask('GET', '/metrics');
-    assert.match(
-      String(metrics.body),
-      new RegExp(`^skein_node_offline\\{node="${lost.name}".* 1$`, 'm'),
-    );
-  });
+  await step(
+    'the offline node is still listed after a restart, even by a node without a log',
+    async () => {
+      await cluster.kill(cluster.node(name));
+      await offlineOn(await cluster.launch(name), lost.name);
+      await offlineOn(await cluster.launch('worker', { args: ['--no-vote'] }), lost.name);
+      const { code, stdout } = await skein('status', '--check');
+      assert.equal(code, 1);
+      assert.match(stdout, new RegExp(`^Health: +${lost.name} is offline`));
+      assert.doesNotMatch(stdout, /add a second node/);
+      assert.match(
+        (await skein('node', 'list')).stdout,
+        new RegExp(`^${lost.name} .* offline`, 'm'),
+      );
+      const metrics = await cluster.node(name).ask('GET', '/metrics');
+      assert.match(
+        String(metrics.body),
+        new RegExp(`^skein_node_offline\\{node="${lost.name}".* 1$`, 'm'),
+      );
+    },
+  );
 
-  await step('it is removed', async () => {
+  await step('the offline node can be removed', async () => {
     const remove = ['node', 'remove', lost.name];
     await until('its session to end', async () => (await skein(...remove)).code !== 6);
     await offlineOn(cluster.node(name));

@@ -16,9 +16,9 @@ async function standing(cluster: Cluster): Promise<unknown> {
 }
 
 // With a longer election timeout, a busy machine is less likely to cause an election of its own.
-scenario('strangers', { size: 2, profile: 'wifi' }, async (cluster, step) => {
+scenario('untrusted peers', { size: 2, profile: 'wifi' }, async (cluster, step) => {
   await step(
-    'a node with the wrong key is refused, is told why in one line, and the cluster does not care',
+    'rejects a node with the wrong key with a one-line reason, without affecting the cluster',
     async () => {
       const before = await standing(cluster);
       const members = cluster.alive;
@@ -37,31 +37,28 @@ scenario('strangers', { size: 2, profile: 'wifi' }, async (cluster, step) => {
     },
   );
 
-  await step(
-    'hostile bytes at the p2p port and at HTTP: every node lives and works on',
-    async () => {
-      const before = await standing(cluster);
-      const runId = await cluster.submit(cluster.node('n1'), layers(cluster.ledger, 4, 4, 0.1));
-      const { httpUrl } = await cluster.node('n0').status();
-      const ports = [
-        await cluster.port('n0'),
-        await cluster.port('n1'),
-        Number(new URL(httpUrl).port),
-      ];
-      for (const port of ports) await Promise.all(hostile().map((bytes) => throwAt(port, bytes)));
-      for (const [method, path, body] of badRequests()) {
-        const { status, body: answer } = await cluster.node('n0').ask(method, path, body);
-        assert.ok(status >= 400 && status < 500, `${method} ${path.slice(0, 40)}: ${status}`);
-        assert.ok(
-          JSON.stringify(answer).includes('detail'),
-          `${method} ${path.slice(0, 40)} says why`,
-        );
-      }
-      await cluster.final(runId);
-      await cluster.check();
-      assert.deepEqual(await standing(cluster), before);
-    },
-  );
+  await step('nodes survive malformed input on the p2p and HTTP ports', async () => {
+    const before = await standing(cluster);
+    const runId = await cluster.submit(cluster.node('n1'), layers(cluster.ledger, 4, 4, 0.1));
+    const { httpUrl } = await cluster.node('n0').status();
+    const ports = [
+      await cluster.port('n0'),
+      await cluster.port('n1'),
+      Number(new URL(httpUrl).port),
+    ];
+    for (const port of ports) await Promise.all(hostile().map((bytes) => throwAt(port, bytes)));
+    for (const [method, path, body] of badRequests()) {
+      const { status, body: answer } = await cluster.node('n0').ask(method, path, body);
+      assert.ok(status >= 400 && status < 500, `${method} ${path.slice(0, 40)}: ${status}`);
+      assert.ok(
+        JSON.stringify(answer).includes('detail'),
+        `${method} ${path.slice(0, 40)} says why`,
+      );
+    }
+    await cluster.final(runId);
+    await cluster.check();
+    assert.deepEqual(await standing(cluster), before);
+  });
 });
 
 function hostile(): Buffer[] {

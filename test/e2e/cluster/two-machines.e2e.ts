@@ -7,7 +7,7 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 scenario(
-  'two machines, the leader dies in the middle of a run',
+  'the leader of a two-node cluster dies during a run',
   { size: 2 },
   async (cluster, step) => {
     const { ledger } = cluster;

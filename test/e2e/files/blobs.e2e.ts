@@ -54,7 +54,7 @@ scenario('blobs', { size: 3 }, async (cluster, step) => {
   const bytes = randomBytes(24 * MIB + 321);
   let cid = '';
 
-  await step('what is put at one node is got at another', async () => {
+  await step('a blob uploaded to one node can be downloaded from another', async () => {
     const small = Buffer.from('hello');
     const name = await put(cluster, first, small);
     assert.equal(name, 'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq');
@@ -63,47 +63,41 @@ scenario('blobs', { size: 3 }, async (cluster, step) => {
     assert.match(list.stdout, /bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq\s+5 B/);
   });
 
-  await step(
-    'the receiver is killed in the middle: what it has stays, and the rest comes later',
-    async () => {
-      cid = await put(cluster, first, bytes);
-      const cli = get(cluster, second, cid, 'never');
-      await until('some of it has come', async () => (await progress(second, cid)).bytesHere > 0);
-      await cluster.kill(second);
-      cli.kill('SIGKILL');
-      assert.equal(
-        existsSync(join(cluster.root, 'never')),
-        false,
-        'no half file under the name that was asked for',
-      );
-      const again = await cluster.launch(second.name);
-      await cluster.ready();
-      await assertGot(cluster, get(cluster, again, cid, 'second'), 'second', bytes);
-    },
-  );
+  await step('a transfer resumes after the receiver is killed', async () => {
+    cid = await put(cluster, first, bytes);
+    const cli = get(cluster, second, cid, 'never');
+    await until('some of it has come', async () => (await progress(second, cid)).bytesHere > 0);
+    await cluster.kill(second);
+    cli.kill('SIGKILL');
+    assert.equal(
+      existsSync(join(cluster.root, 'never')),
+      false,
+      'no half file under the name that was asked for',
+    );
+    const again = await cluster.launch(second.name);
+    await cluster.ready();
+    await assertGot(cluster, get(cluster, again, cid, 'second'), 'second', bytes);
+  });
 
-  await step('a holder is killed in the middle: the other one goes on', async () => {
+  await step('a transfer fails over to another replica when its source is killed', async () => {
     const cli = get(cluster, third, cid, 'third');
     await until('some of it has come', async () => (await progress(third, cid)).bytesHere > 0);
     await cluster.kill(first);
     await assertGot(cluster, cli, 'third', bytes);
   });
 
-  await step(
-    'a copy that rotted is found and removed; the name brings a whole one again',
-    async () => {
-      const file = join(third.dataDir, 'blobs', 'whole', cid);
-      const rotten = readFileSync(file);
-      rotten[10 * MIB]! ^= 1;
-      writeFileSync(file, rotten);
-      const cli = await runCli(cluster, ['blob', 'verify', cid, '--data-dir', third.dataDir]);
-      assert.equal(cli.code, 1);
-      assert.match(cli.stderr, /was corrupt and has been removed/);
-      await assertGot(cluster, get(cluster, third, cid, 'again'), 'again', bytes);
-    },
-  );
+  await step('detects and removes a corrupt replica, then fetches an intact one', async () => {
+    const file = join(third.dataDir, 'blobs', 'whole', cid);
+    const rotten = readFileSync(file);
+    rotten[10 * MIB]! ^= 1;
+    writeFileSync(file, rotten);
+    const cli = await runCli(cluster, ['blob', 'verify', cid, '--data-dir', third.dataDir]);
+    assert.equal(cli.code, 1);
+    assert.match(cli.stderr, /was corrupt and has been removed/);
+    await assertGot(cluster, get(cluster, third, cid, 'again'), 'again', bytes);
+  });
 
-  await step('names that are none, and blobs that nobody has', async () => {
+  await step('reports invalid CIDs and missing blobs', async () => {
     const wrong = await runCli(cluster, [
       'blob',
       'get',

@@ -62,7 +62,7 @@ export function broken(): never {
   };
   let bundle = '';
 
-  await step('both nodes execute them, each has the bundle once', async () => {
+  await step('both nodes run the functions, and each stores the bundle once', async () => {
     const cli = await runCli(cluster, ['run', file, '--data-dir', first!.dataDir]);
     assert.equal(cli.code, 0, cli.stdout + cli.stderr);
     const run = await newest();
@@ -77,7 +77,7 @@ export function broken(): never {
   });
 
   await step(
-    'through the other node nothing is put a second time, and a rerun needs nobody who submitted',
+    'does not upload the bundle again through another node, and reruns without the submitter',
     async () => {
       const cli = await runCli(cluster, ['run', file, '--data-dir', second!.dataDir]);
       assert.equal(cli.code, 0, cli.stderr);
@@ -88,7 +88,7 @@ export function broken(): never {
     },
   );
 
-  await step('what a function throws names the line of its source', async () => {
+  await step("a function's error names its source line", async () => {
     const bad = join(realpathSync(cluster.root), 'bad.yaml');
     writeFileSync(bad, JSON.stringify({ modules: { a: { uses: './steps.ts#broken' } } }));
     const cli = await runCli(cluster, ['run', bad, '--data-dir', second!.dataDir]);

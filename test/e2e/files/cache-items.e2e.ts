@@ -76,7 +76,7 @@ scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
     },
   );
 
-  await step('a wider sweep repeats only the modules that are given what changed', async () => {
+  await step('a wider sweep repeats only the modules whose inputs changed', async () => {
     write('outside.sh', `echo "$(cat "$SKEIN_PARAMS_FILE")" >> ${ledger}`);
     write(
       'sweep/train.sh',

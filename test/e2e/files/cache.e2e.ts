@@ -45,39 +45,37 @@ function phases({ moduleList }: RunJson): Record<string, string> {
 }
 
 scenario('cache', { size: 3, slots: 2 }, async (cluster, step) => {
-  await step(
-    'the second run of the same work executes nothing of it; other inputs do',
-    async () => {
-      const [first, second, third] = cluster.alive;
-      assert.deepEqual(
-        phases(await run(cluster, first!, ['run', pipeline(cluster, 'one', 'abc')])),
-        { make: 'succeeded', pack: 'succeeded', use: 'succeeded' },
-      );
-      const again = await run(cluster, second!, ['run', pipeline(cluster, 'two', 'abc')]);
-      assert.deepEqual(phases(again), { make: 'succeeded', pack: 'cached', use: 'succeeded' });
-      assert.equal(executed(cluster), 1);
-      await run(cluster, third!, ['run', pipeline(cluster, 'three', 'xyz')]);
-      assert.equal(executed(cluster), 2);
-      const out = join(cluster.root, 'out');
-      assert.equal(
-        (
-          await runCli(cluster, [
-            'runs',
-            'download',
-            again.runId,
-            '--data-dir',
-            third!.dataDir,
-            '--out',
-            out,
-          ])
-        ).code,
-        0,
-      );
-      assert.equal(readFileSync(join(out, 'use/used/used'), 'utf8'), 'cba\n');
-    },
-  );
+  await step('an identical second run is fully cached, and different inputs are not', async () => {
+    const [first, second, third] = cluster.alive;
+    assert.deepEqual(phases(await run(cluster, first!, ['run', pipeline(cluster, 'one', 'abc')])), {
+      make: 'succeeded',
+      pack: 'succeeded',
+      use: 'succeeded',
+    });
+    const again = await run(cluster, second!, ['run', pipeline(cluster, 'two', 'abc')]);
+    assert.deepEqual(phases(again), { make: 'succeeded', pack: 'cached', use: 'succeeded' });
+    assert.equal(executed(cluster), 1);
+    await run(cluster, third!, ['run', pipeline(cluster, 'three', 'xyz')]);
+    assert.equal(executed(cluster), 2);
+    const out = join(cluster.root, 'out');
+    assert.equal(
+      (
+        await runCli(cluster, [
+          'runs',
+          'download',
+          again.runId,
+          '--data-dir',
+          third!.dataDir,
+          '--out',
+          out,
+        ])
+      ).code,
+      0,
+    );
+    assert.equal(readFileSync(join(out, 'use/used/used'), 'utf8'), 'cba\n');
+  });
 
-  await step('a new leader knows the results too', async () => {
+  await step('cached results survive a leader change', async () => {
     await cluster.kill(await cluster.leader());
     const again = await run(cluster, cluster.alive[0]!, ['run', pipeline(cluster, 'four', 'abc')]);
     assert.deepEqual(phases(again), { make: 'succeeded', pack: 'cached', use: 'succeeded' });
@@ -143,7 +141,7 @@ modules: { m: { foreach: '\${{ params.samples }}', cache: true, run: 'true' } }`
     assert.deepEqual((await node.ask('POST', '/api/v1/blobs:missing', { cids })).body, { cids });
   });
 
-  await step('a rerun of what failed takes over the rest', async () => {
+  await step('rerunning failed modules reuses the other results', async () => {
     const file = join(cluster.root, 'broken.yaml');
     const cure = join(cluster.root, 'cure');
     const good = {

@@ -8,7 +8,7 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 scenario('checkpoint', { size: 3, slots: 1 }, async (cluster, step) => {
-  await step('its node is killed: another one goes on, not from the beginning', async () => {
+  await step('another node resumes from the checkpoint when the first is killed', async () => {
     const file = join(cluster.root, 'checkpoint.yaml');
     const gate = join(cluster.root, 'gate');
     const run = `cd "$SKEIN_CHECKPOINT_DIR"; from=$(cat n 2>/dev/null || echo 0); echo "from=$from" >> "$SKEIN_OUTPUT"; n=$from

@@ -173,18 +173,29 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     assert.doesNotMatch(await skein(0, resume), /warning/);
   });
 
-  await step('a function gets the parts, and an output stays inside', async () => {
-    const modules = {
-      parts: { foreach: '${{ params.videos }}', uses: './parts.mjs#parts' },
-      shown: { needs: ['parts'], run: `echo "\${{ join(needs.parts.outputs.stem) }}" >> ${log}` },
-      leaves: { needs: ['shown'], run: `echo ran >> ${log}`, outputs: { o: 'a/${{ params.to }}' } },
-    };
-    const params = { videos: { type: 'files' }, to: { default: '../../x' } };
-    write(root, { 'other.json': JSON.stringify({ params, modules }) });
-    const args = ['run', join(root, 'other.json'), '-p', `videos=${videos}/b/x.mov`];
-    const { code, stdout, stderr } = await runCli(cluster, [...args, '--data-dir', first!.dataDir]);
-    assert.equal(code, 1);
-    assert.match(stdout + stderr, /outside the working directory/);
-    assert.deepEqual(executed(), ['x']);
-  });
+  await step(
+    'a function receives the path components, and outputs cannot escape their directory',
+    async () => {
+      const modules = {
+        parts: { foreach: '${{ params.videos }}', uses: './parts.mjs#parts' },
+        shown: { needs: ['parts'], run: `echo "\${{ join(needs.parts.outputs.stem) }}" >> ${log}` },
+        leaves: {
+          needs: ['shown'],
+          run: `echo ran >> ${log}`,
+          outputs: { o: 'a/${{ params.to }}' },
+        },
+      };
+      const params = { videos: { type: 'files' }, to: { default: '../../x' } };
+      write(root, { 'other.json': JSON.stringify({ params, modules }) });
+      const args = ['run', join(root, 'other.json'), '-p', `videos=${videos}/b/x.mov`];
+      const { code, stdout, stderr } = await runCli(cluster, [
+        ...args,
+        '--data-dir',
+        first!.dataDir,
+      ]);
+      assert.equal(code, 1);
+      assert.match(stdout + stderr, /outside the working directory/);
+      assert.deepEqual(executed(), ['x']);
+    },
+  );
 });

@@ -72,7 +72,7 @@ async function download(
 }
 
 scenario('files', { size: 3, slots: 2 }, async (cluster, step) => {
-  await step('what modules hand on is right, wherever they ran', async () => {
+  await step('artifacts pass correctly between modules on any node', async () => {
     const [first, second] = cluster.alive;
     const cli = await runCli(cluster, ['run', pipeline(cluster), '--data-dir', first!.dataDir]);
     assert.equal(cli.code, 0, cli.stdout + cli.stderr);
@@ -96,73 +96,68 @@ scenario('files', { size: 3, slots: 2 }, async (cluster, step) => {
     assert.equal(told.phase, 'succeeded');
   });
 
-  await step(
-    'the node that made the files dies before they are used: the second copy serves',
-    async () => {
-      const file = join(cluster.root, 'copy.yaml');
-      const gate = join(cluster.root, 'gate');
-      const make = {
-        run: 'head -c 6000000 /dev/zero | tr "\\0" x > big; mkdir d; echo one > d/1; echo two > d/2',
-        outputs: { big: 'big', list: 'd/*' },
-      };
-      const hold = { needs: ['make'], run: `while [ ! -e ${gate} ]; do sleep 0.1; done` };
-      const use = {
-        needs: ['make', 'hold'],
-        inputs: { BIG: '${{ needs.make.outputs.big }}', LIST: '${{ needs.make.outputs.list }}' },
-        run: 'wc -c < "$BIG" > size; cat "$LIST"/d/* >> size',
-        outputs: { size: 'size' },
-      };
-      writeFileSync(file, JSON.stringify({ name: 'copy', modules: { make, hold, use } }));
-      const leader = await cluster.leader();
-      const cli = await runCli(cluster, ['run', file, '-d', '--data-dir', leader.dataDir]);
-      assert.equal(cli.code, 0, cli.stderr);
-      const runId = cli.stdout.trim();
-      const made = await cluster.run(
-        runId,
-        'make has succeeded',
-        (run) => run.moduleList[0]?.phase === 'succeeded',
-      );
-      const maker = cluster.alive.find(({ name }) => name === made.moduleList[0]?.node)!;
-      const blobsAt = async (node: TestNode): Promise<string[]> =>
-        (await node.get<BlobListJson>('/api/v1/blobs')).blobs.map(({ cid }) => cid);
-      const wanted = Object.values(made.moduleList[0]!.files).map(({ cid }) => cid);
-      await until('another node has all of it', async () => {
-        for (const node of cluster.others(maker)) {
-          const there = await blobsAt(node);
-          if (wanted.every((cid) => there.includes(cid)) && there.length >= wanted.length + 2)
-            return true;
-        }
-        return false;
-      });
-      await cluster.kill(maker);
-      writeFileSync(gate, '');
-      const [contact] = cluster.alive;
-      await cluster.launch(maker.name);
-      const ended = await cluster.final(runId, contact);
-      assert.equal(
-        ended.phase,
-        'succeeded',
-        JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
-      );
-      const folder = await download(cluster, contact!, runId, 'copy');
-      assert.equal(readFileSync(join(folder, 'use/size/size'), 'utf8'), '6000000\none\ntwo\n');
-    },
-  );
+  await step('a replica serves artifacts whose producer dies before they are used', async () => {
+    const file = join(cluster.root, 'copy.yaml');
+    const gate = join(cluster.root, 'gate');
+    const make = {
+      run: 'head -c 6000000 /dev/zero | tr "\\0" x > big; mkdir d; echo one > d/1; echo two > d/2',
+      outputs: { big: 'big', list: 'd/*' },
+    };
+    const hold = { needs: ['make'], run: `while [ ! -e ${gate} ]; do sleep 0.1; done` };
+    const use = {
+      needs: ['make', 'hold'],
+      inputs: { BIG: '${{ needs.make.outputs.big }}', LIST: '${{ needs.make.outputs.list }}' },
+      run: 'wc -c < "$BIG" > size; cat "$LIST"/d/* >> size',
+      outputs: { size: 'size' },
+    };
+    writeFileSync(file, JSON.stringify({ name: 'copy', modules: { make, hold, use } }));
+    const leader = await cluster.leader();
+    const cli = await runCli(cluster, ['run', file, '-d', '--data-dir', leader.dataDir]);
+    assert.equal(cli.code, 0, cli.stderr);
+    const runId = cli.stdout.trim();
+    const made = await cluster.run(
+      runId,
+      'make has succeeded',
+      (run) => run.moduleList[0]?.phase === 'succeeded',
+    );
+    const maker = cluster.alive.find(({ name }) => name === made.moduleList[0]?.node)!;
+    const blobsAt = async (node: TestNode): Promise<string[]> =>
+      (await node.get<BlobListJson>('/api/v1/blobs')).blobs.map(({ cid }) => cid);
+    const wanted = Object.values(made.moduleList[0]!.files).map(({ cid }) => cid);
+    await until('another node has all of it', async () => {
+      for (const node of cluster.others(maker)) {
+        const there = await blobsAt(node);
+        if (wanted.every((cid) => there.includes(cid)) && there.length >= wanted.length + 2)
+          return true;
+      }
+      return false;
+    });
+    await cluster.kill(maker);
+    writeFileSync(gate, '');
+    const [contact] = cluster.alive;
+    await cluster.launch(maker.name);
+    const ended = await cluster.final(runId, contact);
+    assert.equal(
+      ended.phase,
+      'succeeded',
+      JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
+    );
+    const folder = await download(cluster, contact!, runId, 'copy');
+    assert.equal(readFileSync(join(folder, 'use/size/size'), 'utf8'), '6000000\none\ntwo\n');
+  });
 
-  await step(
-    'files of whoever submits go along, and outlive the node on which they were put',
-    async () => {
-      await cluster.ready();
-      const [first] = cluster.alive;
-      const gate = join(cluster.root, 'gate-2');
-      mkdirSync(join(cluster.root, 'tools/sub'), { recursive: true });
-      writeFileSync(join(cluster.root, 'tools/shout'), '#!/bin/sh\ntr a-z A-Z\n');
-      chmodSync(join(cluster.root, 'tools/shout'), 0o755);
-      writeFileSync(join(cluster.root, 'tools/sub/words'), 'of the submitter\n');
-      writeFileSync(join(cluster.root, 'a film.txt'), 'x'.repeat(5_000_000));
-      writeFileSync(
-        join(cluster.root, 'params.yaml'),
-        `params: { src: { type: file }, tools: { type: files } }
+  await step('submitted files outlive the node they were uploaded to', async () => {
+    await cluster.ready();
+    const [first] = cluster.alive;
+    const gate = join(cluster.root, 'gate-2');
+    mkdirSync(join(cluster.root, 'tools/sub'), { recursive: true });
+    writeFileSync(join(cluster.root, 'tools/shout'), '#!/bin/sh\ntr a-z A-Z\n');
+    chmodSync(join(cluster.root, 'tools/shout'), 0o755);
+    writeFileSync(join(cluster.root, 'tools/sub/words'), 'of the submitter\n');
+    writeFileSync(join(cluster.root, 'a film.txt'), 'x'.repeat(5_000_000));
+    writeFileSync(
+      join(cluster.root, 'params.yaml'),
+      `params: { src: { type: file }, tools: { type: files } }
 modules:
   hold: { run: 'while [ ! -e ${gate} ]; do sleep 0.1; done' }
   use:
@@ -171,51 +166,50 @@ modules:
     run: '{ wc -c < "$SRC"; basename "$SRC"; "$TOOLS/shout" < "$TOOLS/sub/words"; echo "\${{ params.src.size }}"; } > told'
     outputs: { told: told }
 `,
-      );
-      const cli = await runCli(cluster, [
-        'run',
-        join(cluster.root, 'params.yaml'),
-        '-d',
-        '--data-dir',
-        first!.dataDir,
-        '-p',
-        `src=${join(cluster.root, 'a film.txt')}`,
-        '-p',
-        `tools=${join(cluster.root, 'tools')}`,
-      ]);
-      assert.equal(cli.code, 0, cli.stderr);
-      const runId = cli.stdout.trim();
-      const others = cluster.others(first!);
-      const { params } = await first!.get<RunJson>(`/api/v1/runs/${runId}?consistency=strong`);
-      const [src, tools] = [params['src'], params['tools']] as { cid: string }[];
-      const { files } = await first!.get<BlobFilesJson>(`/api/v1/blobs/${tools!.cid}/files`);
-      const wanted = [src!.cid, tools!.cid, ...files.map(({ cid }) => cid)];
-      await until('all of it is on another node', async () => {
-        for (const node of others) {
-          const there = new Set(
-            (await node.get<BlobListJson>('/api/v1/blobs')).blobs.map(({ cid }) => cid),
-          );
-          if (wanted.every((cid) => there.has(cid))) return true;
-        }
-        return false;
-      });
-      await cluster.kill(first!);
-      writeFileSync(gate, '');
-      const ended = await cluster.final(runId, others[0]);
-      assert.equal(
-        ended.phase,
-        'succeeded',
-        JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
-      );
-      const folder = await download(cluster, others[0]!, runId, 'params');
-      assert.equal(
-        readFileSync(join(folder, 'use/told/told'), 'utf8'),
-        '5000000\na film.txt\nOF THE SUBMITTER\n5000000\n',
-      );
-    },
-  );
+    );
+    const cli = await runCli(cluster, [
+      'run',
+      join(cluster.root, 'params.yaml'),
+      '-d',
+      '--data-dir',
+      first!.dataDir,
+      '-p',
+      `src=${join(cluster.root, 'a film.txt')}`,
+      '-p',
+      `tools=${join(cluster.root, 'tools')}`,
+    ]);
+    assert.equal(cli.code, 0, cli.stderr);
+    const runId = cli.stdout.trim();
+    const others = cluster.others(first!);
+    const { params } = await first!.get<RunJson>(`/api/v1/runs/${runId}?consistency=strong`);
+    const [src, tools] = [params['src'], params['tools']] as { cid: string }[];
+    const { files } = await first!.get<BlobFilesJson>(`/api/v1/blobs/${tools!.cid}/files`);
+    const wanted = [src!.cid, tools!.cid, ...files.map(({ cid }) => cid)];
+    await until('all of it is on another node', async () => {
+      for (const node of others) {
+        const there = new Set(
+          (await node.get<BlobListJson>('/api/v1/blobs')).blobs.map(({ cid }) => cid),
+        );
+        if (wanted.every((cid) => there.has(cid))) return true;
+      }
+      return false;
+    });
+    await cluster.kill(first!);
+    writeFileSync(gate, '');
+    const ended = await cluster.final(runId, others[0]);
+    assert.equal(
+      ended.phase,
+      'succeeded',
+      JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
+    );
+    const folder = await download(cluster, others[0]!, runId, 'params');
+    assert.equal(
+      readFileSync(join(folder, 'use/told/told'), 'utf8'),
+      '5000000\na film.txt\nOF THE SUBMITTER\n5000000\n',
+    );
+  });
 
-  await step('two thousand small files go on as one output, and are downloaded', async () => {
+  await step('passes on and downloads 2,000 small files as one output', async () => {
     const [first] = cluster.alive;
     const file = join(cluster.root, 'many.yaml');
     const make = {

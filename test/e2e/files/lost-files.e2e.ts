@@ -41,7 +41,7 @@ async function download(cluster: Cluster, node: TestNode, run: string): Promise<
 
 scenario('lost files', { size: 3, slots: 2, env: WAIT_FOR_QUORUM }, async (cluster, step) => {
   // First, since whoever leaves waits for copies of all that it should have, and later some of it is gone.
-  await step('a node that leaves hands over what only it has', async () => {
+  await step('a leaving node transfers files that have no other replica', async () => {
     const runId = await begin(cluster, await cluster.leader(), 'handed', {
       give: { run: 'echo handed over > given', outputs: { given: 'given' } },
     });
@@ -64,64 +64,61 @@ scenario('lost files', { size: 3, slots: 2, env: WAIT_FOR_QUORUM }, async (clust
     await cluster.ready();
   });
 
-  await step(
-    'the only nodes that have a file are killed and lose it: its module runs again, and the end is right',
-    async () => {
-      const gate = join(cluster.root, 'gate');
-      const split = {
-        run: 'mkdir parts; for i in 1 2 3; do head -c 300000 /dev/zero | tr "\\0" $i > parts/$i; done',
-        outputs: { parts: 'parts/*' },
-      };
-      const hold = { needs: ['split'], run: `while [ ! -e ${gate} ]; do sleep 0.1; done` };
-      const join_ = {
-        needs: ['split', 'hold'],
-        inputs: { PARTS: '${{ needs.split.outputs.parts }}' },
-        run: 'cat "$PARTS"/parts/* | tr 123 abc > whole',
-        outputs: { whole: 'whole' },
-      };
-      const leader = await cluster.leader();
-      const runId = await begin(cluster, leader, 'lost', { split, hold, join: join_ });
-      const made = await cluster.run(
-        runId,
-        'two nodes have what split left',
-        (run) => run.moduleList[0]?.holders.length === 2,
-        leader,
-      );
-      const holders = made.moduleList[0]!.holders.map(({ node }) => cluster.node(node));
-      await cluster.kill(...holders);
-      for (const { dataDir } of holders) rmSync(join(dataDir, 'blobs'), { recursive: true });
-      for (const { name } of holders) await cluster.launch(name);
-      await cluster.ready();
-      writeFileSync(gate, '');
-      const [contact] = cluster.alive;
-      const ended = await until(
-        'the end',
-        async () => {
-          const run = await cluster.run(runId, 'is there', () => true, contact);
-          return run.finishedAt !== null && run;
-        },
-        MADE_AGAIN_MS,
-      );
-      assert.equal(
-        ended.phase,
-        'succeeded',
-        JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
-      );
-      assert.deepEqual(
-        ended.moduleList.map(({ generation }) => generation),
-        [2, 1, 1],
-        'it was made again, and nothing else',
-      );
-      const folder = await download(cluster, contact!, runId);
-      assert.equal(
-        readFileSync(join(folder, 'join/whole/whole'), 'utf8'),
-        ['a', 'b', 'c'].map((part) => part.repeat(300_000)).join(''),
-      );
-    },
-  );
+  await step('reruns a module when all replicas of its artifact are lost', async () => {
+    const gate = join(cluster.root, 'gate');
+    const split = {
+      run: 'mkdir parts; for i in 1 2 3; do head -c 300000 /dev/zero | tr "\\0" $i > parts/$i; done',
+      outputs: { parts: 'parts/*' },
+    };
+    const hold = { needs: ['split'], run: `while [ ! -e ${gate} ]; do sleep 0.1; done` };
+    const join_ = {
+      needs: ['split', 'hold'],
+      inputs: { PARTS: '${{ needs.split.outputs.parts }}' },
+      run: 'cat "$PARTS"/parts/* | tr 123 abc > whole',
+      outputs: { whole: 'whole' },
+    };
+    const leader = await cluster.leader();
+    const runId = await begin(cluster, leader, 'lost', { split, hold, join: join_ });
+    const made = await cluster.run(
+      runId,
+      'two nodes have what split left',
+      (run) => run.moduleList[0]?.holders.length === 2,
+      leader,
+    );
+    const holders = made.moduleList[0]!.holders.map(({ node }) => cluster.node(node));
+    await cluster.kill(...holders);
+    for (const { dataDir } of holders) rmSync(join(dataDir, 'blobs'), { recursive: true });
+    for (const { name } of holders) await cluster.launch(name);
+    await cluster.ready();
+    writeFileSync(gate, '');
+    const [contact] = cluster.alive;
+    const ended = await until(
+      'the end',
+      async () => {
+        const run = await cluster.run(runId, 'is there', () => true, contact);
+        return run.finishedAt !== null && run;
+      },
+      MADE_AGAIN_MS,
+    );
+    assert.equal(
+      ended.phase,
+      'succeeded',
+      JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
+    );
+    assert.deepEqual(
+      ended.moduleList.map(({ generation }) => generation),
+      [2, 1, 1],
+      'it was made again, and nothing else',
+    );
+    const folder = await download(cluster, contact!, runId);
+    assert.equal(
+      readFileSync(join(folder, 'join/whole/whole'), 'utf8'),
+      ['a', 'b', 'c'].map((part) => part.repeat(300_000)).join(''),
+    );
+  });
 
   await step(
-    'the maker of what a run gives dies as soon as it is recorded: it can be downloaded',
+    'a final artifact is downloadable even if its producer dies right after it is recorded',
     async () => {
       await cluster.ready();
       const runId = await begin(cluster, await cluster.leader(), 'given', {

@@ -52,7 +52,7 @@ scenario('names that differ in case', { size: 1, skip }, async (cluster, step, t
     assert.equal(readFileSync(join(cwd, 'all/make/tree/d/link'), 'utf8'), '2');
   });
   const noPython = spawnSync('python3', ['-V']).status !== 0 && 'Python is not installed';
-  await t.test('the Python client and runner refuse', { skip: noPython }, () => {
+  await t.test('the Python client and runner reject clashing names', { skip: noPython }, () => {
     const python = (code: string): string => spawnSync('python3', ['-Bc', code], options).stderr;
     assert.match(
       python(

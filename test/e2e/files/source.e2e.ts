@@ -83,14 +83,17 @@ const expected = {
   function: ['succeeded', 7],
 } as const;
 
-scenario('source', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
+scenario('source files', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
   const folder = project(cluster);
-  await step('all nodes have them as they are, and nobody sees what a module changes', async () => {
-    const first = await run(cluster, cluster.alive[0]!, folder);
-    assert.deepEqual(seen(first), { ...expected, cached: ['succeeded', ''] });
-    assert.equal(new Set(first.moduleList.map(({ node }) => node)).size, 2);
-  });
-  await step('a result counts until one of the files has changed', async () => {
+  await step(
+    "all nodes get identical source files, and a module's changes stay private",
+    async () => {
+      const first = await run(cluster, cluster.alive[0]!, folder);
+      assert.deepEqual(seen(first), { ...expected, cached: ['succeeded', ''] });
+      assert.equal(new Set(first.moduleList.map(({ node }) => node)).size, 2);
+    },
+  );
+  await step('a cached result is valid until a source file changes', async () => {
     utimesSync(join(folder, 'private'), 2e9, 2e9);
     const again = await run(cluster, cluster.alive[1]!, folder);
     assert.deepEqual(seen(again), { ...expected, cached: ['cached', ''] });

@@ -81,7 +81,7 @@ async function untilRunning(path: string, module: string): Promise<void> {
 }
 
 test(
-  'compose: node1 is killed in the middle of a run, the run ends, node1 comes back',
+  'compose: a run finishes although node1 is killed, and node1 rejoins',
   { skip: await reasonToSkip(), timeout: 2 * BUILD_MS },
   async () => {
     try {

@@ -69,7 +69,7 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
     }),
   ) as [{ filename: string }];
 
-  await t.test('it is small, and npm warns of nothing', async () => {
+  await t.test('the package is small and installs without npm warnings', async () => {
     const said = await npm(
       'install',
       '--global',
@@ -83,7 +83,7 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
     assert.ok(bytes < MAX_BYTES, `${bytes} bytes`);
   });
 
-  await t.test('a node runs a pipeline with a TypeScript function, from any folder', async () => {
+  await t.test('a node runs a pipeline with a TypeScript function from any directory', async () => {
     const folder = path.join(home, 'work');
     mkdirSync(folder);
     writeFileSync(
@@ -155,7 +155,7 @@ test('packed, installed and used outside the repository', { skip }, async (t) =>
 
   const old = oldNode();
   await t.test(
-    'an old Node.js gets one sentence, from the program and from the library',
+    'the CLI and the library give a one-line error on an old Node.js',
     { skip: old === undefined && 'no Node.js older than 22 on this machine' },
     async () => {
       const library = path.join(prefix, 'lib/node_modules/skein/dist/index.js');

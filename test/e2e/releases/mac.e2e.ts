@@ -55,5 +55,5 @@ for (const [what, file] of [
     const output = await onMac(t, 'node', 'test/e2e.ts', file);
     const { counts, skipReasons } = parseResults(output);
     assert.ok((counts.get('pass') ?? 0) > 0, output);
-    for (const reason of skipReasons) await t.test(`a part of ${file}`, { skip: reason });
+    for (const reason of skipReasons) await t.test(`selected tests from ${file}`, { skip: reason });
   });

@@ -50,94 +50,109 @@ function again(executions: readonly Execution[]): Execution[] {
 
 for (const release of [oldest, latest]) {
   const { commit, program } = release;
-  scenario(`three nodes of ${commit}, by SIGTERM`, release, async (cluster, step) => {
-    await step('with long modules and clients: all is executed once', async () => {
-      await withClients(
-        cluster,
-        async () => {
-          const long = Array.from(
-            { length: 6 },
-            (_, i) => [`long${i}`, { run: working(3) }] as const,
-          );
-          const modules = Object.fromEntries(long);
-          const [first, ...others] = await inTurn(cluster);
-          const runId = await cluster.submit(first!, { ledger: cluster.ledger, modules });
-          const upgraded = await replace(cluster, first!, script);
-          // While one node is old, any of them can go back.
-          const back = await replace(cluster, upgraded, program);
-          for (const node of [...others, back]) await replace(cluster, node, script);
-          await cluster.final(runId);
-        },
-        STEADY,
-      );
-      await cluster.check();
-      assert.deepEqual(again(readLedger(cluster.ledger)), []);
-    });
+  scenario(
+    `rolling upgrade of three nodes from ${commit} with SIGTERM`,
+    release,
+    async (cluster, step) => {
+      await step('every module runs once despite long modules and active clients', async () => {
+        await withClients(
+          cluster,
+          async () => {
+            const long = Array.from(
+              { length: 6 },
+              (_, i) => [`long${i}`, { run: working(3) }] as const,
+            );
+            const modules = Object.fromEntries(long);
+            const [first, ...others] = await inTurn(cluster);
+            const runId = await cluster.submit(first!, { ledger: cluster.ledger, modules });
+            const upgraded = await replace(cluster, first!, script);
+            // While one node is old, any of them can go back.
+            const back = await replace(cluster, upgraded, program);
+            for (const node of [...others, back]) await replace(cluster, node, script);
+            await cluster.final(runId);
+          },
+          STEADY,
+        );
+        await cluster.check();
+        assert.deepEqual(again(readLedger(cluster.ledger)), []);
+      });
 
-    await step('then the log may hold what is new, and an old node only works', async () => {
-      await raised(cluster);
-      const late = await cluster.launch('n3', { program });
-      await until('it works', async () => (await late.status()).node.phase === 'worker');
-      const held = await HeldRun.begin(cluster, late);
-      await held.end(late);
-      assert.equal((await late.status()).node.phase, 'worker');
-      assert.ok(cluster.others(late).some((node) => node.event('node-too-old') !== undefined));
-      await cluster.check();
-    });
-  });
+      await step(
+        'after the upgrade the log accepts new features, and an old node is only a worker',
+        async () => {
+          await raised(cluster);
+          const late = await cluster.launch('n3', { program });
+          await until('it works', async () => (await late.status()).node.phase === 'worker');
+          const held = await HeldRun.begin(cluster, late);
+          await held.end(late);
+          assert.equal((await late.status()).node.phase, 'worker');
+          assert.ok(cluster.others(late).some((node) => node.event('node-too-old') !== undefined));
+          await cluster.check();
+        },
+      );
+    },
+  );
 }
 
-scenario('three nodes of 64ead81, by SIGKILL', oldest, async (cluster, step) => {
-  await step('only what was killed is executed again', async () => {
-    const killed = new Set<string>();
-    for (const { name } of await inTurn(cluster)) {
-      const node = cluster.node(name);
-      const run = await HeldRun.begin(cluster, cluster.others(node)[0]!);
-      const held = run.executions(node).filter(({ module }) => module.startsWith('held'));
-      for (const { module } of held) killed.add(`${run.runId} ${module}`);
-      await cluster.kill(node);
-      await cluster.launch(name, { program: script });
-      assert.ok(lossesOf(await run.end(cluster.others(node)[0]!)) >= held.length);
-      await cluster.ready();
-    }
-    await cluster.check();
-    for (const { runId, module } of again(readLedger(cluster.ledger)))
-      assert.ok(killed.has(`${runId} ${module}`), `${module} was not killed`);
-    await raised(cluster);
-  });
-});
+scenario(
+  'rolling upgrade of three nodes from 64ead81 with SIGKILL',
+  oldest,
+  async (cluster, step) => {
+    await step('only killed modules run again', async () => {
+      const killed = new Set<string>();
+      for (const { name } of await inTurn(cluster)) {
+        const node = cluster.node(name);
+        const run = await HeldRun.begin(cluster, cluster.others(node)[0]!);
+        const held = run.executions(node).filter(({ module }) => module.startsWith('held'));
+        for (const { module } of held) killed.add(`${run.runId} ${module}`);
+        await cluster.kill(node);
+        await cluster.launch(name, { program: script });
+        assert.ok(lossesOf(await run.end(cluster.others(node)[0]!)) >= held.length);
+        await cluster.ready();
+      }
+      await cluster.check();
+      for (const { runId, module } of again(readLedger(cluster.ledger)))
+        assert.ok(killed.has(`${runId} ${module}`), `${module} was not killed`);
+      await raised(cluster);
+    });
+  },
+);
 
-scenario('three nodes of 97e97275, with a run in progress', level4, async (cluster, step) => {
-  const keys = join(dirname(cluster.ledger), 'keys');
-  const keysSeen = (): string[] => readFileSync(keys, 'utf8').trim().split('\n');
-  writeFileSync(keys, '');
-  // Every attempt fails until the cluster has been upgraded, and the pause holds the next one back.
-  const pay = {
-    effectful: true,
-    retry: { attempts: 100, backoff: '200ms', factor: 1 },
-    run: `echo "$SKEIN_IDEMPOTENCY_KEY" >> '${keys}'; test -e '${keys}.paid'`,
-  };
-  const nodes = await inTurn(cluster);
-  const runId = await cluster.submit(nodes[0]!, { ledger: cluster.ledger, modules: { pay } });
-  await until('the first attempt', () => keysSeen()[0] !== '');
-  await nodes[0]!.ask('POST', `/api/v1/runs/${runId}:pause`);
-  await nodes[0]!.ask('POST', '/api/v1/queue:pause');
+scenario(
+  'upgrade of three nodes from 97e97275 with a run in progress',
+  level4,
+  async (cluster, step) => {
+    const keys = join(dirname(cluster.ledger), 'keys');
+    const keysSeen = (): string[] => readFileSync(keys, 'utf8').trim().split('\n');
+    writeFileSync(keys, '');
+    // Every attempt fails until the cluster has been upgraded, and the pause holds the next one back.
+    const pay = {
+      effectful: true,
+      retry: { attempts: 100, backoff: '200ms', factor: 1 },
+      run: `echo "$SKEIN_IDEMPOTENCY_KEY" >> '${keys}'; test -e '${keys}.paid'`,
+    };
+    const nodes = await inTurn(cluster);
+    const runId = await cluster.submit(nodes[0]!, { ledger: cluster.ledger, modules: { pay } });
+    await until('the first attempt', () => keysSeen()[0] !== '');
+    await nodes[0]!.ask('POST', `/api/v1/runs/${runId}:pause`);
+    await nodes[0]!.ask('POST', '/api/v1/queue:pause');
 
-  await step('its pauses and its idempotency key survive the upgrade', async () => {
-    for (const node of nodes) await replace(cluster, node, script);
-    await raised(cluster);
-    const leader = await cluster.leader();
-    assert.notEqual((await leader.status()).queuePaused, null);
-    const attempts = keysSeen().length;
-    writeFileSync(`${keys}.paid`, '');
-    await leader.ask('POST', '/api/v1/queue:resume');
-    await leader.ask('POST', `/api/v1/runs/${runId}:resume`);
-    assert.equal((await cluster.final(runId)).phase, 'succeeded');
-    assert.equal(keysSeen().length, attempts + 1);
-    assert.equal(new Set(keysSeen()).size, 1);
-    assert.ok(keysSeen()[0]!.startsWith(runId));
-  });
-});
+    await step('its pauses and its idempotency key survive the upgrade', async () => {
+      for (const node of nodes) await replace(cluster, node, script);
+      await raised(cluster);
+      const leader = await cluster.leader();
+      assert.notEqual((await leader.status()).queuePaused, null);
+      const attempts = keysSeen().length;
+      writeFileSync(`${keys}.paid`, '');
+      await leader.ask('POST', '/api/v1/queue:resume');
+      await leader.ask('POST', `/api/v1/runs/${runId}:resume`);
+      assert.equal((await cluster.final(runId)).phase, 'succeeded');
+      assert.equal(keysSeen().length, attempts + 1);
+      assert.equal(new Set(keysSeen()).size, 1);
+      assert.ok(keysSeen()[0]!.startsWith(runId));
+    });
+  },
+);
 
 const MINUTE_MS = 60_000;
 
@@ -151,68 +166,79 @@ const checkAndPublish = {
   publish: { needs: 'check', foreach: '${{ needs.check.outputs.name }}', run: 'true' },
 };
 
-scenario('three nodes of e8a103da, with a run and a schedule', latest, async (cluster, step) => {
-  const ticks = join(cluster.root, 'ticks');
-  const times = (): number[] =>
-    readFileSync(ticks, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1).map(Date.parse);
-  const tickAfter = async (since: number): Promise<void> => {
-    await until('the schedule fires', () => times().some((time) => time > since), 1.5 * MINUTE_MS);
-  };
-  const skein = (pipeline: object, ...args: string[]) => {
-    const file = join(cluster.root, 'tick.json');
-    writeFileSync(file, JSON.stringify(pipeline));
-    return runCli(cluster, [...args, file, '--data-dir', cluster.alive[0]!.dataDir]);
-  };
-  const published = async (runId: string) => {
-    const { phase, moduleList } = await cluster.final(runId);
-    return [phase, moduleList.find(({ name }) => name === 'publish')!.items];
-  };
-  const on = { schedule: '* * * * *', overlap: 'allow' };
-  const tick = { effectful: true, run: `echo "\${{ trigger.time }}" >> '${ticks}'` };
-  const added = await skein({ on, modules: { tick, ...checkAndPublish } }, 'trigger', 'add');
-  assert.equal(added.code, 0, added.stderr);
-  const { check, publish } = checkAndPublish;
-  const gate = { needs: 'check', wait: 'approval' };
-  const modules = { check, gate, publish: { ...publish, needs: ['check', 'gate'] } };
-  const waiting = (await skein({ modules }, 'run', '--detach', '-o', 'name')).stdout.trim();
-  const chosen = { on, modules: { check, publish: { ...publish, 'failed-values': 'include' } } };
-  const [first, second, third] = await inTurn(cluster);
+scenario(
+  'upgrade of three nodes from e8a103da with a run and a schedule',
+  latest,
+  async (cluster, step) => {
+    const ticks = join(cluster.root, 'ticks');
+    const times = (): number[] =>
+      readFileSync(ticks, { encoding: 'utf8', flag: 'a+' })
+        .split('\n')
+        .slice(0, -1)
+        .map(Date.parse);
+    const tickAfter = async (since: number): Promise<void> => {
+      await until(
+        'the schedule fires',
+        () => times().some((time) => time > since),
+        1.5 * MINUTE_MS,
+      );
+    };
+    const skein = (pipeline: object, ...args: string[]) => {
+      const file = join(cluster.root, 'tick.json');
+      writeFileSync(file, JSON.stringify(pipeline));
+      return runCli(cluster, [...args, file, '--data-dir', cluster.alive[0]!.dataDir]);
+    };
+    const published = async (runId: string) => {
+      const { phase, moduleList } = await cluster.final(runId);
+      return [phase, moduleList.find(({ name }) => name === 'publish')!.items];
+    };
+    const on = { schedule: '* * * * *', overlap: 'allow' };
+    const tick = { effectful: true, run: `echo "\${{ trigger.time }}" >> '${ticks}'` };
+    const added = await skein({ on, modules: { tick, ...checkAndPublish } }, 'trigger', 'add');
+    assert.equal(added.code, 0, added.stderr);
+    const { check, publish } = checkAndPublish;
+    const gate = { needs: 'check', wait: 'approval' };
+    const modules = { check, gate, publish: { ...publish, needs: ['check', 'gate'] } };
+    const waiting = (await skein({ modules }, 'run', '--detach', '-o', 'name')).stdout.trim();
+    const chosen = { on, modules: { check, publish: { ...publish, 'failed-values': 'include' } } };
+    const [first, second, third] = await inTurn(cluster);
 
-  await step('a mixed cluster fires the schedule, and refuses what is new', async () => {
-    let mixedAt = Infinity;
-    await withClients(
-      cluster,
-      async () => {
-        for (const node of [first!, second!]) await replace(cluster, node, script);
-        mixedAt = Date.now();
-      },
-      STEADY,
-    );
-    for (const args of [['run'], ['trigger', 'add']])
-      assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
-    await tickAfter(mixedAt);
-  });
+    await step('a mixed-version cluster fires the schedule and rejects new features', async () => {
+      let mixedAt = Infinity;
+      await withClients(
+        cluster,
+        async () => {
+          for (const node of [first!, second!]) await replace(cluster, node, script);
+          mixedAt = Date.now();
+        },
+        STEADY,
+      );
+      for (const args of [['run'], ['trigger', 'add']])
+        assert.match((await skein(chosen, ...args)).stderr, /VERSION_MISMATCH/);
+      await tickAfter(mixedAt);
+    });
 
-  await step('the run in progress ends by the rules that it began with', async () => {
-    await replace(cluster, third!, script);
-    await raised(cluster);
-    const args = ['runs', 'approve', waiting, 'gate', '--data-dir', third!.dataDir];
-    const { code, stderr } = await runCli(cluster, args);
-    assert.equal(code, 0, stderr);
-    assert.deepEqual(await published(waiting), ['succeeded', 2]);
-  });
+    await step('the run in progress ends by the rules that it began with', async () => {
+      await replace(cluster, third!, script);
+      await raised(cluster);
+      const args = ['runs', 'approve', waiting, 'gate', '--data-dir', third!.dataDir];
+      const { code, stderr } = await runCli(cluster, args);
+      assert.equal(code, 0, stderr);
+      assert.deepEqual(await published(waiting), ['succeeded', 2]);
+    });
 
-  await step('every minute has fired once, and the last one by the new rules', async () => {
-    await tickAfter(Date.now());
-    const leader = await cluster.leader();
-    await leader.ask('POST', '/api/v1/triggers/tick:pause');
-    const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
-    assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
-    assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
-    assert.deepEqual(
-      times(),
-      runs.map((_, minute) => times()[0]! + minute * MINUTE_MS),
-    );
-    assert.equal((await skein(chosen, 'run')).code, 0);
-  });
-});
+    await step('every minute has fired once, and the last one by the new rules', async () => {
+      await tickAfter(Date.now());
+      const leader = await cluster.leader();
+      await leader.ask('POST', '/api/v1/triggers/tick:pause');
+      const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
+      assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
+      assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
+      assert.deepEqual(
+        times(),
+        runs.map((_, minute) => times()[0]! + minute * MINUTE_MS),
+      );
+      assert.equal((await skein(chosen, 'run')).code, 0);
+    });
+  },
+);

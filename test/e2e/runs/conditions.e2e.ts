@@ -44,7 +44,7 @@ scenario('clean-up', { size: 3 }, async (cluster, step) => {
     assert.deepEqual(begun(cluster, runId), { build: 1, tidy: 1 });
   });
 
-  await step('and while a cancelled run cleans up', async () => {
+  await step('the leader is killed while a cancelled run cleans up', async () => {
     // The new node takes the place of the dead voter first: two of three may not be dead.
     await cluster.ready();
     const leader = await cluster.leader();

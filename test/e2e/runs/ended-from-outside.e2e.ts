@@ -25,8 +25,8 @@ async function endsWell(cluster: Cluster, run: HeldRun, node: TestNode): Promise
   return lossesOf(ended);
 }
 
-scenario('one node, ended from outside', { size: 1 }, async (cluster, step) => {
-  await step('its supervisor is killed: its modules are executed again', async () => {
+scenario('external termination of a single node', { size: 1 }, async (cluster, step) => {
+  await step('modules run again after the supervisor is killed', async () => {
     const [node] = cluster.alive;
     const run = await HeldRun.begin(cluster, node!);
     const supervisors = markedProcesses(node!.mark).filter(({ command }) =>
@@ -37,18 +37,15 @@ scenario('one node, ended from outside', { size: 1 }, async (cluster, step) => {
     assert.equal(await endsWell(cluster, run, node!), cluster.slots, 'as many as it executed');
   });
 
-  await step(
-    'a service manager stops all of its processes: they go on after the start',
-    async () => {
-      const [node] = cluster.alive;
-      const run = await HeldRun.begin(cluster, node!);
-      for (const { pid } of markedProcesses(node!.mark)) signal(pid, 'SIGTERM');
-      assert.deepEqual(await node!.exited, { code: 0, signal: null });
-      assert.equal(await endsWell(cluster, run, await cluster.launch(node!.name)), 0);
-    },
-  );
+  await step('modules continue after a service manager stops and restarts the node', async () => {
+    const [node] = cluster.alive;
+    const run = await HeldRun.begin(cluster, node!);
+    for (const { pid } of markedProcesses(node!.mark)) signal(pid, 'SIGTERM');
+    assert.deepEqual(await node!.exited, { code: 0, signal: null });
+    assert.equal(await endsWell(cluster, run, await cluster.launch(node!.name)), 0);
+  });
 
-  await step('its terminal is closed: what is executed ends first', async () => {
+  await step("running modules finish when the node's terminal is closed", async () => {
     const [node] = cluster.alive;
     const run = await HeldRun.begin(cluster, node!);
     for (let time = 0; time < 2; time++) node!.kill('SIGHUP');

@@ -50,89 +50,86 @@ const whole = [
 ].join('\n');
 
 scenario('foreach', { size: 3, slots: 2 }, async (cluster, step) => {
-  await step(
-    'a node dies in the middle of a list: every item is done once more or not, and the end has all of them in order',
-    async () => {
-      const file = join(cluster.root, 'parts.json');
-      const gate = join(cluster.root, 'gate');
-      writeFileSync(file, JSON.stringify({ name: 'parts', modules: pipeline(gate) }));
-      const leader = await cluster.leader();
-      const cli = await runCli(cluster, ['run', file, '-d', '--data-dir', leader.dataDir]);
-      assert.equal(cli.code, 0, cli.stderr);
-      const runId = cli.stdout.trim();
-      const done = ({ item, phase }: ModuleJson): boolean =>
-        item?.of === 'work' && phase === 'succeeded';
-      const half = await cluster.run(
-        runId,
-        'half of the list is done, and the rest is begun',
-        ({ moduleList }) =>
-          moduleList.filter(done).length === FIRST &&
-          moduleList.filter(({ item, phase }) => item?.of === 'work' && phase === 'running')
-            .length === FIRST,
+  await step('all items complete in order when a node dies during a foreach', async () => {
+    const file = join(cluster.root, 'parts.json');
+    const gate = join(cluster.root, 'gate');
+    writeFileSync(file, JSON.stringify({ name: 'parts', modules: pipeline(gate) }));
+    const leader = await cluster.leader();
+    const cli = await runCli(cluster, ['run', file, '-d', '--data-dir', leader.dataDir]);
+    assert.equal(cli.code, 0, cli.stderr);
+    const runId = cli.stdout.trim();
+    const done = ({ item, phase }: ModuleJson): boolean =>
+      item?.of === 'work' && phase === 'succeeded';
+    const half = await cluster.run(
+      runId,
+      'half of the list is done, and the rest is begun',
+      ({ moduleList }) =>
+        moduleList.filter(done).length === FIRST &&
+        moduleList.filter(({ item, phase }) => item?.of === 'work' && phase === 'running')
+          .length === FIRST,
+    );
+    const [split] = half.moduleList;
+    const victim = cluster.others(leader).find(({ name }) => name !== split!.node)!;
+    const left = half.moduleList
+      .filter((module) => done(module) && module.node === victim.name)
+      .flatMap(({ files }) => Object.values(files).map(({ cid }) => cid));
+    assert.ok(
+      half.moduleList.some(({ node, phase }) => node === victim.name && phase === 'running'),
+      'it executes items',
+    );
+    await until('what it made has a second copy', async () => {
+      const lists = await Promise.all(
+        cluster.others(victim).map((node) => node.get<BlobListJson>('/api/v1/blobs')),
       );
-      const [split] = half.moduleList;
-      const victim = cluster.others(leader).find(({ name }) => name !== split!.node)!;
-      const left = half.moduleList
-        .filter((module) => done(module) && module.node === victim.name)
-        .flatMap(({ files }) => Object.values(files).map(({ cid }) => cid));
-      assert.ok(
-        half.moduleList.some(({ node, phase }) => node === victim.name && phase === 'running'),
-        'it executes items',
-      );
-      await until('what it made has a second copy', async () => {
-        const lists = await Promise.all(
-          cluster.others(victim).map((node) => node.get<BlobListJson>('/api/v1/blobs')),
-        );
-        const there = new Set(lists.flatMap(({ blobs }) => blobs.map(({ cid }) => cid)));
-        return left.every((cid) => there.has(cid));
-      });
-      await cluster.kill(victim);
-      writeFileSync(gate, '');
-      const [contact] = cluster.alive;
-      const ended = await cluster.final(runId, contact);
-      assert.equal(
-        ended.phase,
-        'succeeded',
-        JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
-      );
-      assert.deepEqual(
-        [ended.modules.total, ended.modules.succeeded],
-        [PARTS + 2 + 2, PARTS + 2 + 2],
-        'items are counted, their modules are not',
-      );
-      const out = join(cluster.root, 'out');
-      const download = await runCli(cluster, [
-        'runs',
-        'download',
-        runId,
-        '--data-dir',
-        contact!.dataDir,
-        '--out',
-        out,
-      ]);
-      assert.equal(download.code, 0, download.stderr);
-      assert.equal(readFileSync(join(out, 'join/all/all'), 'utf8'), whole);
-      assert.deepEqual(
-        readdirSync(join(out, 'work')).toSorted(),
-        Array.from({ length: PARTS }, (_, at) => String(at).padStart(2, '0')),
-      );
-      assert.equal(readFileSync(join(out, 'work/03/who/who'), 'utf8'), "it's 04.txt 3 3 work[3]\n");
-      assert.equal(
-        readFileSync(join(out, 'work/03/seen/seen'), 'utf8').trim(),
-        '5',
-        'two headings, a blank line, the input and its one file',
-      );
-      const nodes = new Set(
-        Array.from({ length: PARTS }, (_, at) =>
-          readFileSync(join(out, 'work', String(at).padStart(2, '0'), 'node/node'), 'utf8'),
-        ),
-      );
-      assert.ok(nodes.size > 1, 'more than one node worked');
-    },
-  );
+      const there = new Set(lists.flatMap(({ blobs }) => blobs.map(({ cid }) => cid)));
+      return left.every((cid) => there.has(cid));
+    });
+    await cluster.kill(victim);
+    writeFileSync(gate, '');
+    const [contact] = cluster.alive;
+    const ended = await cluster.final(runId, contact);
+    assert.equal(
+      ended.phase,
+      'succeeded',
+      JSON.stringify(ended.moduleList.map(({ name, phase, error }) => [name, phase, error])),
+    );
+    assert.deepEqual(
+      [ended.modules.total, ended.modules.succeeded],
+      [PARTS + 2 + 2, PARTS + 2 + 2],
+      'items are counted, their modules are not',
+    );
+    const out = join(cluster.root, 'out');
+    const download = await runCli(cluster, [
+      'runs',
+      'download',
+      runId,
+      '--data-dir',
+      contact!.dataDir,
+      '--out',
+      out,
+    ]);
+    assert.equal(download.code, 0, download.stderr);
+    assert.equal(readFileSync(join(out, 'join/all/all'), 'utf8'), whole);
+    assert.deepEqual(
+      readdirSync(join(out, 'work')).toSorted(),
+      Array.from({ length: PARTS }, (_, at) => String(at).padStart(2, '0')),
+    );
+    assert.equal(readFileSync(join(out, 'work/03/who/who'), 'utf8'), "it's 04.txt 3 3 work[3]\n");
+    assert.equal(
+      readFileSync(join(out, 'work/03/seen/seen'), 'utf8').trim(),
+      '5',
+      'two headings, a blank line, the input and its one file',
+    );
+    const nodes = new Set(
+      Array.from({ length: PARTS }, (_, at) =>
+        readFileSync(join(out, 'work', String(at).padStart(2, '0'), 'node/node'), 'utf8'),
+      ),
+    );
+    assert.ok(nodes.size > 1, 'more than one node worked');
+  });
 
   await step(
-    'who follows sees the items come; one that fails cancels the others, and explain knows them',
+    'items appear in watch and explain, and a failed item cancels the others',
     async () => {
       const file = join(cluster.root, 'fails.json');
       const each = {

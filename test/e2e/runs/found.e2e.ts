@@ -5,7 +5,7 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 scenario('two nodes started at the same moment end in one cell', {}, async (cluster, step) => {
-  await step('with one key between them, although neither found a key', async () => {
+  await step('the nodes share one key although neither had one at startup', async () => {
     await Promise.all(['n0', 'n1'].map((name) => cluster.port(name)));
     await Promise.all(['n0', 'n1'].map((name) => cluster.launch(name)));
     const { cellId } = await cluster.ready();
@@ -16,7 +16,7 @@ scenario('two nodes started at the same moment end in one cell', {}, async (clus
   });
 });
 
-scenario('two cells that were founded apart become one when they meet', {}, async (cluster) => {
+scenario('two separately created cells merge when they connect', {}, async (cluster) => {
   await Promise.all(['n0', 'n1'].map((name) => cluster.port(name)));
   const elder = await cluster.launch('n0');
   await until('n0 leads its own cell', () => elder.event('leader-elected'));

@@ -18,7 +18,7 @@ const release = JSON.stringify({
   },
 });
 
-scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster, step) => {
+scenario('web UI: overview and run list', { size: 2, skip: noBrowser }, async (cluster, step) => {
   const { ledger } = cluster;
   const [node, other] = cluster.alive as [(typeof cluster.alive)[0], (typeof cluster.alive)[0]];
   const { page: tab, wrong: errors } = await openPage(node, '/');
@@ -187,7 +187,7 @@ scenario('the pages around a run', { size: 2, skip: noBrowser }, async (cluster,
   });
 
   await step(
-    'a double click cancels a run once: what cleans up ends at a second cancel',
+    'a double click cancels a run once, and only a second cancel stops its clean-up',
     async () => {
       const modules = {
         long: { run: 'sleep 600' },

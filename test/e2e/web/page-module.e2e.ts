@@ -60,7 +60,7 @@ const training = `modules:
         run: echo fitting; echo '0.25 epoch 1' >> "$SKEIN_PROGRESS"; sleep 600
 `;
 
-scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, step) => {
+scenario('web UI: module details', { size: 3, skip: noBrowser }, async (cluster, step) => {
   const node = cluster.alive[0]!;
   const runId = await submit(node, talk);
   await cluster.run(runId, 'ended', ({ phase }) => phase === 'succeeded');
@@ -222,7 +222,7 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     await node.ask('POST', `/api/v1/runs/${live}:cancel`);
   });
 
-  await step('run again with another value: the others are filled in', async () => {
+  await step('rerunning with a changed parameter prefills the others', async () => {
     const { page, wrong } = await openPage(node, `/new?from=${runId}`);
     assert.equal(await page.getByLabel('times').inputValue(), '1.5');
     await page.getByLabel('times').fill('3.10');
@@ -263,30 +263,23 @@ scenario('a module on the page', { size: 3, skip: noBrowser }, async (cluster, s
     await page.close();
   });
 
-  await step(
-    'its machine is lost while one watches: that stands between the attempts',
-    async () => {
-      const long = await submit(
-        node,
-        'modules: { work: { run: "for i in $(seq 600); do echo step $i; sleep 0.1; done" } }',
-      );
-      const { moduleList } = await cluster.run(
-        long,
-        'begun',
-        ({ modules }) => modules.claimed === 1,
-      );
-      const worker = cluster.node(moduleList[0]!.node);
-      const watcher = cluster.alive.find((one) => one !== worker)!;
-      const { page } = await openPage(watcher, `/runs/${long}?module=work`);
-      await page.getByText('step 5', { exact: true }).waitFor();
-      worker.kill('SIGKILL');
-      await page
-        .getByText(`${worker.name} was lost, along with the rest of this log; restarted on `)
-        .waitFor();
-      await page.close();
-      await watcher.ask('POST', `/api/v1/runs/${long}:cancel`);
-    },
-  );
+  await step('shows a node loss between the attempts of a watched module', async () => {
+    const long = await submit(
+      node,
+      'modules: { work: { run: "for i in $(seq 600); do echo step $i; sleep 0.1; done" } }',
+    );
+    const { moduleList } = await cluster.run(long, 'begun', ({ modules }) => modules.claimed === 1);
+    const worker = cluster.node(moduleList[0]!.node);
+    const watcher = cluster.alive.find((one) => one !== worker)!;
+    const { page } = await openPage(watcher, `/runs/${long}?module=work`);
+    await page.getByText('step 5', { exact: true }).waitFor();
+    worker.kill('SIGKILL');
+    await page
+      .getByText(`${worker.name} was lost, along with the rest of this log; restarted on `)
+      .waitFor();
+    await page.close();
+    await watcher.ask('POST', `/api/v1/runs/${long}:cancel`);
+  });
 });
 
 async function submit(node: TestNode, pipeline: string): Promise<string> {

@@ -253,7 +253,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await node.ask('DELETE', '/api/v1/triggers/report');
   });
 
-  await step('an edit keeps the file with which a watched folder is run by hand', async () => {
+  await step('an edit keeps the file used to run a watched directory manually', async () => {
     const on = `on: { files: { path: ${JSON.stringify(path.join(cluster.root, 'empty'))} } }`;
     const rest = 'params: { input: { type: file } }\nmodules: { read: { run: date } }';
     writeFileSync(path.join(cluster.root, 'sort.yaml'), `name: sort\n${on}\n${rest}`);
@@ -268,7 +268,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await node.ask('DELETE', '/api/v1/triggers/sort');
   });
 
-  await step('a watched folder is created, and an edit overwrites no other update', async () => {
+  await step('a watched directory is created, and an edit overwrites no other update', async () => {
     const folder = path.join(cluster.root, 'incoming');
     mkdirSync(folder);
     const pipeline = `name: scan

@@ -43,13 +43,13 @@ const flaky = {
   },
 };
 
-scenario('what happened when', { size: 3 }, async (cluster, step) => {
+scenario('web UI: timelines', { size: 3 }, async (cluster, step) => {
   const leader = await cluster.leader();
   const [node] = cluster.alive.filter((one) => one !== leader) as [TestNode];
   const all = await follow(node, '?cluster=true');
   const runsOnly = await follow(node, '');
 
-  await step('an attempt that failed and the one that counted, each with its times', async () => {
+  await step('shows the times of a failed attempt and a successful one', async () => {
     const runId = await cluster.submit(node, {
       ledger: cluster.ledger,
       name: 'flaky',
@@ -134,7 +134,7 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
     node,
   );
 
-  await step('machines, queue and leader are events of the same stream', async () => {
+  await step('node, queue and leader events share one stream', async () => {
     const news = (): string[] =>
       all
         .filter(({ type }) => ['node', 'cell', 'queue'].includes(type))
@@ -189,7 +189,7 @@ scenario('what happened when', { size: 3 }, async (cluster, step) => {
     await page.close();
   });
 
-  await step('who asked for the events of runs hears of nothing else', async () => {
+  await step('a subscriber to run events receives no other events', async () => {
     assert.ok(runsOnly.length > 0);
     for (const { type, data } of runsOnly) {
       assert.ok(['run', 'module', 'copy'].includes(type), type);

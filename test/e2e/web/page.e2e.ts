@@ -30,7 +30,7 @@ const deploy = {
   tidy: { needs: ['gate', 'built'], if: 'always()', run: 'sleep 600' },
 };
 
-scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step) => {
+scenario('web UI: run details', { size: 3, skip: noBrowser }, async (cluster, step) => {
   const [node, other] = cluster.alive as [TestNode, TestNode];
   const { ledger } = cluster;
   const runId = await cluster.submit(other, { ledger, name: 'album', modules: album }, 'cancelled');
@@ -96,7 +96,7 @@ scenario('the page of a run', { size: 3, skip: noBrowser }, async (cluster, step
     await page.setViewportSize({ width: 1200, height: 740 });
   });
 
-  await step('a run is paused, and cancelled after a question', async () => {
+  await step('a run is paused, and cancelled after confirmation', async () => {
     await visit(`/runs/${runId}`);
     await button('Pause').click();
     await button('Resume').waitFor();

@@ -14,7 +14,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'skein-live-'));
   const addressOf = (name: string): string => pathToFileURL(path.join(folder, name)).href;
   try {
-    await step('made by the command line: a cluster that can be broken by hand', async () => {
+    await step('the CLI exports a simulator with interactive fault injection', async () => {
       const file = path.join(folder, 'made.html');
       execFileSync(process.execPath, ['sim/main.ts', '--live', file]);
       const { page, wrong } = await openAddress(addressOf('made.html'));
@@ -27,7 +27,7 @@ scenario('the simulator as a file', oneNode, async (cluster, step) => {
       await page.close();
     });
 
-    await step('saved from the page of a node: it plays what was played there', async () => {
+    await step('a simulator saved from the web UI replays the same session', async () => {
       const there = await openPage(cluster.node('n0'), '/simulator');
       await there.page.getByRole('button', { name: 'Encode a film' }).click();
       await there.page.getByText('film starts with 26 modules.').waitFor();

@@ -9,7 +9,7 @@ const oneNode = { size: 1, shared: true, skip: noBrowser };
 scenario('the simulator', oneNode, async (cluster, step) => {
   const node = cluster.node('n0');
 
-  await step('a click kills the leader, and the page says what comes of it', async () => {
+  await step('a click kills the leader, and the UI shows the effect', async () => {
     const { page, wrong } = await openPage(node, '/simulator');
     // Messages are drawn only if motion is allowed.
     await page.emulateMedia({ reducedMotion: 'no-preference' });
@@ -26,7 +26,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     await page.close();
   });
 
-  await step('a line parts the network; the address shows the same elsewhere', async () => {
+  await step('drawing a line partitions the network, and the URL reproduces it', async () => {
     const { page, wrong } = await openPage(node, '/simulator');
     const field = await page.locator('.arena').boundingBox();
     const { x, y, width, height } = field!;
@@ -48,7 +48,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     await page.close();
   });
 
-  await step('by keyboard alone, back to a moment, and on differently', async () => {
+  await step('rewinds and branches the simulation by keyboard alone', async () => {
     const { page, wrong } = await openPage(node, '/simulator');
     const branta = page.getByRole('button', { name: /^branta/ });
     const menu = page.locator('.hands button:focus');
@@ -75,10 +75,10 @@ scenario('the simulator', oneNode, async (cluster, step) => {
   });
 });
 
-scenario('the simulator and real machines', oneNode, async (cluster, step) => {
+scenario('the simulator with a real cluster', oneNode, async (cluster, step) => {
   const node = cluster.node('n0');
 
-  await step('the machine that is asked about dies with what it runs now', async () => {
+  await step('simulates the loss of the selected node with its current modules', async () => {
     const modules = { render: { run: 'sleep 600' }, pack: { needs: ['render'], run: 'true' } };
     const work = { ledger: cluster.ledger, name: '<i>film</i>', modules };
     const runId = await cluster.submit(node, work, 'cancelled');
@@ -100,7 +100,7 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
     await node.ask('POST', `/api/v1/runs/${runId}:cancel`);
   });
 
-  await step('an address that says nothing gives a reason, and a cluster', async () => {
+  await step('an invalid URL shows an error and a default cluster', async () => {
     const { page } = await openPage(node, '/simulator#machines=<b>x</b>:2&do=5s+explode+1');
     await page
       .getByRole('alert')
@@ -110,7 +110,7 @@ scenario('the simulator and real machines', oneNode, async (cluster, step) => {
     await page.close();
   });
 
-  await step('on a phone nothing scrolls sideways, and all can be touched', async () => {
+  await step('on a phone nothing scrolls sideways, and all controls can be tapped', async () => {
     const { page } = await openPage(node, '/simulator', 360);
     await page.getByRole('button', { name: /^chen/ }).click();
     await assertFits(page);

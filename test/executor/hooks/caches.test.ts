@@ -64,7 +64,7 @@ function caching(t: TestContext): Caching {
   };
 }
 
-test('links out of the work folder, modes, empty folders and odd names come back', async (t) => {
+test('restores external symlinks, permissions, empty directories and unusual names', async (t) => {
   const { run } = caching(t);
   const { archive, problem } = await run(
     `mkdir -p deps/bin deps/empty "deps/-a b"; echo x > "deps/-a b/é"; chmod 700 deps/bin
@@ -86,7 +86,7 @@ const ends: readonly (readonly [keep: ExecutionCache['keep'], exit: number, kept
   ['always', 3, true],
   [undefined, 0, false],
 ];
-test('it is kept after the ends that `when` names [full]', async (t) => {
+test('saves a cache after the outcomes listed in `when` [full]', async (t) => {
   const { run } = caching(t);
   for (const [keep, exit, kept] of ends) {
     const { outcome, archive } = await run(`mkdir deps; exit ${exit}`, { keep });
@@ -95,7 +95,7 @@ test('it is kept after the ends that `when` names [full]', async (t) => {
   }
 });
 
-test('a pattern, and outputs that lie in the same folder [full]', async (t) => {
+test('caches a pattern that shares a directory with outputs [full]', async (t) => {
   const { run } = caching(t);
   const files = { inputs: [], outputs: [{ name: 'o', pattern: 'deps/app' }] };
   const { outcome, archive } = await run(
@@ -108,7 +108,7 @@ test('a pattern, and outputs that lie in the same folder [full]', async (t) => {
   assert.equal(next.outcome.tail, '1\n2\nx.lib\n');
 });
 
-test('where nothing is there the module succeeds, and it is said why nothing is kept [full]', async (t) => {
+test('a module with nothing to cache succeeds, and reports why no cache was saved [full]', async (t) => {
   const { run } = caching(t);
   const { outcome, archive, problem } = await run('true');
   assert.equal(outcome.ok, true);
@@ -116,7 +116,7 @@ test('where nothing is there the module succeeds, and it is said why nothing is 
   assert.equal(problem, 'no file matches deps');
 });
 
-test('half of a cache is worse than none: then only the files beside the pipeline are there [full]', async (t) => {
+test('discards a partially restored cache, leaving only the source files [full]', async (t) => {
   const { run, shelf, folder } = caching(t);
   const put = async (name: string, text: Uint8Array | string): Promise<Cid> => {
     writeFileSync(join(folder, name), text);
@@ -140,7 +140,7 @@ test('half of a cache is worse than none: then only the files beside the pipelin
   assert.match(problem, /^the archive could not be unpacked: /);
 });
 
-test('one that cannot be unpacked is replaced, and one that can is not [full]', async (t) => {
+test('replaces a cache only if it cannot be unpacked [full]', async (t) => {
   const { run, shelf, folder } = caching(t);
   writeFileSync(join(folder, 'broken'), 'no archive');
   const [broken] = await shelf.takeFiles([join(folder, 'broken')]);
@@ -152,7 +152,7 @@ test('one that cannot be unpacked is replaced, and one that can is not [full]', 
   assert.deepEqual([next.outcome.tail, next.archive], ['x\nx\n', undefined]);
 });
 
-test('a tar that ends before all was written to it has unpacked all the same', async (t) => {
+test('unpacking succeeds even if tar exits before reading all its input', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'tar'), '#!/bin/sh\nexit 0\n', { mode: 0o755 });
   writeFileSync(join(folder, 'padded'), Buffer.alloc(4 * 1024 * 1024));
@@ -184,7 +184,7 @@ test('functions have caches, too [full]', async (t) => {
   assert.deepEqual((await run(bundled(source, 'go', { caches: [cache()] }))).values, { was: true });
 });
 
-test('keys are made of parameters, variables and files; what fits no file is nothing', () => {
+test('cache keys derive from parameters, variables and files, and an unmatched pattern is empty', () => {
   const file = (path: string, cid: string): ExecutionInput['files'][number] => ({
     path,
     cid: cid as Cid,

@@ -73,7 +73,7 @@ const counting = (end: number): string => `
   cd "$SKEIN_CHECKPOINT_DIR"; n=$(cat n 2>/dev/null || echo 0); echo "from $n"
   while [ "$n" -lt ${end} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.01; done; echo "to $n"`;
 
-test('what an execution had got is kept while it runs, and the next one goes on from there [full]', async (t) => {
+test('saves checkpoints during an execution, and the next execution resumes from them [full]', async (t) => {
   const one = lab(t);
   const first = one.start(counting(1_000_000));
   assert.ok(await until(() => one.kept.length >= 2), 'two checkpoints');
@@ -100,7 +100,7 @@ test('what an execution had got is kept while it runs, and the next one goes on 
   );
 });
 
-test('nothing is kept while nothing changes, and half of a change never [full]', async (t) => {
+test('never saves an unchanged or partially written checkpoint [full]', async (t) => {
   const one = lab(t);
   const quiet = one.start(`echo once > "$SKEIN_CHECKPOINT_DIR/once"; ${waits(one)}; sleep 0.4`);
   await openWhen(one, () => one.kept.length === 1, 'a checkpoint');
@@ -126,7 +126,7 @@ test('nothing is kept while nothing changes, and half of a change never [full]',
   }
 });
 
-test('a function has the same folder', async (t) => {
+test('a function also gets a checkpoint directory', async (t) => {
   const one = lab(t);
   const source = `
     import { readFileSync, renameSync, writeFileSync, existsSync } from 'node:fs';
@@ -164,7 +164,7 @@ test('a checkpoint that cannot be stored does not end the module [full]', async 
   assert.deepEqual([outcome.ok, outcome.tail, one.kept.length], [true, 'done\n', 0]);
 });
 
-test('a checkpoint that cannot be copied is told, once for each reason; the module goes on [full]', async (t) => {
+test('reports a failed checkpoint copy once per reason, and the module continues [full]', async (t) => {
   const one = lab(t);
   // Block the path of the copies before there is anything to copy.
   const script =
@@ -184,13 +184,13 @@ test('a checkpoint that cannot be copied is told, once for each reason; the modu
   assert.equal(new Set(told).size, told.length);
 });
 
-test('a module without a checkpoint has no such folder [full]', async (t) => {
+test('a module without a checkpoint has no checkpoint directory [full]', async (t) => {
   const one = lab(t);
   const action: ModuleAction = { type: 'run', command: 'echo "[${SKEIN_CHECKPOINT_DIR-}]"' };
   assert.equal((await one.run(command(action.command))).tail, '[]\n');
 });
 
-test('checkpoints do not begin when the execution has ended while its inputs were put into place', async (t) => {
+test('checkpointing does not start if the execution ends while its inputs are staged', async (t) => {
   const work = temporaryFolder(t);
   const checkpoints = new Checkpoints({
     head: { folder: 'state', everyMs: 1, files: [] },

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path';
 import test from 'node:test';
 import { collectOutputs } from '../../../src/executor/hooks/outputs.ts';
 
-test('a file that links lead to has its own bytes under each name, and so has every other file', async (t) => {
+test('collects the right content for every name of a linked file', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-links-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -31,7 +31,7 @@ test('a file that links lead to has its own bytes under each name, and so has ev
   );
 });
 
-test('a folder that is named stands for all that is in it, also for what patterns pass over', async (t) => {
+test('a directory output includes all its contents, even files that patterns skip', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-folder-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -55,7 +55,7 @@ test('a folder that is named stands for all that is in it, also for what pattern
   );
 });
 
-test('an output that is optional may be missing, and nothing else may be wrong with it', async (t) => {
+test('an optional output may be missing, but other errors still fail it', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-optional-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -72,7 +72,7 @@ test('an output that is optional may be missing, and nothing else may be wrong w
   await assert.rejects(take('away'), /"away" .*points outside/);
 });
 
-test('an output that nothing matches is told with what was probably meant', async (t) => {
+test('suggests the likely path for an output that matches nothing', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-near-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');

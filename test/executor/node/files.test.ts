@@ -118,7 +118,7 @@ test('a path gives a file, a pattern gives a list of files with their paths', as
     );
 });
 
-test('the same bytes are one blob, and the same files one list [full]', async (t) => {
+test('deduplicates identical content and identical file lists [full]', async (t) => {
   const one = lab(t);
   const outputs = [{ name: 'o', pattern: '*' }];
   const first = await one.execute('printf same > a; printf same > b', { outputs });
@@ -127,7 +127,7 @@ test('the same bytes are one blob, and the same files one list [full]', async (t
   assert.equal(one.node.list().length, 4, 'the bytes, the list, and the times of both');
 });
 
-test('inputs lie where their variables say, and the blob is never changed through them [full]', async (t) => {
+test('inputs are at the paths in their environment variables, and writes never change the blob [full]', async (t) => {
   const one = lab(t);
   const big = await put(one.store, 'big', new Uint8Array(600_000).fill(7));
   const small = await put(one.store, 'deep/with space', 'small');
@@ -152,7 +152,7 @@ test('inputs lie where their variables say, and the blob is never changed throug
 });
 
 test(
-  'whoever may write everything writes into a copy, never into the blob [full]',
+  'a privileged user writes to a copy, never to the blob [full]',
   { skip: process.getuid?.() !== 0 && 'only root may' },
   async (t) => {
     const one = lab(t);
@@ -222,7 +222,7 @@ test("a Python executor's large pickle is shared without a warning", async (t) =
   assert.deepEqual(await place('OTHER', new Placer(false)), [false, '']);
 });
 
-test('names that Windows does not know are refused there, and only there', async (t) => {
+test('rejects names that are invalid on Windows only on Windows', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-names-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const source = join(folder, 'source');
@@ -265,7 +265,7 @@ test('names that Windows does not know are refused there, and only there', async
   await place(['console', 'com10', 'null', 'd.d/x', 'ü'], 'win32');
 });
 
-test('when the supervisor is lost while files become blobs, the module has succeeded all the same [full]', async (t) => {
+test('a module still succeeds if the supervisor dies while its outputs are stored [full]', async (t) => {
   const started = Promise.withResolvers<void>();
   const go = Promise.withResolvers<void>();
   const own: { shelf?: BlobFileStore } = {};
@@ -293,7 +293,7 @@ test('when the supervisor is lost while files become blobs, the module has succe
   );
 });
 
-test('an input may be an output again [full]', async (t) => {
+test('an input can also be an output [full]', async (t) => {
   const one = lab(t);
   const big = await put(one.store, 'big', new Uint8Array(600_000).fill(7));
   const outcome = await one.execute(
@@ -351,7 +351,7 @@ const wrong: readonly (readonly [what: string, script: string, pattern: string, 
 ];
 
 for (const [what, script, pattern, says] of wrong) {
-  test(`an output that cannot be kept is the module's failure: ${what} [full]`, async (t) => {
+  test(`an output that cannot be stored fails the module: ${what} [full]`, async (t) => {
     if (what.includes('not UTF-8') && !allowsAnyBytesInNames())
       return t.skip('this file system allows only UTF-8 names');
     const outcome = await lab(t).execute(script, { outputs: [{ name: 'o', pattern }] });
@@ -361,7 +361,7 @@ for (const [what, script, pattern, says] of wrong) {
   });
 }
 
-test('the name of a folder stands for all that is in it [full]', async (t) => {
+test('a directory name selects all its contents [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     'mkdir -p site/deep alone; printf a > site/a; printf b > site/deep/b; printf c > alone/c',
@@ -384,7 +384,7 @@ test('the name of a folder stands for all that is in it [full]', async (t) => {
   assert.deepEqual(await paths('all'), ['alone/c', 'site/a', 'site/deep/b']);
 });
 
-test('an empty file, one with holes, and names of any signs go out and in as they are [full]', async (t) => {
+test('preserves empty files, sparse files and names with special characters [full]', async (t) => {
   const one = lab(t);
   const names = ['leer', '-rf', 'ünï ☃', 'a\nb', "quo'te", '$HOME', '*'];
   const outcome = await one.execute(
@@ -431,7 +431,7 @@ test('a file that is larger than any blob is refused before it is read', async (
   );
 });
 
-test('a link that stays inside is followed [full]', async (t) => {
+test('follows a symlink within the working directory [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute('printf x > real.1; ln -s real.1 real', {
     outputs: [{ name: 'o', pattern: 'real*' }],
@@ -443,7 +443,7 @@ test('a link that stays inside is followed [full]', async (t) => {
   );
 });
 
-test('a module that fails leaves no files [full]', async (t) => {
+test('a failed module produces no artifacts [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute('printf x > o; exit 3', {
     outputs: [{ name: 'o', pattern: 'o' }],
@@ -452,7 +452,7 @@ test('a module that fails leaves no files [full]', async (t) => {
   assert.deepEqual(one.node.list(), []);
 });
 
-test('an input that is gone from the disk is missing, which is not held against the module [full]', async (t) => {
+test('an input missing from the disk does not count as a module failure [full]', async (t) => {
   const one = lab(t);
   const gone = await put(one.store, 'gone', 'x');
   await one.node.remove(gone.cid);
@@ -468,7 +468,7 @@ test('an input that is gone from the disk is missing, which is not held against 
   );
 });
 
-test('an input that somebody wrote to after it was fetched is not given to the module [full]', async (t) => {
+test('does not give a module an input that was modified after it was fetched [full]', async (t) => {
   for (const size of [10, 600_000]) {
     const one = lab(t);
     const input = await put(one.store, 'written', new Uint8Array(size).fill(7));
@@ -485,7 +485,7 @@ test('an input that somebody wrote to after it was fetched is not given to the m
   }
 });
 
-test('a thousand files come and go [full]', async (t) => {
+test('handles a thousand input and output files [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     'mkdir d; for i in $(seq 1000); do echo $((i % 50)) > d/$i; done',
@@ -502,7 +502,7 @@ test('a thousand files come and go [full]', async (t) => {
   assert.equal(back.tail.replaceAll(' ', ''), '1000\n7\n');
 });
 
-test('many files of several inputs go to the supervisor in parts, whether for a command or for a function, and its checkpoint as well [full]', async (t) => {
+test('sends large input and checkpoint lists to the supervisor in chunks, for commands and functions [full]', async (t) => {
   const one = lab(t);
   const file = await put(one.store, 'x', 'x');
   const other = await put(one.store, 'y', 'yy');
@@ -540,7 +540,7 @@ test('many files of several inputs go to the supervisor in parts, whether for a 
   assert.deepEqual(values, { many: 2 * FILES_PER_LINE + 1, one: 'yy', kept: FILES_PER_LINE });
 });
 
-test('what is stopped while its files are being told to the supervisor does not begin [full]', async (t) => {
+test('an execution stopped while its inputs are being sent never starts [full]', async (t) => {
   const one = lab(t);
   const file = await put(one.store, 'x', 'x');
   const inputs: ExecutionInput[] = [
@@ -563,7 +563,7 @@ test('what is stopped while its files are being told to the supervisor does not 
   assert.deepEqual(one.executor.running(), []);
 });
 
-test('when the deadline passes while the files of an effectful module are being told, it does not begin under a later one [full]', async (t) => {
+test('an effectful module whose deadline passes while its inputs are being sent never starts [full]', async (t) => {
   const one = lab(t);
   await one.execute('true');
   const file = await put(one.store, 'x', 'x');
@@ -591,7 +591,7 @@ test('when the deadline passes while the files of an effectful module are being 
   assert.deepEqual([error?.code, tail], ['MODULE_FENCED', '']);
 });
 
-test('a supervisor that is lost while files are being told to it is followed by one that gets them all [full]', async (t) => {
+test('resends all inputs to a new supervisor if the first dies while receiving them [full]', async (t) => {
   const one = lab(t);
   await one.execute('true');
   const file = await put(one.store, 'x', 'x');
@@ -613,7 +613,7 @@ test('a supervisor that is lost while files are being told to it is followed by 
   );
 });
 
-test('what could not become blobs is not left on the disk [full]', async (t) => {
+test('deletes outputs that could not be stored as blobs [full]', async (t) => {
   const one = lab(t, {
     takeFiles: () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'no room')),
   });
@@ -633,7 +633,7 @@ test('what could not become blobs is not left on the disk [full]', async (t) => 
     );
 });
 
-test('a module whose files are becoming blobs can still be cancelled [full]', async (t) => {
+test('a module can be cancelled while its outputs are being stored [full]', async (t) => {
   let asked = (): void => undefined;
   const recording = new Promise<void>((resolve) => {
     asked = resolve;
@@ -646,7 +646,7 @@ test('a module whose files are becoming blobs can still be cancelled [full]', as
   assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
 });
 
-test('a file that its module may neither write nor read any more is kept as any other', async (t) => {
+test('stores an output file without read or write permission', async (t) => {
   const one = lab(t);
   const file = join(one.folder, 'locked');
   writeFileSync(file, 'x');
@@ -671,7 +671,7 @@ test('a file that its module may neither write nor read any more is kept as any 
   }
 });
 
-test('the name of a file that is no pattern gives the file, whatever signs are in it [full]', async (t) => {
+test('a literal file name matches its file, even with special characters [full]', async (t) => {
   const outcome = await lab(t).execute(`printf x > 'logo@2x (1)+!.png'`, {
     outputs: [{ name: 'o', pattern: 'logo@2x (1)+!.png' }],
   });
@@ -681,7 +681,7 @@ test('the name of a file that is no pattern gives the file, whatever signs are i
   );
 });
 
-test('nothing is put into the folder of a module that has ended', async (t) => {
+test('writes nothing to the working directory of a finished module', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-over-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const source = join(folder, 'source');
@@ -699,7 +699,7 @@ test('nothing is put into the folder of a module that has ended', async (t) => {
   assert.ok(!readdirSync(join(folder, 'in')).includes('B'));
 });
 
-test('output that ends late does not take the files a second time [full]', async (t) => {
+test('late log output does not collect the files twice [full]', async (t) => {
   const outcome = await lab(t).execute('mkdir f && cd f && seq 8000 | xargs touch; sleep 0.1 &', {
     outputs: [{ name: 'f', pattern: 'f' }],
   });

@@ -152,17 +152,17 @@ const cases: readonly (readonly [
 ];
 
 for (const [what, leave, pattern, use, says] of cases)
-  test(`it is kept: ${what} [full]`, async (t) => {
+  test(`preserves ${what} [full]`, async (t) => {
     assert.equal(await chain(t).handOn(leave, pattern, use), says);
   });
 
-test('a program that is executed as somebody else is refused by its name [full]', async (t) => {
+test('rejects a setuid program and names it [full]', async (t) => {
   const { error } = await chain(t).leave('mkdir s; touch s/su; chmod 4755 s/su', 's');
   assert.equal(error?.code, 'MODULE_OUTPUT');
   assert.match(error.message, /^output "o": "s\/su" has the setuid or setgid bit/);
 });
 
-test('what fails leaves what there is of its outputs where that is asked for [full]', async (t) => {
+test('a failed module keeps its partial outputs on request [full]', async (t) => {
   const { run } = chain(t);
   const files = {
     inputs: [],

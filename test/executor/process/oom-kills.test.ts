@@ -9,7 +9,7 @@ import test from 'node:test';
 import { oomKillCounter } from '../../../src/executor/process/oom-kills.ts';
 import { temporaryFolder } from '../harness.ts';
 
-test('the first place that counts them is asked, each time anew', (t) => {
+test('reads the first available OOM kill counter on every call', (t) => {
   const folder = temporaryFolder(t);
   const [none, group, machine] = ['none', 'group', 'machine'].map((name) =>
     path.join(folder, name),

@@ -49,7 +49,7 @@ async function write(log: OutputLog, bytes: Uint8Array, step: number): Promise<v
   }
 }
 
-test('nothing, and a little text, need no file', async (t) => {
+test('empty output and short text need no log file', async (t) => {
   const { log, folder } = bed(t);
   assert.ok(log.endWithoutFile());
   const little = bed(t);
@@ -59,7 +59,7 @@ test('nothing, and a little text, need no file', async (t) => {
   assert.deepEqual([readdirSync(folder), readdirSync(little.folder)], [[], []]);
 });
 
-test('a little that is no text is kept byte for byte', async (t) => {
+test('keeps short binary output byte for byte', async (t) => {
   const { log } = bed(t);
   const bytes = Buffer.from([0xff, 0x00, 0x0a, 0xfe]);
   log.append(bytes);
@@ -68,7 +68,7 @@ test('a little that is no text is kept byte for byte', async (t) => {
   assert.deepEqual(readFileSync(kept!.path), bytes);
 });
 
-test('a reader that keeps up takes whole characters past the end of each file', async (t) => {
+test('a live reader gets whole characters across file boundaries', async (t) => {
   const { log, live } = bed(t);
   const bytes = Buffer.from('€'.repeat(2500));
   await write(log, bytes, 1000);
@@ -87,7 +87,7 @@ test('a reader that keeps up takes whole characters past the end of each file', 
   await log.finish();
 });
 
-test('any output: whole up to the bound; beyond it beginning, one line, and the end from a whole line on [full]', async (t) => {
+test('output over the limit keeps its head, a marker line and a line-aligned tail [full]', async (t) => {
   await fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 2049, max: 40_000 }),
@@ -125,7 +125,7 @@ test('any output: whole up to the bound; beyond it beginning, one line, and the 
   );
 });
 
-test('while it is written it can be read from any place; what is gone is skipped, and its place is told', async (t) => {
+test('a live log can be read from any offset, and reports truncated ranges', async (t) => {
   const { log, live } = bed(t);
   const bytes = Buffer.from(Array.from({ length: 20_000 }, (_, i) => i & 255));
   await write(log, bytes, 700);
@@ -157,7 +157,7 @@ test('while it is written it can be read from any place; what is gone is skipped
   await log.finish();
 });
 
-test('a disk that does not take it ends the log, not the output', async (t) => {
+test('a disk write error ends the log but not the output', async (t) => {
   const log = new OutputLog(
     join(temporaryFolder(t), 'no', 'such', 'folder', 'l1'),
     () => undefined,
@@ -273,7 +273,7 @@ async function readUntil(
   return text;
 }
 
-test('a command is read while it runs, and its whole output is a blob, also when it fails [full]', async (t) => {
+test("a command's log can be read live, and is stored as a blob even on failure [full]", async (t) => {
   const shelf = new Shelf();
   const { executor, run } = bench(t, { files: shelf });
   const gate = join(temporaryFolder(t), 'go');
@@ -296,7 +296,7 @@ test('a command is read while it runs, and its whole output is a blob, also when
   assert.equal(await read(executor, execution.fence, 0), undefined, 'it is over');
 });
 
-test('a function is read while it runs: what it logs, what it writes, what its processes write [full]', async (t) => {
+test("a function's live log includes its log calls, writes and child process output [full]", async (t) => {
   const shelf = new Shelf();
   const { executor, run } = bench(t, { files: shelf });
   const gate = join(temporaryFolder(t), 'go');
@@ -328,7 +328,7 @@ test('a function is read while it runs: what it logs, what it writes, what its p
   assert.equal(outcome.log?.size, Buffer.byteLength(text));
 });
 
-test('what prints nothing, or little and ends, leaves no file and no blob [full]', async (t) => {
+test('empty or short output creates no file or blob [full]', async (t) => {
   const shelf = new Shelf();
   const { run, workDir } = bench(t, { files: shelf });
   assert.deepEqual(

@@ -31,7 +31,7 @@ function pidsIn(file: string): number[] {
 
 for (const mode of ['grace', 'now'] as const) {
   test(
-    `cancel (${mode}) kills background processes, sessions of their own, and daemons [full]`,
+    `cancel (${mode}) kills background processes, detached sessions and daemons [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t, { graceMs: 200 });
@@ -48,26 +48,22 @@ for (const mode of ['grace', 'now'] as const) {
   );
 }
 
-test(
-  'what a command leaves behind when it ends by itself does not outlive it for long [full]',
-  { skip },
-  async (t) => {
-    const { run } = bench(t);
-    const pids = join(temporaryFolder(t), 'pids');
-    writeFileSync(pids, '');
-    const outcome = await run(
-      command(escapes.replaceAll('env -i PIDS=$PIDS', ''), { env: { PIDS: pids } }),
-    );
-    assert.ok(outcome.ok);
-    assert.ok(outcome.durationMs < 5_000, 'open output is not waited for');
-    assert.ok(
-      await until(() => !pidsIn(pids).some(lives), 3_000),
-      `left: ${pidsIn(pids).filter(lives).join(' ')}`,
-    );
-  },
-);
+test('kills leftover processes soon after a command exits [full]', { skip }, async (t) => {
+  const { run } = bench(t);
+  const pids = join(temporaryFolder(t), 'pids');
+  writeFileSync(pids, '');
+  const outcome = await run(
+    command(escapes.replaceAll('env -i PIDS=$PIDS', ''), { env: { PIDS: pids } }),
+  );
+  assert.ok(outcome.ok);
+  assert.ok(outcome.durationMs < 5_000, 'open output is not waited for');
+  assert.ok(
+    await until(() => !pidsIn(pids).some(lives), 3_000),
+    `left: ${pidsIn(pids).filter(lives).join(' ')}`,
+  );
+});
 
-test('a fork storm ends [full]', { skip }, async (t) => {
+test('terminates a fork storm [full]', { skip }, async (t) => {
   const { run } = bench(t, { graceMs: 200 });
   // Each child starts its successor in a new session and ends: never more than a few alive, never the same.
   const storm = `storm() { while true; do ${SETSID} sh -c "sleep 0.02; ${SETSID} sleep 0.3" & sleep 0.01; done; }; storm & storm & wait`;

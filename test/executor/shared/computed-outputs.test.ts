@@ -38,7 +38,7 @@ test('a value cannot lead outside the working directory', () => {
   assert.equal(resolved("${{ format('{0}}}', params.v) }}", 'a').pattern, 'a}');
 });
 
-test('the parts of a path', () => {
+test('splits a path into its components', () => {
   const parts = (path: string, base = ''): string =>
     Object.values(itemFileOf(path, base)).join('|');
   assert.equal(parts('a/b/x.tar.gz'), 'x.tar.gz|x.tar|.gz|a/b/x.tar.gz|a/b');

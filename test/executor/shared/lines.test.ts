@@ -12,7 +12,7 @@ const line = fc.record({
   body: fc.json(),
 });
 
-test('lines survive any cutting of the stream', () => {
+test('parses lines regardless of chunk boundaries', () => {
   fc.assert(
     fc.property(
       fc.array(line, { maxLength: 10 }),
@@ -42,7 +42,7 @@ test('lines survive any cutting of the stream', () => {
   );
 });
 
-test('a line that is too long is told once, and nothing after it is read', () => {
+test('reports an overlong line once and stops reading', () => {
   let told = 0;
   const read: Line[] = [];
   const reader = new LineReader(
@@ -61,7 +61,7 @@ test('a line that is too long is told once, and nothing after it is read', () =>
   );
 });
 
-test('text that is no line is a line of no kind', () => {
+test('a malformed line has no message type', () => {
   const read: Line[] = [];
   new LineReader(
     100,

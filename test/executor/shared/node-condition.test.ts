@@ -4,7 +4,7 @@ import test from 'node:test';
 import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
 import { bench, command } from '../harness.ts';
 
-test('a full or broken disk and used up processes, files or memory are the trouble of the node; all else is that of the module', () => {
+test('classifies disk errors and resource exhaustion as node conditions, and the rest as module errors', () => {
   const code = (name: string): string =>
     codeOfError(Object.assign(new Error(name), { code: name }));
   for (const name of [
@@ -24,7 +24,7 @@ test('a full or broken disk and used up processes, files or memory are the troub
   assert.match(messageOfError(Object.assign(new Error(), { code: 'ENOSPC' })), /no space is left/);
 });
 
-test('a command that fails since somebody removes the work folder of the node has not failed', async (t) => {
+test("does not blame a command when the node's working directory is removed", async (t) => {
   const { run, workDir } = bench(t);
   const outcome = await run(command(`rm -r ${workDir}/*; cat "$SKEIN_PARAMS_FILE"`));
   assert.equal(outcome.error?.code, 'NODE_EXHAUSTED');

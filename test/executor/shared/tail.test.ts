@@ -10,19 +10,19 @@ function tailOf(...chunks: (string | Uint8Array)[]): string {
   return tail.text();
 }
 
-test('what fits is kept as it came', () => {
+test('keeps output within the limit unchanged', () => {
   assert.equal(tailOf(), '');
   assert.equal(tailOf('\u001b[31mred\u001b[0m\n', 'ünï\n'), '\u001b[31mred\u001b[0m\nünï\n');
 });
 
-test('what does not fit is cut at the start of a line, and says how much is missing', () => {
+test('truncates at a line start and reports how much was dropped', () => {
   const line = `${'x'.repeat(99)}\n`;
   const text = tailOf(line.repeat(1000));
   assert.match(text, /^\[98000 bytes cut\]\nxxx/);
   assert.equal(text.slice(text.indexOf('\n') + 1), line.repeat(20));
 });
 
-test('a character or a colour is never broken', () => {
+test('never splits a character or a colour sequence', () => {
   const text = tailOf('🪿'.repeat(2000));
   assert.ok(!text.includes('\ufffd') && text.endsWith('🪿'));
   const colours = tailOf('\u001b[38;5;196mx'.repeat(1000));
@@ -33,7 +33,7 @@ test('a character or a colour is never broken', () => {
   );
 });
 
-test('any bytes in any pieces: bounded, whole characters, the true end', () => {
+test('the tail of any chunked input is a bounded suffix of whole characters', () => {
   const chunk = fc.oneof(
     fc.uint8Array({ maxLength: 3000 }),
     fc.string({ unit: 'grapheme', maxLength: 800 }).map((text) => Buffer.from(text)),
@@ -51,7 +51,7 @@ test('any bytes in any pieces: bounded, whole characters, the true end', () => {
   );
 });
 
-test('clipped text is within its bytes and well formed', () => {
+test('clipped text is well formed and within its byte limit', () => {
   assert.equal(clipText('short', ERROR_MESSAGE_BYTES_MAX), 'short');
   fc.assert(
     fc.property(

@@ -9,7 +9,7 @@ import { temporaryFolder } from '../harness.ts';
 
 const source = fileURLToPath(new URL('../../../src/executor/shared/thrown.ts', import.meta.url));
 
-test('frames of Skein itself are left out, in the repository and in the package, where they are bundled', async (t) => {
+test("omits Skein's own stack frames, in both source and bundled builds", async (t) => {
   const bundled = join(realpathSync(temporaryFolder(t)), 'chunk-1.js');
   await build({
     entryPoints: [source],

@@ -17,7 +17,7 @@ function refused(returned: unknown): string {
   return result.message;
 }
 
-test('an object gives values by key, other JSON the value "value", undefined none', () => {
+test('an object maps to values by key, other JSON to "value", and undefined to none', () => {
   assert.deepEqual(kept(undefined), {});
   assert.deepEqual(kept({ a: 1, b: undefined, c: [1, { d: null }] }), {
     a: 1,
@@ -29,7 +29,7 @@ test('an object gives values by key, other JSON the value "value", undefined non
   assert.deepEqual(kept(new Date(0)), { value: '1970-01-01T00:00:00.000Z' });
 });
 
-test('what cannot be converted to JSON is refused by name', () => {
+test('rejects and names a value that cannot be converted to JSON', () => {
   const cycle: Record<string, unknown> = {};
   cycle['self'] = cycle;
   assert.match(refused({ big: 1n }), /value "big" cannot be converted to JSON: .*BigInt/);
@@ -50,7 +50,7 @@ test('what cannot be converted to JSON is refused by name', () => {
   assert.match(refused({ x: 'y'.repeat(VALUE_BYTES_MAX) }), /value "x" takes/);
 });
 
-test('half characters are replaced, so that every copy of the value is the same', () => {
+test('replaces lone surrogates so that all replicas store the same value', () => {
   assert.deepEqual(kept({ s: 'a\ud800b', nested: [{ 'k\udc00': 'c' }], path: 'C:\\ud800' }), {
     s: 'a\ufffdb',
     nested: [{ 'k\ufffd': 'c' }],
@@ -58,7 +58,7 @@ test('half characters are replaced, so that every copy of the value is the same'
   });
 });
 
-test('the last message of an execution, whatever it says, becomes an outcome within the limits', () => {
+test('any final message of an execution becomes an outcome within the limits', () => {
   const head = fc.oneof(
     fc.json(),
     fc.string(),

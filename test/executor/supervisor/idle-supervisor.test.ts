@@ -98,7 +98,7 @@ test('a kept directory and the log outlive the supervisor [full]', async (t) => 
   assert.equal(log?.size, 588_895);
 });
 
-test('an idle report that crosses a job is ignored [full]', { skip }, async (t) => {
+test('ignores an idle report that races with a new job [full]', { skip }, async (t) => {
   const { run, executor } = lab(t);
   await run(command('true'));
   const pid = executor.supervisorPid!;
@@ -112,7 +112,7 @@ test('an idle report that crosses a job is ignored [full]', { skip }, async (t) 
 
 for (const signal of ['SIGCONT', 'SIGKILL'] as const)
   test(
-    `a retiree that gets ${signal} spares its successor's module [full]`,
+    `a retiring supervisor that gets ${signal} spares its successor's module [full]`,
     { skip },
     async (t) => {
       const { run, retiree, workDir } = await withPausedRetiree(t);
@@ -143,7 +143,7 @@ for (const signal of ['SIGCONT', 'SIGKILL'] as const)
     },
   );
 
-test('stopping waits for a retiree [full]', { skip }, async (t) => {
+test('stopping waits for a retiring supervisor [full]', { skip }, async (t) => {
   const { executor, retiree } = await withPausedRetiree(t);
   setTimeout(() => killQuietly(retiree, 'SIGCONT'), 100);
   await new Promise<void>((resolve) => executor.stop(resolve));

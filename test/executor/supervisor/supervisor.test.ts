@@ -23,7 +23,7 @@ function pidFile(t: TestContext): string {
   return file;
 }
 
-test('the deadline can be moved on; after it no effectful module starts [full]', async (t) => {
+test('the deadline can be extended, and no effectful module starts after it [full]', async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   executor.setFenceDeadline(performance.now() + 1_500);
@@ -44,7 +44,7 @@ test('the deadline can be moved on; after it no effectful module starts [full]',
 });
 
 test(
-  'a supervisor that gets no processor: what should have died meanwhile does not live on by a later word, unless that was given in time',
+  'a stalled supervisor honours only deadline extensions that were sent in time',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -70,7 +70,7 @@ test(
 );
 
 test(
-  'the supervisor is killed: its modules die and say so, and the next one starts a new supervisor [full]',
+  'killing the supervisor fails its modules, and the next module starts a new supervisor [full]',
   { skip },
   async (t) => {
     const { run, executor, notes } = bench(t);
@@ -94,7 +94,7 @@ test(
 );
 
 test(
-  'what is started while a dead supervisor is cleared away waits, and can be cancelled [full]',
+  'a module started during the clean-up of a dead supervisor waits, and can be cancelled [full]',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -124,7 +124,7 @@ test(
   },
 );
 
-test('a work folder that cannot be made is a reason, not a crash', async (t) => {
+test('reports a working directory that cannot be created instead of crashing', async (t) => {
   const file = join(temporaryFolder(t), 'file');
   writeFileSync(file, '');
   const { run } = bench(t, { workDir: join(file, 'work') });
@@ -134,7 +134,7 @@ test('a work folder that cannot be made is a reason, not a crash', async (t) => 
 });
 
 test(
-  'the work folder is removed: what fails for it is handed back, but an effectful module is not done again [full]',
+  'removing the working directory requeues affected modules, except effectful ones [full]',
   { skip },
   async (t) => {
     const workDir = temporaryFolder(t);
@@ -155,7 +155,7 @@ test(
 );
 
 test(
-  'whoever stops a service signals all of its processes: what ends by that is handed back, and functions go on [full]',
+  "requeues commands killed by a service manager's stop signal, while functions continue [full]",
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -193,7 +193,7 @@ test(
 );
 
 test(
-  'a supervisor without descriptors sees and ends its modules all the same, and hands back what it cannot start [full]',
+  'a supervisor out of file descriptors still stops its modules, and requeues those it cannot start [full]',
   {
     skip:
       spawnSync('prlimit', ['--pid', String(process.pid)]).status !== 0 &&

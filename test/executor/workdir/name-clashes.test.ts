@@ -20,7 +20,7 @@ import { foldingDirectory, NO_FOLDING_DISK } from '../../support/folding-disk.ts
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command, temporaryFolder, type ExecutionOptions } from '../harness.ts';
 
-test('names are suspected if any file system may take them for the same', () => {
+test('flags names that could collide on some file system', () => {
   for (const pair of [
     'a|A',
     '\u00E9|E\u0301',
@@ -35,7 +35,7 @@ test('names are suspected if any file system may take them for the same', () => 
   assert.deepEqual(similarPaths(['D/a', 'd/b', 'e', 'é', 'x/a', 'x/a']), ['D', 'd']);
 });
 
-test('the disk decides which suspects clash, and is not used without any', async (t) => {
+test('probes the disk only for names that could collide', async (t) => {
   const folder = temporaryFolder(t);
   assert.deepEqual(await findClashes(join(folder, 'unused'), ['a', 'b']), []);
   write(folder, { a: '' });

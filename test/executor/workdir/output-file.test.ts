@@ -24,7 +24,7 @@ function problem(text: string): string {
   return result.message;
 }
 
-test('name=value lines, strings whatever they look like, the last one wins', () => {
+test('parses name=value lines as strings, and the last value wins', () => {
   assert.deepEqual(values('a=1\nb=true\n\nc={"x":1}\na=2\nempty=\neq=x=y\r\n'), {
     a: '2',
     b: 'true',
@@ -69,7 +69,7 @@ test('a value over 1 MiB is refused by name, and so are too many bytes together'
   );
 });
 
-test('what is written in either form is read back', () => {
+test('values round-trip in both formats', () => {
   const name = fc
     .stringMatching(/^[A-Za-z_][A-Za-z0-9_.-]{0,20}$/)
     .filter((text) => text !== '__proto__');
@@ -96,7 +96,7 @@ test('what is written in either form is read back', () => {
   );
 });
 
-test('no bytes make it throw, and what it accepts is within the limits', () => {
+test('never throws on arbitrary bytes, and accepts only values within the limits', () => {
   const pieces = fc.constantFrom(
     'a=',
     '<<',

@@ -40,7 +40,7 @@ for (const [text, expected] of cases)
   test(`progress: ${JSON.stringify(text).slice(0, 60)}`, () =>
     assert.deepEqual(parseProgress(text), expected));
 
-test('whatever is written, what is taken from it is bounded', () => {
+test('parsed progress is bounded for any input', () => {
   fc.assert(
     fc.property(
       fc.oneof(
@@ -60,7 +60,7 @@ test('whatever is written, what is taken from it is bounded', () => {
   );
 });
 
-test('commands, functions in processes and functions of the program say how far they are [full]', async (t) => {
+test('commands, pooled functions and registered functions report progress [full]', async (t) => {
   const { executor, run } = bench(t, {
     registered: {
       wait: async ({ progress, signal }) => {
@@ -100,7 +100,7 @@ test('commands, functions in processes and functions of the program say how far 
   assert.equal(executor.progress(all[0][0].fence), undefined);
 });
 
-test('whatever a function says of its progress, it goes on', async (t) => {
+test('an invalid progress report does not stop a function', async (t) => {
   const { run } = bench(t);
   const source = `export async function build({ progress }) {
     progress(0.5, 'x'.repeat(3_000_000));

@@ -27,7 +27,7 @@ async function gone(folder: string): Promise<void> {
   while (readdirSync(folder).length > 0) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('what a module was told is gone at once, its folders soon after, whatever is left in them', async () => {
+test("deletes a module's context files immediately, and its directories soon after", async () => {
   const root = mkdtempSync(join(tmpdir(), 'skein-work-'));
   const folders = ['empty', 'filled', 'removed', 'read-only'].map((name) =>
     makeExecutionDirectory(join(root, name), '{"token":"secret"}'),
@@ -47,7 +47,7 @@ test('what a module was told is gone at once, its folders soon after, whatever i
   rmSync(root, { recursive: true });
 });
 
-test('a spare folder is used again only when it is as good as new [full]', async (t) => {
+test('reuses a spare directory only if it is pristine [full]', async (t) => {
   const root = temporaryFolder(t);
   const removed: string[] = [];
   const spare = new DirectoryPool(['in'], (path) => removed.push(path));
@@ -82,7 +82,7 @@ test('a spare folder is used again only when it is as good as new [full]', async
   assert.equal(spare.take(join(root, 'last')), false);
 });
 
-test('only an abandoned folder serves again, and never its working directory', async (t) => {
+test('reuses only abandoned directories, and never their working directory', async (t) => {
   const root = temporaryFolder(t);
   for (const isAbandoned of [true, false]) {
     const { path, work, inputs } = makeExecutionDirectory(join(root, `old-${isAbandoned}`), '{}');

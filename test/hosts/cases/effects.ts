@@ -64,7 +64,7 @@ async function takenOver(
 
 const resetWorker: HostCase = {
   name: 'reset-worker',
-  what: 'all connections of a worker are reset while it lives: its effectful modules begin elsewhere only after it has stopped them',
+  what: "after a worker's connections are reset, its effectful modules restart elsewhere only once it has stopped them",
   long: true,
   hosts: 3,
   async body(world) {
@@ -99,7 +99,7 @@ function blip(
 ): HostCase {
   return {
     name,
-    what: `${what} for two seconds: its effectful modules run on, nothing is executed twice`,
+    what: `${what} for two seconds: its effectful modules continue, and nothing runs twice`,
     hosts: 3,
     long: true,
     async body(world) {
@@ -133,7 +133,7 @@ const halfOpenBlip = blip(
 
 const orphans: HostCase = {
   name: 'orphans',
-  what: 'a node is killed with its effectful modules running: nothing of it is left after a second, nothing runs twice at once',
+  what: "a killed node's effectful modules stop within a second and never run twice concurrently",
   hosts: 3,
   long: true,
   async body(world) {
@@ -151,7 +151,7 @@ const orphans: HostCase = {
 
 const stoppedLeader: HostCase = {
   name: 'stopped-leader',
-  what: 'the leader stands still with effectful modules running: another one leads and executes them later; it goes on as a follower',
+  what: "a suspended leader's effectful modules later run under a new leader, and it rejoins as a follower",
   hosts: 3,
   long: true,
   async body(world) {

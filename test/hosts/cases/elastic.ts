@@ -28,7 +28,7 @@ function macOf({ prefix: [program, ...args] }: LanHost): string {
 
 const wakeOnLan: HostCase = {
   name: 'wake-on-lan',
-  what: 'an idle node powers off and is woken for its work; only the rest is a backlog',
+  what: 'an idle node powers off and is woken for work, and only the remaining work counts as backlog',
   hosts: 2,
   size: 0,
   profile: 'test',

@@ -169,7 +169,7 @@ function builtHere(): Buffer {
 
 const build: HostCase = {
   name: 'example-build',
-  what: 'a C program built on three hosts, one of which dies with what it has compiled: the binary is that of a serial build, byte for byte',
+  what: 'a C build on three hosts matches a serial build byte for byte although one host dies',
   long: true,
   hosts: 3,
   slots: 1,
@@ -211,7 +211,7 @@ const four = /^(image|audio|translation|format)$/;
 const story: HostCase = {
   name: 'example-story',
   long: true,
-  what: 'generator, analyser, hub, four at the same time, aggregator; a node dies with one of the four: one document with all of it',
+  what: 'a fan-out pipeline aggregates all four branches although a node dies',
   hosts: 3,
   slots: 2,
   profile: 'test',
@@ -292,7 +292,7 @@ function trainedHere(): { readonly network: Network; readonly accuracy: number }
 const learning: HostCase = {
   name: 'example-train',
   long: true,
-  what: 'a network is trained by shards on three hosts, one of which dies while it trains: every weight is that of one machine alone',
+  what: 'sharded training on three hosts gives the same weights as one host although a host dies',
   hosts: 3,
   slots: 2,
   profile: 'test',
@@ -352,7 +352,7 @@ const SECONDS = 5;
 const transcode: HostCase = {
   name: 'example-transcode',
   long: true,
-  what: 'a film of whoever submits, cut, encoded in parts on three hosts, joined; a node dies while it encodes, and one without ffmpeg is never asked',
+  what: 'transcodes a video in segments on three hosts, survives a node loss, and skips a node without ffmpeg',
   hosts: 4,
   size: 3,
   slots: 1,

@@ -24,7 +24,7 @@ async function works({ cluster }: World, contact: TestNode): Promise<void> {
 
 const rollingRestart: HostCase = {
   name: 'rolling-restart',
-  what: 'all five are restarted one after the other (SIGTERM, back, next) while clients ask and a run goes on: no request is lost',
+  what: 'a rolling restart of five nodes during a run loses no client request',
   long: true,
   async body(world) {
     const { cluster } = world;
@@ -68,7 +68,7 @@ function fill(folder: string): string {
 const diskFull: HostCase = {
   name: 'disk-full',
   long: true,
-  what: 'the disk of a node is full: it lives on, also when started again, and so do the others; with room again it works',
+  what: 'a node with a full disk stays up, can restart, and recovers when space is freed',
   size: 0,
   hosts: 3,
   async body(world) {
@@ -97,7 +97,7 @@ const diskFull: HostCase = {
 const wiped: HostCase = {
   name: 'wiped',
   long: true,
-  what: 'a voter loses its log and keeps its key, another loses all: both return as new members, nothing is lost',
+  what: 'voters that lose their log or their whole data directory rejoin as new members without data loss',
   async body(world) {
     const { cluster } = world;
     await works(world, cluster.node('n0'));
@@ -131,7 +131,7 @@ function copy(from: string, to: string, names: readonly string[]): void {
 const copiedLog: HostCase = {
   name: 'copied-log',
   long: true,
-  what: 'the data directory of a voter is copied to another host, without its key: the copy is refused by name and joins as a new member',
+  what: 'a data directory copied without its key is rejected, and its node joins as a new member',
   hosts: 4,
   size: 3,
   async body(world) {
@@ -156,7 +156,7 @@ const copiedLog: HostCase = {
 
 const copiedKey: HostCase = {
   name: 'copied-key',
-  what: 'the whole data directory of a voter is copied to another host and started beside it: the others go on, nothing is lost, the copy stops',
+  what: "a clone of a running voter's data directory stops without harming the cluster",
   hosts: 4,
   size: 3,
   long: true,

@@ -19,7 +19,7 @@ const QUIET_MS = 5000;
 const discovery: HostCase = {
   name: 'discovery',
   long: true,
-  what: 'five hosts, nobody told of anybody: one cell with five voters, found by mDNS',
+  what: 'five unconfigured hosts discover each other by mDNS and form one cell with five voters',
   async body({ cluster }) {
     const statuses = await Promise.all(cluster.alive.map((node) => node.status()));
     assert.equal(new Set(statuses.map((status) => status.cellId)).size, 1);
@@ -49,7 +49,7 @@ const split: HostCase = {
   // On a busy machine the partition outlasts the takeover delay, and two cells are not linearizable.
   // The case `halves` covers that takeover.
   env: WAIT_FOR_QUORUM,
-  what: 'split 3|2 with the leader among the two, in the middle of a run: the three go on; healed, every result is there once',
+  what: 'in a 3|2 partition with the leader in the minority, the majority continues and each result is recorded once',
   async body(world) {
     const { cluster } = world;
     const { leader, others } = await world.court();
@@ -68,7 +68,7 @@ const split: HostCase = {
 const isolatedLeader: HostCase = {
   name: 'isolated-leader',
   long: true,
-  what: 'the leader is cut off: another one leads within 5 s and the run ends; the old one steps down, and follows when it is back',
+  what: 'an isolated leader is replaced within 5 s, steps down, and rejoins as a follower',
   async body(world) {
     const { cluster } = world;
     const { leader, others } = await world.court();
@@ -89,7 +89,7 @@ const isolatedLeader: HostCase = {
 const deafLeader: HostCase = {
   name: 'deaf-leader',
   long: true,
-  what: 'the leader hears nobody, but is heard: it steps down, another one leads, the run ends',
+  what: 'a leader that can send but not receive steps down, and the run finishes',
   async body(world) {
     const { cluster } = world;
     const { leader, others } = await world.court();
@@ -105,7 +105,7 @@ const deafLeader: HostCase = {
 const muteFollower: HostCase = {
   name: 'mute-follower',
   long: true,
-  what: 'a follower hears all and is heard by nobody: no change of leader, its modules go to others, it returns without unrest',
+  what: 'a follower that can receive but not send has its modules requeued, and causes no election',
   async body(world) {
     const { cluster } = world;
     const { leader, others } = await world.court();
@@ -121,7 +121,7 @@ const muteFollower: HostCase = {
 const partialCut: HostCase = {
   name: 'partial-cut',
   long: true,
-  what: 'a relay bridges a cut between two followers; then one of them reaches every node but the leader, even by relay, and deposes nobody',
+  what: 'a relay bridges two partitioned followers, and a follower that cannot reach the leader does not depose it',
   // With a longer election timeout, a busy machine is less likely to cause an election of its own.
   profile: 'wifi',
   async body(world) {

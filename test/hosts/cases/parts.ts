@@ -15,7 +15,7 @@ const ONE_CLUSTER_MS = 30_000;
 const eitherOfTwo: HostCase = {
   name: 'either-of-two',
   hosts: 2,
-  what: 'two hosts, each killed in turn in the middle of a run: the other one executes within 20 s, and takes it back',
+  what: 'when either of two hosts is killed during a run, the other takes over within 20 s and lets it rejoin',
   async body({ cluster }) {
     const leader = await cluster.leader();
     for (const gone of [leader, ...cluster.others(leader)]) {
@@ -54,7 +54,7 @@ const eitherOfTwo: HostCase = {
 
 const halves: HostCase = {
   name: 'halves',
-  what: 'split 3|2, both halves take and execute runs; healed, one cluster within 30 s has all of them',
+  what: 'both sides of a 3|2 partition execute runs, and merge within 30 s of healing',
   async body(world) {
     const { cluster } = world;
     const { others } = await world.court();
@@ -77,7 +77,7 @@ const halves: HostCase = {
 const cable: HostCase = {
   name: 'cable',
   hosts: 2,
-  what: 'the cable between two hosts is pulled and plugged in again: a deployment goes on through all of it, and who watches it sees its end',
+  what: 'a deployment and its watcher survive unplugging and reconnecting two hosts',
   async body(world) {
     const { cluster } = world;
     const { leader, others } = await world.court();

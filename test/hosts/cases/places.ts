@@ -13,7 +13,7 @@ const RETURN_MS = 20_000;
 
 const moved: HostCase = {
   name: 'moved',
-  what: "the leader gets another address while its node runs: the old one is nobody's, and it is found at the new one",
+  what: 'peers find the leader after its IP address changes',
   hosts: 3,
   long: true,
   async body(world) {
@@ -29,7 +29,7 @@ const moved: HostCase = {
 
 const unplugged: HostCase = {
   name: 'unplugged',
-  what: 'the cable of the leader is out for longer than a lost quorum takes to be called stalled, and back in: the others go on, it returns',
+  what: 'the cluster continues while the leader is unplugged beyond the stall timeout, and the leader rejoins',
   hosts: 3,
   long: true,
   async body(world) {
@@ -51,7 +51,7 @@ const unplugged: HostCase = {
 
 const alike: HostCase = {
   name: 'alike-interfaces',
-  what: 'every host has an interface with one and the same address, as container engines make them: the cell forms over the other one',
+  what: 'a cell forms although every host has a container bridge with the same address',
   hosts: 3,
   size: 0,
   long: true,
@@ -85,7 +85,7 @@ async function formsAndReturns(world: World, size: number): Promise<void> {
 
 const oneCable: HostCase = {
   name: 'one-cable',
-  what: 'two laptops on one cable have no addresses but those that their network cards give themselves (fe80::…): one cell',
+  what: 'two hosts with only link-local IPv6 addresses form one cell',
   hosts: 2,
   size: 0,
   long: true,
@@ -97,7 +97,7 @@ const oneCable: HostCase = {
 
 const ip6Only: HostCase = {
   name: 'ipv6-only',
-  what: 'a network without IPv4: one cell',
+  what: 'a cell forms on a network without IPv4',
   hosts: 3,
   size: 0,
   long: true,
@@ -123,7 +123,7 @@ async function joinedByCable({ cluster, lan }: World, network?: string): Promise
 
 const pluggedIn: HostCase = {
   name: 'plugged-in',
-  what: 'two nodes run by themselves, each on a network that has nobody else; then a cable joins them, without any addresses: one cell',
+  what: 'two isolated nodes merge when linked by a cable without configured addresses',
   hosts: 2,
   size: 0,
   body: (world) => joinedByCable(world),
@@ -131,7 +131,7 @@ const pluggedIn: HostCase = {
 
 const secondCard: HostCase = {
   name: 'second-card',
-  what: 'the same with IPv4 addresses on the cable, and no IPv6',
+  what: 'two isolated nodes merge when linked by an IPv4-only cable',
   hosts: 2,
   size: 0,
   long: true,

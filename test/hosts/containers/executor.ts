@@ -193,7 +193,7 @@ test('a node that cannot pass GPUs into a container says what it lacks', async (
   assert.match(error?.message ?? '', /; the node needs the NVIDIA Container Toolkit/);
 });
 
-test("exit 125 is told from the engine's failures, and no missing directory is created", async (t) => {
+test('distinguishes exit code 125 from engine failures, and creates no missing directory', async (t) => {
   const { run, shared } = lab(t);
   const absent = join(shared, 'absent');
   const [own, missing, mount, option] = await Promise.all([

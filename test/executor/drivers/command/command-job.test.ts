@@ -99,7 +99,7 @@ test('a command that is cancelled before its start has no process', async (t) =>
   assert.equal(job.processGroup, undefined);
 });
 
-test('the first reason to end a command stands, however often it is told to end', async (t) => {
+test('keeps the first stop reason when a command is stopped repeatedly', async (t) => {
   const { job, ends, ended } = lab(t, 'trap "" TERM; while true; do sleep 0.01; done');
   job.start('{}');
   job.cancel('grace', 'MODULE_CANCELLED');
@@ -151,7 +151,7 @@ test('the memory of all processes of a command is measured [full]', async (t) =>
   assert.ok(memory > 400 * MIB && memory < 560 * MIB, `${memory / MIB} MiB`);
 });
 
-test('a command says when the system killed a process of it for want of memory, whatever its exit code [full]', async (t) => {
+test('reports an out-of-memory kill regardless of the exit code [full]', async (t) => {
   const said = async (end: string, isCounted: boolean): Promise<EndHead> => {
     const { watch, looked, counter } = watched(t);
     const count = isCounted ? `touch ${counter};` : '';

@@ -9,7 +9,7 @@ import { succeededNeed } from '../../../../src/core/cell/state/dependency-result
 import { asScriptFile } from '../../../../src/pipeline/fields/module/action/shebang.ts';
 import { bench, command, onlyPipesIn, temporaryFolder, until } from '../../harness.ts';
 
-test('a command gets its environment and gives values, tail and exit code', async (t) => {
+test('a command receives its environment, and returns values, log tail and exit code', async (t) => {
   const { run } = bench(t);
   const script = `
     echo "out $GREETING" ; echo err >&2 ; echo again
@@ -82,7 +82,7 @@ test('options of the node are not handed to modules', async (t) => {
   assert.equal(outcome.tail, '[none] [none]\n');
 });
 
-test('expressions in env are resolved by the function given; what it throws is the module error', async (t) => {
+test("resolves expressions in env, and reports a resolver error as the module's error", async (t) => {
   const { run } = bench(t, {
     evaluate: (env, context) => {
       if (env['X'] === '${{ bad }}') throw new SkeinError('PARAM_INVALID', 'no such thing');
@@ -107,7 +107,7 @@ test('expressions in env are resolved by the function given; what it throws is t
   assert.deepEqual(bad.error, { code: 'PARAM_INVALID', message: 'no such thing' });
 });
 
-test('how a command failed is said in words', async (t) => {
+test('describes how a command failed', async (t) => {
   const { run } = bench(t);
   const failures: [string, string, RegExp, number | null][] = [
     ['exit 3', 'MODULE_EXIT', /^exit code 3$/, 3],
@@ -135,7 +135,7 @@ test('how a command failed is said in words', async (t) => {
   }
 });
 
-test('values that no environment holds reach the command, and its programs as files', async (t) => {
+test('values too large for the environment reach the command, and its child programs as files', async (t) => {
   const { run } = bench(t);
   const one = `${'ä"$(exit 3)\n'.repeat(20_000)}end\n\n`;
   const many = Object.fromEntries(
@@ -154,7 +154,7 @@ test('values that no environment holds reach the command, and its programs as fi
   assert.equal(outcome.tail, `${Buffer.byteLength(one)}\n120000 120000 ${line}`);
 });
 
-test('what cannot be started is an outcome with a reason', async (t) => {
+test('a command that cannot start fails with a reason', async (t) => {
   const { run, executor, workDir } = bench(t);
   // This name is not a valid shell variable, so the value cannot be passed through a file.
   const tooBig = await run(command('true', { env: { 'A-B': 'x'.repeat(200_000) } }));
@@ -200,7 +200,7 @@ test(
   },
 );
 
-test('endless output is read on, and only its end is kept [full]', async (t) => {
+test('drains unbounded output and keeps only its tail [full]', async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   const outcome = await run(
@@ -215,7 +215,7 @@ test('endless output is read on, and only its end is kept [full]', async (t) => 
   }
 });
 
-test('output that is no text does no harm', async (t) => {
+test('handles binary output', async (t) => {
   const { run } = bench(t);
   const outcome = await run(command('head -c 100000 /dev/urandom; printf "\\000\\033[2J\\377"'));
   assert.ok(outcome.ok && outcome.tail.isWellFormed() && Buffer.byteLength(outcome.tail) <= 2048);
@@ -224,7 +224,7 @@ test('output that is no text does no harm', async (t) => {
 /** This leaves a shell on a busy machine the time to set its trap. */
 const TIMEOUT_MS = 1_500;
 
-test('a timeout ends the command, and its whole group has the grace time to tidy up [full]', async (t) => {
+test('a timeout stops the command, and gives its process group the grace period [full]', async (t) => {
   const { run } = bench(t, { graceMs: 20_000 });
   const outcome = await run(
     command('sh -c \'trap "echo tidied; exit 0" TERM; sleep 60 & wait\'; echo not reached', {
@@ -240,7 +240,7 @@ test('a timeout ends the command, and its whole group has the grace time to tidy
   assert.ok(overMs >= -10 && overMs < 1_700, `${outcome.durationMs} ms`);
 });
 
-test('a module may have a grace time of its own [full]', async (t) => {
+test('a module can set its own grace period [full]', async (t) => {
   const { run } = bench(t, { graceMs: 100 });
   const gate = join(temporaryFolder(t), 'gate');
   const tidying = `trap "until [ -e '${gate}' ]; do sleep 0.05; done; sleep 0.4; echo tidied; exit 0" TERM; sleep 60 & wait`;
@@ -254,7 +254,7 @@ test('a module may have a grace time of its own [full]', async (t) => {
   assert.deepEqual([usual.tail, own.tail], ['', 'tidied\n']);
 });
 
-test('200 at once [full]', async (t) => {
+test('runs 200 commands concurrently [full]', async (t) => {
   const { run } = bench(t);
   const outcomes = await Promise.all(
     Array.from({ length: 200 }, (_, index) =>
@@ -267,7 +267,7 @@ test('200 at once [full]', async (t) => {
   );
 });
 
-test('stop ends what runs, once, and can be called again', async (t) => {
+test('stop terminates running commands and is idempotent', async (t) => {
   const { run, executor, workDir } = bench(t);
   const running = run(command('sleep 60'));
   await run(command('true'));

@@ -43,7 +43,7 @@ function pidFile(t: TestContext): { file: string; pids: () => number[] } {
   return { file, pids: () => readFileSync(file, 'utf8').split('\n').filter(Boolean).map(Number) };
 }
 
-test('a command finds the same, whoever starts it', { skip }, async (t) => {
+test('a command sees the same environment with and without a launcher', { skip }, async (t) => {
   const lab = bench(t);
   const found = temporaryFolder(t);
   const env = {
@@ -103,7 +103,7 @@ test('signals and exit codes are told apart [full]', { skip }, async (t) => {
   }
 });
 
-test('all that is printed arrives: little, much, and late [full]', { skip }, async (t) => {
+test('captures short, long and late output completely [full]', { skip }, async (t) => {
   const lab = bench(t);
   const tailOf = async (script: string): Promise<string> =>
     (await launched(lab, `${LAUNCHED} ${script}`)).tail;
@@ -118,7 +118,7 @@ test('all that is printed arrives: little, much, and late [full]', { skip }, asy
   assert.equal(tail, 'a\nb\n');
 });
 
-test('neither a command nor its values are in any arguments [full]', { skip }, async (t) => {
+test('a command and its values never appear in process arguments [full]', { skip }, async (t) => {
   const lab = bench(t);
   const { file, pids } = pidFile(t);
   const secret = `secret${process.pid}`;
@@ -130,21 +130,25 @@ test('neither a command nor its values are in any arguments [full]', { skip }, a
     assert.ok(!readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(secret));
 });
 
-test('what no launcher takes is judged as ever [full]', { skip }, async (t) => {
-  const lab = bench(t);
-  const zero = await launched(lab, 'true', { env: { X: 'a\0PATH=b' } });
-  assert.equal(zero.error?.code, 'MODULE_SPAWN');
-  const tooBig = await launched(lab, 'true', { env: { 'A-B': 'x'.repeat(200_000) } });
-  assert.match(tooBig.error?.message ?? '', /E2BIG/);
-  for (const length of [40_000, 100_000])
-    assert.equal(
-      (await launched(lab, 'echo ${#X}', { env: { X: 'x'.repeat(length) } })).tail,
-      `${length}\n`,
-    );
-});
+test(
+  'commands that a launcher cannot run behave as they do without one [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const zero = await launched(lab, 'true', { env: { X: 'a\0PATH=b' } });
+    assert.equal(zero.error?.code, 'MODULE_SPAWN');
+    const tooBig = await launched(lab, 'true', { env: { 'A-B': 'x'.repeat(200_000) } });
+    assert.match(tooBig.error?.message ?? '', /E2BIG/);
+    for (const length of [40_000, 100_000])
+      assert.equal(
+        (await launched(lab, 'echo ${#X}', { env: { X: 'x'.repeat(length) } })).tail,
+        `${length}\n`,
+      );
+  },
+);
 
 test(
-  'a shell that cannot be executed is a reason, and no exit code [full]',
+  'reports a shell that cannot be executed as a start error, not an exit code [full]',
   { skip },
   async (t) => {
     const folder = temporaryFolder(t);
@@ -164,75 +168,71 @@ test(
   },
 );
 
-test(
-  'what a command leaves behind ends, also without mark and parent [full]',
-  { skip },
-  async (t) => {
-    const lab = bench(t);
-    const { file, pids } = pidFile(t);
-    const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
-    const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
-    const other = launched(
-      lab,
-      `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
-    );
-    assert.ok(await until(() => pids().length === 1));
-    const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
-    assert.equal((await launched(lab, script)).error, null);
-    assert.ok(await until(() => !pids().slice(1).some(lives)));
-    assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
-    writeFileSync(`${file}.end`, '');
-    assert.equal((await other).error, null);
-    assert.ok(await until(() => !pids().some(lives)));
-  },
-);
-
-test('a command is cancelled, with grace or at once, and fenced [full]', { skip }, async (t) => {
-  const lab = bench(t, { graceMs: 60_000 });
-  const { executor } = lab;
+test('kills leftover processes, even unmarked orphans [full]', { skip }, async (t) => {
+  const lab = bench(t);
   const { file, pids } = pidFile(t);
-  const begun = async (count: number, ...[text, options]: Parameters<typeof command>) => {
-    await withLaunchers(executor, 1);
-    const execution = command(`${LAUNCHED} ${text} echo $$ >> ${file}; wait`, options);
-    const outcome = lab.run(execution);
-    assert.ok(await until(() => pids().length === count));
-    return { fence: execution.fence, outcome };
-  };
-  const tidy = await begun(1, 'sleep 1000 & trap "echo tidied; kill -9 $!; exit" TERM;');
-  executor.cancel(tidy.fence, 'grace', 'MODULE_CANCELLED');
-  const { error, tail } = await tidy.outcome;
-  assert.equal(error?.code, 'MODULE_CANCELLED');
-  assert.match(tail, /^tidied$/m);
-
-  const stubborn = `trap "" TERM; setsid sleep 1000 & echo $! >> ${file};`;
-  const fenced = await begun(3, stubborn, { spec: { effectful: true } });
-  executor.setFenceDeadline(performance.now());
-  assert.equal((await fenced.outcome).error?.code, 'MODULE_FENCED');
-  assert.deepEqual(pids().filter(lives), []);
+  const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
+  const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
+  const other = launched(
+    lab,
+    `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
+  );
+  assert.ok(await until(() => pids().length === 1));
+  const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
+  assert.equal((await launched(lab, script)).error, null);
+  assert.ok(await until(() => !pids().slice(1).some(lives)));
+  assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
+  writeFileSync(`${file}.end`, '');
+  assert.equal((await other).error, null);
+  assert.ok(await until(() => !pids().some(lives)));
 });
 
 test(
-  'a command whose process had no time to begin is ended all the same [full]',
+  'a command can be cancelled gracefully or immediately, and fenced [full]',
   { skip },
   async (t) => {
-    const { run, executor } = bench(t);
-    const trace = join(temporaryFolder(t), 'began');
-    const waiting = await withLaunchers(executor, 1);
-    for (const pid of waiting) process.kill(pid, 'SIGSTOP');
-    const late = command(`touch ${trace}`);
-    const outcome = run(late);
-    executor.cancel(late.fence, 'now', 'MODULE_CANCELLED');
-    assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
-    assert.equal(waiting.filter(lives).length, waiting.length - 1);
-    for (const pid of waiting.filter(lives)) process.kill(pid, 'SIGCONT');
-    await withLaunchers(executor, 1);
-    assert.equal(existsSync(trace), false, 'no other process has found its request');
+    const lab = bench(t, { graceMs: 60_000 });
+    const { executor } = lab;
+    const { file, pids } = pidFile(t);
+    const begun = async (count: number, ...[text, options]: Parameters<typeof command>) => {
+      await withLaunchers(executor, 1);
+      const execution = command(`${LAUNCHED} ${text} echo $$ >> ${file}; wait`, options);
+      const outcome = lab.run(execution);
+      assert.ok(await until(() => pids().length === count));
+      return { fence: execution.fence, outcome };
+    };
+    const tidy = await begun(1, 'sleep 1000 & trap "echo tidied; kill -9 $!; exit" TERM;');
+    executor.cancel(tidy.fence, 'grace', 'MODULE_CANCELLED');
+    const { error, tail } = await tidy.outcome;
+    assert.equal(error?.code, 'MODULE_CANCELLED');
+    assert.match(tail, /^tidied$/m);
+
+    const stubborn = `trap "" TERM; setsid sleep 1000 & echo $! >> ${file};`;
+    const fenced = await begun(3, stubborn, { spec: { effectful: true } });
+    executor.setFenceDeadline(performance.now());
+    assert.equal((await fenced.outcome).error?.code, 'MODULE_FENCED');
+    assert.deepEqual(pids().filter(lives), []);
   },
 );
 
+test('stops a command whose process has not started yet [full]', { skip }, async (t) => {
+  const { run, executor } = bench(t);
+  const trace = join(temporaryFolder(t), 'began');
+  const waiting = await withLaunchers(executor, 1);
+  for (const pid of waiting) process.kill(pid, 'SIGSTOP');
+  const late = command(`touch ${trace}`);
+  const outcome = run(late);
+  executor.cancel(late.fence, 'now', 'MODULE_CANCELLED');
+  assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
+  assert.equal(waiting.filter(lives).length, waiting.length - 1);
+  for (const pid of waiting.filter(lives)) process.kill(pid, 'SIGCONT');
+  await withLaunchers(executor, 1);
+  assert.equal(existsSync(trace), false, 'no other process has found its request');
+});
+
 for (const victim of ['supervisor', 'launcher'])
   test(
-    `the ${victim} is killed: nothing is left, and commands say so [full]`,
+    `killing the ${victim} leaves no processes, and the commands report it [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t);
@@ -255,24 +255,19 @@ for (const victim of ['supervisor', 'launcher'])
     },
   );
 
-test(
-  'a launcher without a command is killed, or its child: nobody minds [full]',
-  { skip },
-  async (t) => {
-    const lab = bench(t);
-    const waiting = await withLaunchers(lab.executor, 2);
-    const supervisor = lab.executor.supervisorPid;
-    const rows = readProcesses().filter(({ pid }) => waiting.includes(pid));
-    for (const [at, { pid, ppid }] of rows.entries())
-      process.kill(at === 0 ? pid : ppid, 'SIGKILL');
-    assert.ok(await until(() => !rows.some(({ pid, ppid }) => lives(pid) || lives(ppid))));
-    assert.equal((await launched(lab, LAUNCHED)).error, null);
-    assert.equal(lab.executor.supervisorPid, supervisor);
-  },
-);
+test('killing an idle launcher or its child is harmless [full]', { skip }, async (t) => {
+  const lab = bench(t);
+  const waiting = await withLaunchers(lab.executor, 2);
+  const supervisor = lab.executor.supervisorPid;
+  const rows = readProcesses().filter(({ pid }) => waiting.includes(pid));
+  for (const [at, { pid, ppid }] of rows.entries()) process.kill(at === 0 ? pid : ppid, 'SIGKILL');
+  assert.ok(await until(() => !rows.some(({ pid, ppid }) => lives(pid) || lives(ppid))));
+  assert.equal((await launched(lab, LAUNCHED)).error, null);
+  assert.equal(lab.executor.supervisorPid, supervisor);
+});
 
 test(
-  'a service is stopped: its signals end commands, not launchers [full]',
+  "a service manager's stop signals end commands but not launchers [full]",
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -295,7 +290,7 @@ test(
   },
 );
 
-test('no folder or pipe has a trace of the command before [full]', { skip }, async (t) => {
+test('directories and pipes keep nothing from the previous command [full]', { skip }, async (t) => {
   const lab = bench(t);
   const look = `cd ..; find . -printf '%p %m %y\\n' | sort; cat output summary.md progress params.json`;
   const { tail } = await lab.run(command(look));
@@ -316,47 +311,39 @@ test('no folder or pipe has a trace of the command before [full]', { skip }, asy
   assert.ok(await until(isTidy));
 });
 
-test(
-  'commands beyond the launchers that there is room for do not wait [full]',
-  { skip },
-  async (t) => {
-    const { run, executor } = bench(t, { maxLaunchers: 2 });
-    const { file, pids } = pidFile(t);
-    await withLaunchers(executor, 2);
-    for (let count = 1; count <= 4; count++) {
-      void run(command(`echo $PPID >> ${file}; sleep 1000`));
-      assert.ok(await until(() => pids().length === count));
-    }
-    assert.deepEqual(pids().slice(2), [executor.supervisorPid, executor.supervisorPid]);
-    assert.equal(launchersOf(executor.supervisorPid).length, 2);
-  },
-);
+test('commands do not wait when all launchers are busy [full]', { skip }, async (t) => {
+  const { run, executor } = bench(t, { maxLaunchers: 2 });
+  const { file, pids } = pidFile(t);
+  await withLaunchers(executor, 2);
+  for (let count = 1; count <= 4; count++) {
+    void run(command(`echo $PPID >> ${file}; sleep 1000`));
+    assert.ok(await until(() => pids().length === count));
+  }
+  assert.deepEqual(pids().slice(2), [executor.supervisorPid, executor.supervisorPid]);
+  assert.equal(launchersOf(executor.supervisorPid).length, 2);
+});
 
-test(
-  'where Perl does not work it is tried once, and nothing is launched [full]',
-  { skip },
-  async (t) => {
-    const { file, pids } = pidFile(t);
-    const perl = join(temporaryFolder(t), 'perl');
-    writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
-    const signals = { receivedSince: () => false };
-    const launchers = new Launchers({
-      perl,
-      countMax: 9,
-      mark: 'm',
-      signals,
-      onLost: () => assert.fail(),
-    });
-    const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
-    const isRefused = (): boolean => launchers.launch(request, () => assert.fail()) === undefined;
-    assert.ok(await until(() => isRefused() && pids().length > 0 && !lives(pids()[0]!)));
-    let asked = 0;
-    assert.ok(await until(() => isRefused() && ++asked === 20));
-    assert.equal(pids().length, 1);
-  },
-);
+test('tries a broken Perl once, then runs without launchers [full]', { skip }, async (t) => {
+  const { file, pids } = pidFile(t);
+  const perl = join(temporaryFolder(t), 'perl');
+  writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
+  const signals = { receivedSince: () => false };
+  const launchers = new Launchers({
+    perl,
+    countMax: 9,
+    mark: 'm',
+    signals,
+    onLost: () => assert.fail(),
+  });
+  const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
+  const isRefused = (): boolean => launchers.launch(request, () => assert.fail()) === undefined;
+  assert.ok(await until(() => isRefused() && pids().length > 0 && !lives(pids()[0]!)));
+  let asked = 0;
+  assert.ok(await until(() => isRefused() && ++asked === 20));
+  assert.equal(pids().length, 1);
+});
 
-test('a Perl for another processor calls nothing by number', { skip }, () => {
+test('a Perl built for another architecture makes no raw system calls', { skip }, () => {
   const printedBy = (program: string): string | undefined =>
     spawnSync(findPerl('') ?? 'perl', {
       input: program.replace(/^close \$self;$/m, 'print "went on"; exit;'),

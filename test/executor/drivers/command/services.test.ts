@@ -187,7 +187,7 @@ test('a readiness check that hangs is killed at the timeout [full]', async (t) =
 });
 
 for (const exitCode of [0, 1])
-  test(`a service that dies is reported, and the command decides with exit code ${exitCode} [full]`, async (t) => {
+  test(`reports a dead service, and the command's exit code ${exitCode} decides the outcome [full]`, async (t) => {
     const { ended, executor, fence, written } = await lab(t, {
       services: { db: waiting('db', 'seq 50; echo corrupt page; exit 7') },
       run: `trap 'exit ${exitCode}' USR1; echo $$ > "$D/command"; kill "$(cat "$D/db")"; sleep 600 & wait`,

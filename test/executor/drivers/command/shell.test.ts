@@ -35,7 +35,7 @@ function compared(command: string) {
 }
 
 test(
-  'name, arguments, options, line numbers, failures and syntax errors are those of -c',
+  "name, arguments, options, line numbers and errors match the shell's -c mode",
   { skip },
   () => {
     for (const command of [
@@ -60,7 +60,7 @@ test(
   },
 );
 
-test('a program alone takes the place of the shell: its signal is seen', { skip }, () => {
+test('a single program replaces the shell, so its signal is reported', { skip }, () => {
   const program = join(folder, 'die');
   writeFileSync(program, '#!/bin/sh\nkill -KILL $$\n', { mode: 0o700 });
   const { args, signal } = compared(`${program} --now\n`);
@@ -89,7 +89,7 @@ test(
   },
 );
 
-test('what the program would not show itself is in no argument', { skip }, () => {
+test("process arguments expose nothing beyond the program's own arguments", { skip }, () => {
   for (const command of [
     'PASSWORD=hunter2 sleep 5',
     'sleep 5 # hunter2',
@@ -104,7 +104,7 @@ test('what the program would not show itself is in no argument', { skip }, () =>
     assert.doesNotMatch(shellArguments(bash, command, folder).join(' '), /hunter2/, command);
 });
 
-test('a command of any length is executed, one with a zero byte is refused', { skip }, () => {
+test('runs a command of any length, and rejects one with a NUL byte', { skip }, () => {
   const long = `${'x=1\n'.repeat(50_000)}echo "$0 $LINENO"`;
   assert.equal(
     outcome(bash, shellArguments(bash, long, folder)).stdout,
@@ -114,7 +114,7 @@ test('a command of any length is executed, one with a zero byte is refused', { s
 });
 
 test(
-  'sh, where there is no bash',
+  'falls back to sh without bash',
   { skip: process.platform === 'win32' && 'there is no sh' },
   () => {
     const sh: Shell = { name: 'sh', path: '/bin/sh', arguments: ['-e'] };
@@ -128,7 +128,7 @@ test(
   },
 );
 
-test('a command with many variables is told apart at once', { skip }, () => {
+test('classifies a command with many variables quickly', { skip }, () => {
   const variables = Array.from(
     { length: 60 },
     (_, i) => `--option-${i} $SOME_VARIABLE_${i} "$Q${i}"`,

@@ -53,7 +53,7 @@ function lab(t: TestContext): Lab {
   };
 }
 
-test('functions of a large bundle run, all that wait for it as well, and so do others meanwhile [full]', async (t) => {
+test('runs all functions waiting for a large bundle without blocking others [full]', async (t) => {
   const { run, put, calls } = lab(t);
   const blob = await put(source('a'));
   const small = run(bundled('export const one = () => ({ n: 1 });', 'one'));
@@ -76,7 +76,7 @@ test('a function that writes to its own code does not change the blob', async (t
   assert.ok(await node.verify(blob.cid));
 });
 
-test('a blob that is taken away before it is copied: handed back, and it works when it is there again [full]', async (t) => {
+test('requeues a module whose bundle blob is removed, and runs it once the blob is back [full]', async (t) => {
   const { run, put, calls, store, notes } = lab(t);
   const blob = await put(source('c'));
   rmSync(store.fileOf(wholeFile(blob.cid)));
@@ -94,7 +94,7 @@ test('a blob that is taken away before it is copied: handed back, and it works w
   assert.equal((await run(calls(blob, 'length'))).error, null);
 });
 
-test('what the run does not carry, and a node without blobs [full]', async (t) => {
+test('reports a bundle that is missing from the run, and a node without a blob store [full]', async (t) => {
   const { run } = bench(t);
   const blob: FilesRef = { kind: 'file', cid: 'bafyx' as Cid, name: 'steps.ts', size: 5, count: 1 };
   const without = await run(
@@ -110,7 +110,7 @@ test('what the run does not carry, and a node without blobs [full]', async (t) =
   assert.equal(unknown.error?.message, 'the run does not contain bundle f00 for ./steps.ts');
 });
 
-test('a half copied bundle is never left [full]', async (t) => {
+test('never leaves a partially copied bundle [full]', async (t) => {
   const { run, put, calls, workDir } = lab(t);
   const blob = await put(source('d'));
   await run(calls(blob, 'length'));
@@ -149,7 +149,7 @@ function sent(used: readonly string[] = []): {
   };
 }
 
-test('each is sent once, and again when it is not there', () => {
+test('sends each bundle once, and again if it is missing', () => {
   const { bundles, said, ensure } = sent();
   for (const name of ['a', 'b', 'a']) ensure(name, name === 'b' ? 7 : undefined);
   assert.deepEqual(said, ['bundle a', 'bundle b /blobs/b']);
@@ -160,7 +160,7 @@ test('each is sent once, and again when it is not there', () => {
   assert.deepEqual(said.slice(2), ['bundle a', 'bundle b']);
 });
 
-test('beyond the count, and beyond the bytes, those that nobody asked for lately go', () => {
+test('evicts least recently used bundles over the count or size limit', () => {
   const many = sent();
   for (let at = 0; at < BUNDLES_MAX; at++) many.ensure(`n${at}`);
   many.ensure('n0');
@@ -179,7 +179,7 @@ test('beyond the count, and beyond the bytes, those that nobody asked for lately
   );
 });
 
-test('one whose modules have not ended stays, even beyond the bound', () => {
+test('keeps a bundle that is in use, even over the limit', () => {
   const { said, ensure } = sent(['a', 'b']);
   ensure('a', BUNDLES_BYTES_MAX / 2);
   ensure('b', BUNDLES_BYTES_MAX / 2);

@@ -113,7 +113,7 @@ const outputs = [
   { name: 'many', pattern: 'many/*' },
 ];
 
-test('a function finds its inputs, and what it leaves becomes blobs', async (t) => {
+test('a function receives its inputs, and its outputs become blobs', async (t) => {
   const one = lab(t);
   const inputs: ExecutionInput[] = [
     { variable: 'SRC', single: true, files: [await one.put('a b.txt', 'some text')] },
@@ -131,7 +131,7 @@ test('a function finds its inputs, and what it leaves becomes blobs', async (t) 
   assert.ok(await until(() => one.left().length === 0), one.left().join());
 });
 
-test('what a function writes and does not wait for is whole all the same [full]', async (t) => {
+test('collects complete files from writes that a function did not await [full]', async (t) => {
   const one = lab(t);
   const { error, files } = await one.execute('hasty', {
     outputs: ['stream', 'promise', 'packed'].map((name) => ({ name, pattern: name })),
@@ -146,7 +146,7 @@ test('what a function writes and does not wait for is whole all the same [full]'
   assert.ok(gunzipSync(await read('packed')).toString() === whole);
 });
 
-test('it is waited for on a busy machine, too, and as long as it takes [full]', async (t) => {
+test('waits for pending writes however long they take on a busy node [full]', async (t) => {
   const one = lab(t);
   const { error, files } = await one.execute('slow', {
     outputs: [{ name: 'pieces', pattern: 'pieces' }],
@@ -154,7 +154,7 @@ test('it is waited for on a busy machine, too, and as long as it takes [full]', 
   assert.deepEqual([error, files?.['pieces']?.size], [null, 'piece;'.length * 5]);
 });
 
-test('who leaves something behind that looks at other files for ever has ended all the same [full]', async (t) => {
+test('a function finishes even if it leaves a background task polling other files [full]', async (t) => {
   const one = lab(t);
   const outputs = [{ name: 'upper', pattern: 'upper.txt' }];
   assert.equal((await one.execute('restless', { outputs }, [], 5000)).error, null);
@@ -174,7 +174,7 @@ test('who leaves something behind that looks at other files for ever has ended a
   );
 });
 
-test('one without files has no folder, also in a process that had one [full]', async (t) => {
+test('a function without files gets no working directory, even in a reused process [full]', async (t) => {
   const one = lab(t);
   const src = { variable: 'SRC', single: true, files: [await one.put('a', 'x')] };
   const other = { variable: 'ALL', single: false, files: [await one.put('d/x', 'deep')] };
@@ -191,7 +191,7 @@ test('one without files has no folder, also in a process that had one [full]', a
   });
 });
 
-test('an output that is not there, and a function that throws: nothing is left [full]', async (t) => {
+test('cleans up after a missing output or a thrown error [full]', async (t) => {
   const one = lab(t);
   assert.deepEqual((await one.execute('none', { outputs })).error, {
     code: 'MODULE_OUTPUT',
@@ -204,7 +204,7 @@ test('an output that is not there, and a function that throws: nothing is left [
   assert.equal(one.node.list().length, 0);
 });
 
-test('a function with files that is stopped leaves nothing [full]', async (t) => {
+test('cleans up the files of a stopped function [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     'hang',
@@ -216,7 +216,7 @@ test('a function with files that is stopped leaves nothing [full]', async (t) =>
   assert.ok(await until(() => one.left().length === 0), one.left().join());
 });
 
-test('an input that cannot be placed [full]', async (t) => {
+test('reports an input that cannot be staged [full]', async (t) => {
   const one = lab(t);
   const gone: BlobFile = {
     ...(await one.put('a', 'x')),
@@ -229,7 +229,7 @@ test('an input that cannot be placed [full]', async (t) => {
   assert.ok(await until(() => one.left().length === 0), one.left().join());
 });
 
-test('a function that crashes its process fails with its own error, and what it left is kept [full]', async (t) => {
+test('a function that crashes its process fails with its own error, and keeps its outputs [full]', async (t) => {
   const { run } = lab(t);
   const files = { inputs: [], outputs: [{ name: 'o', pattern: 'many' }] };
   const spec = { files, outputsOnFailure: true as const };

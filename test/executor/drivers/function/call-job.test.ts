@@ -57,7 +57,7 @@ const thrown = JSON.stringify({
   durationMs: 1,
 });
 
-test('a function that throws since a process of it was killed has thrown, unless its pipeline asks for more', async (t) => {
+test('a function that throws after a child is killed reports its own error, unless memory retries are enabled', async (t) => {
   for (const [tellsMemory, code] of [
     [false, 'MODULE_THREW'],
     [true, 'MODULE_MEMORY'],
@@ -68,7 +68,7 @@ test('a function that throws since a process of it was killed has thrown, unless
   }
 });
 
-test('the exit code of a function that ends its process is told all the same', async (t) => {
+test('reports the exit code of a function that exits its process', async (t) => {
   const end = await starved(t, {}, (job) => job.died('MODULE_EXIT', 'exit code 3', 3));
   assert.deepEqual([end.code, end.exitCode], ['MODULE_MEMORY', 3]);
 });

@@ -52,32 +52,45 @@ function readsOf(outcome: Outcome): string {
 }
 
 for (const [name, { skip, call, ...code }] of Object.entries(languages))
-  test(`${name} reports reads, and is not given what is withheld [full]`, { skip }, async (t) => {
-    const { run } = bench(t);
-    const evaluate = (...item: Parameters<typeof cachedItem>): Promise<Outcome> =>
-      run(call(cachedItem(...item)));
-    assert.equal(readsOf(await evaluate('1')), '');
-    const others = await evaluate(code.others);
-    assert.deepEqual([outputsOf(others), readsOf(others)], [{ got: [5, 6] }, '']);
-    assert.equal(readsOf(await evaluate(code.remembered)), 'params');
-    assert.equal(readsOf(await evaluate(code.index)), 'params,index', 'earlier reads count');
-    assert.equal(readsOf(await evaluate(code.everything)), 'params,needs,names,index');
+  test(
+    `${name} reports context reads, and does not receive withheld fields [full]`,
+    { skip },
+    async (t) => {
+      const { run } = bench(t);
+      const evaluate = (...item: Parameters<typeof cachedItem>): Promise<Outcome> =>
+        run(call(cachedItem(...item)));
+      assert.equal(readsOf(await evaluate('1')), '');
+      const others = await evaluate(code.others);
+      assert.deepEqual([outputsOf(others), readsOf(others)], [{ got: [5, 6] }, '']);
+      assert.equal(readsOf(await evaluate(code.remembered)), 'params');
+      assert.equal(readsOf(await evaluate(code.index)), 'params,index', 'earlier reads count');
+      assert.equal(readsOf(await evaluate(code.everything)), 'params,needs,names,index');
 
-    assert.equal(readsOf(await evaluate(code.whole, { params: { x: 3 } })), 'params');
-    const secrets = [{ name: 'TOKEN', value: 'a new secret' }];
-    assert.equal(readsOf(await evaluate('1', { secrets })), '', 'a new secret gets a new process');
-    const uncached = { spec: { name: 'a[3]' } };
-    assert.equal(readsOf(await evaluate('1', uncached)), '');
-    assert.equal(readsOf(await evaluate(code.index, uncached)), 'index');
+      assert.equal(readsOf(await evaluate(code.whole, { params: { x: 3 } })), 'params');
+      const secrets = [{ name: 'TOKEN', value: 'a new secret' }];
+      assert.equal(
+        readsOf(await evaluate('1', { secrets })),
+        '',
+        'a new secret gets a new process',
+      );
+      const uncached = { spec: { name: 'a[3]' } };
+      assert.equal(readsOf(await evaluate('1', uncached)), '');
+      assert.equal(readsOf(await evaluate(code.index, uncached)), 'index');
 
-    const strict = { params: { x: 2 }, withheld: { params: ['y'], index: true } };
-    assert.deepEqual(outputsOf(await evaluate(code.remembered, { params: { x: 2 } })), { got: 2 });
-    assert.deepEqual(outputsOf(await evaluate(`[${code.index}, ctx.module, ctx.params]`, strict)), {
-      got: [null, 'a', { x: 2 }],
-    });
-    const { error } = await evaluate(code.withDefault, strict);
-    assert.match(error!.message, /parameter y is withheld.*\$\{\{ params\.y \}\}/);
-  });
+      const strict = { params: { x: 2 }, withheld: { params: ['y'], index: true } };
+      assert.deepEqual(outputsOf(await evaluate(code.remembered, { params: { x: 2 } })), {
+        got: 2,
+      });
+      assert.deepEqual(
+        outputsOf(await evaluate(`[${code.index}, ctx.module, ctx.params]`, strict)),
+        {
+          got: [null, 'a', { x: 2 }],
+        },
+      );
+      const { error } = await evaluate(code.withDefault, strict);
+      assert.match(error!.message, /parameter y is withheld.*\$\{\{ params\.y \}\}/);
+    },
+  );
 
 test('a read in a forked Python process counts [full]', { skip: lacksPython }, async (t) => {
   const source = 'import os\ndef f(ctx):\n    os.wait() if os.fork() else os._exit(len(ctx.needs))';

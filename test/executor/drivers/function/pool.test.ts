@@ -30,7 +30,7 @@ const steps = `
   export const number = 7;
 `;
 
-test('a function gets its context and gives values and tail', async (t) => {
+test('a function receives its context, and returns values and a log tail', async (t) => {
   const { run } = bench(t);
   const outcome = await run(
     bundled(steps, 'echo', {
@@ -60,7 +60,7 @@ test('a function gets its context and gives values and tail', async (t) => {
   assert.equal(outcome.tail, 'hello { a: 1 }\nand log\nerr\n');
 });
 
-test('return values and failures of every kind [full]', async (t) => {
+test('handles every kind of return value and failure [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 1 });
   assert.deepEqual((await run(bundled(steps, 'list'))).values, { value: [1, 2] });
   assert.deepEqual((await run(bundled(steps, 'nothing'))).values, {});
@@ -110,7 +110,7 @@ test('a bundle that cannot be loaded says why [full]', async (t) => {
   );
 });
 
-test('a module whose bundle the node had no room for is handed back, and executed here once there is room [full]', async (t) => {
+test('requeues a module whose bundle does not fit on disk, and runs it once there is space [full]', async (t) => {
   const { run, workDir } = bench(t);
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
   const [supervisor] = readdirSync(workDir).filter((name) => name.startsWith('s-'));
@@ -137,7 +137,7 @@ test('a process is used again, for one execution at a time, and never for anothe
   assert.ok(pids.size >= 2 && pids.size <= 3, `${pids.size} processes`);
 });
 
-test('what waits for a process can be cancelled too [full]', async (t) => {
+test('an execution that is waiting for a process can be cancelled [full]', async (t) => {
   const { run, executor } = bench(t, { maxPooled: 1, graceMs: 100 });
   const holder = bundled(steps, 'polite');
   const waiter = bundled(steps, 'nothing');
@@ -150,7 +150,7 @@ test('what waits for a process can be cancelled too [full]', async (t) => {
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
 });
 
-test('more bundles than processes: none starves [full]', async (t) => {
+test('no bundle starves when there are more bundles than processes [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 2 });
   const bundles = Array.from(
     { length: 5 },

@@ -47,7 +47,7 @@ test('a stack names the source file, its line and column', async (t) => {
   );
 });
 
-test('a package that asks for its modules by require does not shift the lines [full]', async (t) => {
+test('a package that uses require does not shift line numbers [full]', async (t) => {
   const folder = realpathSync(temporaryFolder(t));
   mkdirSync(join(folder, 'node_modules/old'), { recursive: true });
   writeFileSync(
@@ -66,7 +66,7 @@ test('a package that asks for its modules by require does not shift the lines [f
   );
 });
 
-test('a bundle that is a blob has its map as well [full]', async (t) => {
+test('a bundle stored as a blob keeps its source map [full]', async (t) => {
   const folder = realpathSync(temporaryFolder(t));
   writeFileSync(
     join(folder, 'table.json'),

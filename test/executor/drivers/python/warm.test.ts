@@ -63,7 +63,7 @@ test('a process with a GPU is gone when its module ends [full]', { skip }, async
   assert.deepEqual(seen, ['1', '1', '1', null, '1']);
 });
 
-test('an edited neighbour is imported again [full]', { skip }, async (t) => {
+test('an edited sibling module is imported again [full]', { skip }, async (t) => {
   const { run } = bench(t);
   for (const value of [1, 2, 1]) {
     const files = {

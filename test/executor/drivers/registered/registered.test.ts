@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { ModuleContext } from '../../../../src/ports/module-function.ts';
 import { bench, registered } from '../../harness.ts';
 
-test('a registered function gets its context and gives values and tail', async (t) => {
+test('a registered function receives its context, and returns values and a log tail', async (t) => {
   const seen: ModuleContext[] = [];
   const { run, executor } = bench(t, {
     registered: {
@@ -44,7 +44,7 @@ test('a registered function gets its context and gives values and tail', async (
   assert.equal(executor.supervisorPid, undefined, 'no process is started for it');
 });
 
-test('failures', async (t) => {
+test('reports the failures of registered functions', async (t) => {
   const { run } = bench(t, {
     registered: {
       fails: () => {
@@ -87,7 +87,7 @@ test('failures', async (t) => {
   );
 });
 
-test('thousands at once: each is done once, and the event loop gets its turns', async (t) => {
+test('runs thousands of concurrent calls once each without starving the event loop', async (t) => {
   const { run, executor } = bench(t, {
     registered: {
       spin: () => {
@@ -106,7 +106,7 @@ test('thousands at once: each is done once, and the event loop gets its turns', 
   assert.deepEqual(executor.running(), []);
 });
 
-test('a function that holds the event loop is told of by name, with what to do instead', async (t) => {
+test('warns about a function that blocks the event loop, with its name and a remedy', async (t) => {
   const { run, notes } = bench(t, {
     registered: {
       compute: () => {
