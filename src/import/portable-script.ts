@@ -1,4 +1,6 @@
 /** Decides whether a shell script behaves the same on any POSIX system. */
+import { scanShell } from '../pipeline/shell/scanner.ts';
+import type { SimpleCommand } from '../pipeline/shell/simple-command.ts';
 
 /**
  * Shell builtins and POSIX utilities that every base image has. Those that start other programs
@@ -9,12 +11,10 @@ const BASIC_COMMANDS = new Set(
   for grep head ls mkdir mv printenv printf pwd read rm rmdir sed seq set shift sleep sort tail tee
   test touch tr true uniq unset wait wc`.split(/\s+/),
 );
-/** Reserved words that are followed by a command, or by nothing. */
-const RESERVED_WORDS = new Set('! { } do done elif else fi if then until while'.split(' '));
-
-/** A comment, a redirection, an operator, or a word. */
-const TOKEN =
-  /#.*|&?\d*[<>]+[&|]?|[;&|()\n]|(?:\\[^]|'[^']*'|"(?:\\[^]|[^"\\])*"|[^\s;&|()<>'"\\])+|\S/g;
+/** The reserved words that end a block. */
+const BLOCK_END = /^(?:\}|done|fi)$/;
+/** Backticks, here-documents, arithmetic commands and nested substitutions. */
+const ADVANCED_SYNTAX = /`|<<|\(\(|\$\((?![^()]*\))/;
 
 /** Whether text names a file outside the working directory, other than a standard stream. */
 export function hasOutsidePath(text: string): boolean {
@@ -28,34 +28,17 @@ export function hasOutsidePath(text: string): boolean {
  * answer is false for any syntax that this function does not understand.
  */
 export function isPortableScript(script: string): boolean {
-  let text = script
+  const text = script
     .replaceAll(/\$\{\{[^{}]*\}\}/g, '$VALUE')
     .replaceAll(/\$\(\([^()`]*\)\)/g, '0')
     .replaceAll('\\\n', '');
-  if (hasOutsidePath(text)) return false;
-  const substituted: string[] = [];
-  text = text.replaceAll(/\$\(([^()]*)\)/g, (_, inner: string) => {
-    substituted.push(inner);
-    return '$VALUE';
-  });
-  return [text, ...substituted].every((each) => !/`|\$\(|<</.test(each) && runsBasicCommands(each));
+  if (hasOutsidePath(text) || ADVANCED_SYNTAX.test(text)) return false;
+  const { commands, isComplete } = scanShell(text);
+  return isComplete && commands.every(isBasic);
 }
 
-function runsBasicCommands(text: string): boolean {
-  let command: string | undefined;
-  let isTarget = false;
-  for (const [token] of text.matchAll(TOKEN)) {
-    if (/^['"\\]$/.test(token)) return false;
-    if (token.startsWith('#')) continue;
-    if (/^&?\d*[<>]/.test(token)) isTarget = true;
-    else if (/^[;&|()\n]$/.test(token)) [command, isTarget] = [undefined, false];
-    else if (isTarget) isTarget = false;
-    // With an unset variable, `rm -r "$DIR"/*` would delete the node's files.
-    else if (command === 'rm' && token.includes('$')) return false;
-    else if (command === undefined && !RESERVED_WORDS.has(token) && !/^\w+=/.test(token)) {
-      if (!BASIC_COMMANDS.has(token)) return false;
-      command = token;
-    }
-  }
-  return true;
+function isBasic({ head, words }: SimpleCommand): boolean {
+  // With an unset variable, `rm -r "$DIR"/*` would delete the node's files.
+  if (head === 'rm') return !words.some(({ text }) => text.includes('$'));
+  return head === undefined || BASIC_COMMANDS.has(head) || BLOCK_END.test(head);
 }

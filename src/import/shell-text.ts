@@ -1,7 +1,7 @@
 /** Quotes text and expressions for the shell. */
 import { singleQuote } from '../core/text/shell-quote.ts';
 import { unexpandedExpressions } from '../pipeline/expressions/shell-scan.ts';
-import type { QuotedDocument, TextRange } from '../pipeline/expressions/shell-scanner.ts';
+import type { QuotedDocument, TextRange } from '../pipeline/shell/scanner.ts';
 import { parseTemplate } from '../pipeline/expressions/syntax.ts';
 import { interpreterOf } from '../pipeline/fields/module/action/shebang.ts';
 import { shellLineOf } from '../pipeline/fields/module/action/shell-line.ts';

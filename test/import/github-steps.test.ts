@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { evaluateEnv } from '../../src/pipeline/expressions/expressions.ts';
-import { HOLE, placesIn } from '../../src/import/github/expressions/script-places.ts';
+import { HOLE, placesIn } from '../../src/pipeline/shell/scanner.ts';
 import { importPipeline } from '../../src/import/import-definition.ts';
 import { load } from '../pipeline/helpers.ts';
 

@@ -1,5 +1,5 @@
 /** Notes on a module's result that an expression may not have reached the program that it was for. */
-import { scanShell } from '../../pipeline/expressions/shell-scanner.ts';
+import { scanShell } from '../../pipeline/shell/scanner.ts';
 import type { ModuleSpec } from '../../records/module.ts';
 import { withoutScriptFile } from '../../records/script-file.ts';
 import { decodeServices } from '../../records/stored-services.ts';

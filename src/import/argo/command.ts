@@ -1,10 +1,11 @@
 /** Translates the command and environment variables of a container. */
+import { interpreterPattern } from '../../pipeline/shell/interpreters.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { isBaseImage } from '../containers.ts';
 import { escapeInDoubleQuotes, withExpandableExpressions, word } from '../shell-text.ts';
 import { at } from '../yaml-access.ts';
-import { dataPattern, INTERPRETER, languageOf, type Language } from './inserted-values.ts';
+import { dataPattern, languageOf, type Language } from './inserted-values.ts';
 import { charged, substitute, textIn, type Scope } from './scope.ts';
 import { constantOf, merged, templateOf, type Text, type Variable } from './text.ts';
 
@@ -128,6 +129,7 @@ export function commandOf(
   return { run: line, source: code, checks, ...(isPlain ? { interpreter: `${line} {0}` } : {}) };
 }
 
+const INTERPRETER = String.raw`${interpreterPattern('argo-code')}[\d.]*`;
 const IS_INTERPRETER = new RegExp(`(?:^|/)${INTERPRETER}$`);
 
 /** Writes a command line. The word after an interpreter's option such as `-c` is code. */

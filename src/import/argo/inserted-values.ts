@@ -4,9 +4,6 @@
  */
 export type Language = 'python' | 'javascript' | 'other';
 
-/** The names of interpreters, as the source of a regular expression. */
-export const INTERPRETER = String.raw`(?:python|pypy|node(?:js)?|bun|deno|ruby|perl|php|lua|julia|Rscript|pwsh|(?:ba|da|a|k|z)?sh)[\d.]*`;
-
 const STRING = String.raw`"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'`;
 /** Matches the comments and strings that are complete. */
 const CLOSED = {

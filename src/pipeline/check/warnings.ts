@@ -8,7 +8,7 @@ import { conditionText } from '../../core/cell/state/conditions.ts';
 import { results } from '../../core/cell/state/dependency-results.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { decodeServices } from '../../records/stored-services.ts';
-import { scanShell } from '../expressions/shell-scanner.ts';
+import { scanShell } from '../shell/scanner.ts';
 import { quote } from '../text/problems.ts';
 
 const DOUBTS_MAX = 10;

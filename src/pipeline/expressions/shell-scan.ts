@@ -3,7 +3,7 @@
  * passed as a variable, so in such a place the command would see the variable's name instead of
  * the value.
  */
-import { scanShell, type ShellOutline, type Unexpanded } from './shell-scanner.ts';
+import { scanShell, type ShellOutline, type Unexpanded } from '../shell/scanner.ts';
 import { parseTemplate } from './syntax.ts';
 
 /** Programs and keywords that never run their arguments, their input or a file as shell code. */

@@ -9,19 +9,24 @@ import { hasExpression } from '../expressions/syntax.ts';
 import { commandOf, type PipelineAction } from '../fields/module/action/action.ts';
 import { programOf } from '../fields/module/action/shell.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
+import { interpreterPattern } from '../shell/interpreters.ts';
+import { scanShell } from '../shell/scanner.ts';
 import { NOWHERE, Problems, quote } from '../text/problems.ts';
 import type { FoundSource } from './find-source.ts';
 import { selects } from './source-selection.ts';
 
 /** Programs that run the file named by their first non-option argument. */
-const interpreters =
-  /^(?:(?:ba|da|z|k|fi)?sh|source|\.|python[\d.]*|node|ruby|perl|php|Rscript|julia|lua|tclsh|pwsh)$/;
+const interpreters = new RegExp(`^(?:${interpreterPattern('missing-sources')}|source|[.])$`);
 /** Interpreter options after which the next argument is not a script file. */
 const inline = /^-(?:[a-z]*[cemprs]|-eval|-print|-import|-require|-test)$/i;
 /** Programs that read every file argument. */
 const readers = /^(?:cat|head|tail|wc|sort|sha256sum|md5sum)$/;
 /** Prefixes that can precede the program in a shell command, such as `sudo` or `NAME=value`. */
 const wrappers = /^(?:exec|time|command|nohup|env|sudo|[A-Za-z_]\w*=.*)$/;
+/** A word that has substitutions, operators and spaces only in quotes. */
+const plainWord = /^(?:"[^"]*"|'[^']*'|[^"'\s;&|<>()`])*$/;
+/** What may follow a command that must succeed. */
+const plainEnd = /^\s*(?:$|[;|]|&&|\d?>|#[^"'&<()`]*$)/;
 
 /** @throws SkeinError PIPELINE_INVALID */
 export function checkMissingSources(pipeline: Pipeline, source: FoundSource | undefined): void {
@@ -109,16 +114,19 @@ function firstWords(command: string): string[] {
     .split('\n')
     .map((each) => each.trim());
   const line = lines.find((each) => !/^(?:#|set\s|$)/.test(each)) ?? '';
-  const simple = /^(?:"[^"]*"|'[^']*'|[^"'\s;&|<>()`]+|[ \t]+)*/.exec(line)?.[0] ?? '';
-  const rest = line.slice(simple.length).trimStart();
+  const { commands } = scanShell(line);
+  const words: string[] = [];
+  let end = 0;
+  for (const { text, start } of commands.find((each) => each.words[0]!.start === 0)?.words ?? []) {
+    if (line.slice(end, start).trim() !== '') break;
+    words.push(text);
+    end = start + text.length;
+  }
   // Skip commands that continue with other shell syntax, which may create the file or tolerate its
   // absence.
-  if (rest !== '' && !/^(?:;|&&|\||\d?>)/.test(rest)) return [];
-  if (line.includes('||')) return [];
-  if (/^(?:if|while|until|for|case|function|test|!|\[\[?|\{)(?:\s|$)/.test(simple)) return [];
-  return (simple.match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g) ?? []).map((word) =>
-    word.replaceAll(/["']/g, ''),
-  );
+  const isPlain = words.every((word) => plainWord.test(word)) && plainEnd.test(line.slice(end));
+  if (!isPlain || line.includes('||')) return [];
+  return words.map((word) => word.replaceAll(/["']/g, ''));
 }
 
 function isRelative(word: string): boolean {

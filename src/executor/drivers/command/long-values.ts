@@ -6,6 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
+import { SHELL_PATTERN } from '../../../pipeline/shell/interpreters.ts';
 import type { Shell } from './shell.ts';
 
 /** Linux limits one `NAME=value` string, including its terminator, to 128 KiB. */
@@ -25,8 +26,9 @@ const readers: Readonly<Record<Shell['name'], (name: string, file: string) => st
 
 /** The lines of `asScriptFile` that precede a script, and those that pass it to another shell. */
 const SCRIPT_START = /^cat > "\$1" <<'SKEIN_SCRIPT_*'\n/m;
-const RUN_BY_SHELL =
-  /\nchmod 700 "\$1"\nexec (?:\S*env [^\n]*? )?(?:"\$0"|(?:\S*\/)?(?:a|ba|da|k|mk|z)?sh) [^\n]*$/;
+const RUN_BY_SHELL = new RegExp(
+  String.raw`\nchmod 700 "\$1"\nexec (?:\S*env [^\n]*? )?(?:"\$0"|(?:\S*/)?${SHELL_PATTERN}) [^\n]*$`,
+);
 
 export interface SpilledEnvironment {
   /** The command, adapted to the values that were moved. */

@@ -5,10 +5,11 @@
  */
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
 import { VALUE_BYTES_MAX } from '../../../pipeline/limits.ts';
+import { isShell } from '../../../pipeline/shell/interpreters.ts';
+import { HOLE, placesIn, type Place } from '../../../pipeline/shell/scanner.ts';
 import { bytesOf } from '../../../pipeline/text/map-reader.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { withExpandableExpressions } from '../../shell-text.ts';
-import { HOLE, placesIn, type Place } from './script-places.ts';
 import { Untranslatable, valueText, type Term } from './term.ts';
 import { templateOf, type Parts } from './translate.ts';
 
@@ -25,7 +26,7 @@ const SCRIPT = 'STEP_SCRIPT';
 const USE_A_VARIABLE = 'put the value in `env`, and read the variable in the script';
 
 export function isPosixShell(shell: string): boolean {
-  return /^(?:\S*\/)?(?:a|ba|da|k|mk|z)?sh(?:\s|$)/.test(shell);
+  return isShell(shell.split(/\s/)[0]!);
 }
 
 /** @throws Untranslatable */

@@ -6,7 +6,7 @@ import {
   volumeFault,
 } from '../../../core/lib/container-arguments.ts';
 import { hasExpression, onlyExpression } from '../../../pipeline/expressions/syntax.ts';
-import { splitWords } from '../../../pipeline/fields/module/action/read-container.ts';
+import { splitWords } from '../../../pipeline/shell/words.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { containerOf, needsImage, unneededImageNote } from '../../containers.ts';

@@ -8,7 +8,7 @@ import {
   scanShell,
   type ShellOutline,
   type TextRange,
-} from '../../../../pipeline/expressions/shell-scanner.ts';
+} from '../../../../pipeline/shell/scanner.ts';
 
 /** The file in a service's directory that receives its exit status. */
 export const STATUS_FILE = 'status';

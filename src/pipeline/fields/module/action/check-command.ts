@@ -1,7 +1,7 @@
 /** Checks how the expressions in a command will reach the shell. */
 import { unreachable } from '../../../../core/lib/assert.ts';
 import { mayStartShell, unexpandedExpressions } from '../../../expressions/shell-scan.ts';
-import type { Unexpanded } from '../../../expressions/shell-scanner.ts';
+import type { Unexpanded } from '../../../shell/scanner.ts';
 import { ExpressionProblem, hasExpression, parseTemplate } from '../../../expressions/syntax.ts';
 import { COMMAND_BYTES_MAX, EXPRESSIONS_MAX } from '../../../limits.ts';
 import { bytesOf } from '../../../text/map-reader.ts';

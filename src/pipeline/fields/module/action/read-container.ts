@@ -3,6 +3,7 @@ import { imageFault, optionsFault, volumeFault } from '../../../../core/lib/cont
 import { templatesOfContainer, type ContainerSpec } from '../../../../records/container.ts';
 import type { Json } from '../../../../records/json.ts';
 import { CONTAINER_WORD_LENGTH_MAX, CONTAINER_WORDS_MAX } from '../../../../records/limits.ts';
+import { splitWords } from '../../../shell/words.ts';
 import { Fields } from '../../../text/map-reader.ts';
 import type { Problems, Span } from '../../../text/problems.ts';
 import { checkTemplate, type CheckContext } from '../../references.ts';
@@ -110,29 +111,6 @@ function wordFault(text: string): string {
   return text.includes('\0') || !text.isWellFormed()
     ? 'contains a NUL character or an unpaired surrogate'
     : '';
-}
-
-/**
- * Splits text into words as a shell would, without expanding anything. An expression stays whole.
- * Returns undefined if a quote is not closed.
- */
-export function splitWords(text: string): string[] | undefined {
-  const found: string[] = [];
-  let word: string | undefined;
-  let quote = '';
-  for (const [piece] of text.matchAll(/\$\{\{.*?\}\}|\\["\\ ]|./gs)) {
-    if (quote === '' && /^\s$/.test(piece)) {
-      if (word !== undefined) found.push(word);
-      word = undefined;
-      continue;
-    }
-    word ??= '';
-    if (piece === quote) quote = '';
-    else if (quote === '' && (piece === '"' || piece === "'")) quote = piece;
-    else word += piece.length === 2 && quote !== "'" ? piece[1] : piece;
-  }
-  if (word !== undefined) found.push(word);
-  return quote === '' ? found : undefined;
 }
 
 /** Reports the invalid expressions of a container. */

@@ -2,6 +2,7 @@
  * Supports commands whose `#!` line names an interpreter other than a shell. Such a command is
  * written to a file, which is then executed.
  */
+import { isShell, programName } from '../../../shell/interpreters.ts';
 
 /**
  * Removes whitespace before `#!`. The operating system would not find it after an empty line or a
@@ -10,17 +11,6 @@
 export function fromFirstLine(command: string): string {
   return command.replace(/^\s+(?=#!)/, '');
 }
-
-/** The POSIX-style shells. They expand expressions, and `shell-line.ts` starts them. */
-export const shells: ReadonlySet<string> = new Set([
-  'ash',
-  'bash',
-  'dash',
-  'ksh',
-  'mksh',
-  'sh',
-  'zsh',
-]);
 
 export interface Shebang {
   /** `env` with its options and assignments, or nothing if the line names the program directly. */
@@ -38,16 +28,17 @@ export function shebangOf(command: string): Shebang | undefined {
   const words = written
     .filter((word) => !word.startsWith('#'))
     .map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'));
-  const nameOf = (word = ''): string => word.slice(word.lastIndexOf('/') + 1);
   // Skip the options and assignments of `env`, as in `env -S A=b python3 -u`.
   const at =
-    nameOf(words[0]) === 'env' ? words.findIndex((word, i) => i > 0 && !/^-|=/.test(word)) : 0;
+    programName(words[0] ?? '') === 'env'
+      ? words.findIndex((word, i) => i > 0 && !/^-|=/.test(word))
+      : 0;
   const program = words[at];
   if (program === undefined) return undefined;
   return {
     launcher: words.slice(0, at),
     program,
-    name: nameOf(program),
+    name: programName(program),
     options: words.slice(at + 1),
   };
 }
@@ -55,7 +46,7 @@ export function shebangOf(command: string): Shebang | undefined {
 /** Returns the interpreter that the `#!` line names, or undefined for a POSIX-style shell. */
 export function interpreterOf(command: string): string | undefined {
   const name = shebangOf(command)?.name;
-  return name === undefined || shells.has(name) ? undefined : name;
+  return name === undefined || isShell(name) ? undefined : name;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Translates a `#!` line that names a POSIX-style shell. The script still stops at its first error. */
 import { shellQuote } from '../../../../core/text/shell-quote.ts';
-import { fromFirstLine, shebangOf, shells } from './shebang.ts';
+import { isShell } from '../../../shell/interpreters.ts';
+import { fromFirstLine, shebangOf } from './shebang.ts';
 
 export type ShellLine =
   /** The default shell runs the script after this `set` command. */
@@ -16,7 +17,7 @@ const SET_OPTIONS = /^(?: [-+](?:[abefhkmnuvxBCEHPT]+|[abefhkmnuvxBCEHPT]*o [a-z
 /** Returns undefined if the command has no such line, or if the line changes nothing. */
 export function shellLineOf(command: string): ShellLine | undefined {
   const line = shebangOf(command);
-  if (line === undefined || !shells.has(line.name)) return undefined;
+  if (line === undefined || !isShell(line.name)) return undefined;
   const { name, launcher, program } = line;
   const options = line.options
     .filter((word) => word !== '-' && word !== '--')

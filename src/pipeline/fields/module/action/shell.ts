@@ -1,12 +1,13 @@
 /** Reads `shell` and `working-directory`, in a module or in the pipeline's `defaults`. */
 import { PATTERN_LENGTH_MAX } from '../../../../core/cell/spec/limits.ts';
+import { isShell, programName } from '../../../shell/interpreters.ts';
 import { Fields } from '../../../text/map-reader.ts';
 import { didYouMean } from '../../../text/problems.ts';
 import { suggest } from '../../../text/suggest.ts';
 import type { Keys } from '../../value-types.ts';
 import * as types from '../../value-types.ts';
 import type { RunAction } from './run-action.ts';
-import { interpreterOf, shells } from './shebang.ts';
+import { interpreterOf } from './shebang.ts';
 import { shellLineOf } from './shell-line.ts';
 
 export type RunSettings = Pick<RunAction, 'shell' | 'folder'>;
@@ -108,6 +109,6 @@ export function programOf({
   shell,
 }: Pick<RunAction, 'command' | 'shell'>): string | undefined {
   if (shell === undefined) return interpreterOf(command);
-  const name = shell.split(/\s/)[0]!.replace(/^.*\//, '');
-  return shells.has(name) ? undefined : name;
+  const name = programName(shell.split(/\s/)[0]!);
+  return isShell(name) ? undefined : name;
 }

@@ -1,7 +1,10 @@
 /** Follows the quoting and the commands of a shell script, without running it. */
+import { ARITHMETIC, ARRAY, SimpleCommand, type Role } from './simple-command.ts';
 
 /** The deepest nesting of quotes, substitutions and inner shells that is followed. */
 const DEPTH_MAX = 64;
+/** Only this many characters at each end of a word decide a role. */
+const CONTEXT_LENGTH = 256;
 
 /** The offsets of a part of the command. `end` is exclusive. */
 export interface TextRange {
@@ -23,7 +26,19 @@ export type Unexpanded = TextRange &
     | { readonly cause: 'document'; readonly document: QuotedDocument }
   );
 
+/** What the shell would make of text that is inserted in place of an expression. */
+export interface Place {
+  readonly quoting: 'none' | 'double' | 'single' | 'document' | 'quoted-document';
+  readonly role: Role;
+}
+
 export interface ShellOutline {
+  /** Every command that has words, including those in substitutions and inner shells. */
+  readonly commands: SimpleCommand[];
+  /** The place of each expression, by its start offset. */
+  readonly places: Map<number, Place>;
+  /** False if a quote or an expansion is not closed, or is nested too deeply. */
+  isComplete: boolean;
   readonly unexpanded: Unexpanded[];
   /** The first word of each command, as written. */
   readonly programs: Set<string>;
@@ -35,70 +50,33 @@ export interface ShellOutline {
 
 /** @param ends The end offset of each expression in the text, by its start offset. */
 export function scanShell(text: string, ends: Scan['ends'] = new Map()): ShellOutline {
-  const outline: ShellOutline = {
+  const scan: Scan = {
+    text,
+    ends,
+    commands: [],
+    places: new Map(),
     unexpanded: [],
     programs: new Set(),
     jobStarts: [],
     lastJobReads: [],
+    isComplete: true,
   };
-  new Scanner({ text, ends, ...outline }, { start: 0, end: text.length }, 0).commands();
-  return outline;
+  new Scanner(scan, { start: 0, end: text.length }, 0).commands();
+  return scan;
 }
 
-const SHELL = /^(?:a|ba|da|k|mk|z)?sh$/;
-/** Programs and keywords that run the rest of their line with the same environment variables. */
-const WRAPPER = /^(?:command|env|exec|find|flock|nice|nohup|setsid|stdbuf|time|timeout|xargs)$/;
-const BEFORE_PROGRAM = /^(?:[!{]|do|elif|else|if|then|until|while|\w+=.*)$/s;
+/** Stands for an expression in the script that `placesIn` reads. */
+export const HOLE = '\0';
+
+/** Returns the place of each `HOLE` in a script, in order. */
+export function placesIn(script: string): Place[] {
+  const starts = Array.from(script.matchAll(new RegExp(HOLE, 'g')), ({ index }) => index);
+  const { places } = scanShell(script, new Map(starts.map((start) => [start, start + 1])));
+  // Only the last line of a here-document has no place.
+  return starts.map((start) => places.get(start) ?? { quoting: 'none', role: 'syntax' });
+}
+
 const WORD_END = /[\s;&|()<>]/;
-
-/** One command of a pipeline or list, as far as it has been read. */
-class SimpleCommand {
-  program = '';
-  /** Whether the program is a shell, or starts one that inherits the environment variables. */
-  isShell = false;
-  lastWord = '';
-  /** Whether a shell or `envsubst` has an argument other than options, such as a script file. */
-  hasOperand = false;
-  /** Whether a shell's arguments tell it to run its standard input. */
-  #namesInput = false;
-  /** The command that receives this one's output through a pipe. */
-  piped: SimpleCommand | undefined;
-
-  add(word: string): void {
-    const name = word.slice(word.lastIndexOf('/') + 1);
-    const previous = this.lastWord;
-    this.lastWord = word;
-    if (this.isShell || this.program === 'envsubst') return this.#addArgument(word, previous);
-    if (this.program === '' && BEFORE_PROGRAM.test(word)) return;
-    if (this.program === '') this.program = name;
-    else if (!WRAPPER.test(this.program)) return;
-    else if (/(?:^|\/)env$/.test(previous) && /^-(?:i|-ignore-environment)?$/.test(word))
-      this.program = 'env -i';
-    // These start a shell with other environment variables, or on another machine.
-    else if (/^(?:docker|kubectl|podman|ssh|su|sudo)$/.test(name)) this.program = name;
-    this.isShell ||= SHELL.test(name);
-  }
-
-  #addArgument(word: string, previous: string): void {
-    if (this.hasOperand || /^[-+][a-zA-Z]*[oO]$/.test(previous)) return;
-    this.#namesInput ||= word === '/dev/stdin' || (/^-[a-zA-Z]+$/.test(word) && word.includes('s'));
-    this.hasOperand = !/^[-+]/.test(word);
-  }
-
-  /** Whether standard input is shell code. It is data for a shell that has a script or `-c`. */
-  get runsInput(): boolean {
-    return this.isShell && (this.#namesInput || !this.hasOperand);
-  }
-
-  /** Whether the next word is shell code. */
-  get runsNextWord(): boolean {
-    return (
-      this.program === 'eval' ||
-      (this.program === 'trap' && /^(?:trap|--)$/.test(this.lastWord)) ||
-      (this.isShell && /^-[a-z]*c[a-z]*$/.test(this.lastWord))
-    );
-  }
-}
 
 interface OpenDocument {
   readonly word: TextRange;
@@ -106,6 +84,13 @@ interface OpenDocument {
   readonly isQuoted: boolean;
   readonly stripsTabs: boolean;
   readonly command: SimpleCommand;
+  readonly role: Role;
+}
+
+interface OpenWord {
+  readonly command: SimpleCommand;
+  readonly start: number;
+  readonly isRedirecting?: boolean;
 }
 
 interface Scan extends ShellOutline {
@@ -120,6 +105,8 @@ class Scanner {
   #at: number;
   #depth: number;
   #openBlocks = 0;
+  /** The innermost word that is being read. */
+  #openWord: OpenWord;
   /** The here-documents whose bodies start on the next line. */
   #documents: OpenDocument[] = [];
 
@@ -128,25 +115,28 @@ class Scanner {
     this.#at = start;
     this.#end = end;
     this.#depth = depth;
+    this.#openWord = { command: new SimpleCommand(), start };
   }
 
   /** Reads commands up to the end of the text, or up to the `)` that closes them. */
-  commands(isInParentheses = false): void {
-    let command = new SimpleCommand();
+  commands(isInParentheses = false, command = new SimpleCommand()): void {
     let openCases = 0;
     let isRedirecting = false;
     while (this.#at < this.#end) {
       const char = this.#peek();
-      if (char === '#') this.#at = this.#find('\n');
+      if (char === '#') this.#comment();
       else if (this.#take('\\\n')) continue;
       else if (['<<<', '>&', '<&', '&>'].some((token) => this.#take(token))) isRedirecting = true;
       else if (this.#take('<<')) this.#openDocument(command);
       else if (this.#take('<') || this.#take('>')) isRedirecting = this.#peek() !== '(';
-      else if (this.#take('((')) this.#nested(() => this.#arithmetic(2));
+      else if (this.#take('((')) this.#nested(() => this.#arithmetic());
       else if (this.#take('(')) {
-        this.#nested(() => this.commands(true));
-        command = new SimpleCommand();
+        const first = new SimpleCommand(this.#peek(-2) === '=' ? ARRAY : '');
+        this.#nested(() => this.commands(true, first));
+        // Arguments may follow, as in `diff <(sort a) b`.
+        command = new SimpleCommand(command.launched);
       } else if (!WORD_END.test(char)) {
+        this.#openWord = { command, start: this.#at, isRedirecting };
         const word = this.#word(command);
         if (command.program === '' && word === 'case') openCases++;
         if (command.program === '' && word === 'esac') openCases--;
@@ -162,10 +152,16 @@ class Scanner {
         if (char === '&' && !this.#take('&')) this.#scan.jobStarts.push(this.#at - 1);
         if (char === '|' && !this.#take('|')) {
           this.#take('&');
-          command = command.piped = new SimpleCommand();
-        } else if ('\n;&|)'.includes(char)) command = new SimpleCommand();
+          command = command.piped = command.next();
+        } else if ('\n;&|)'.includes(char)) command = command.next();
       }
     }
+  }
+
+  #comment(): void {
+    const start = this.#at;
+    this.#at = this.#find('\n');
+    this.#place({ start, end: this.#at }, 'quoted-document', 'argument');
   }
 
   #addWord(command: SimpleCommand, word: string): void {
@@ -173,8 +169,9 @@ class Scanner {
       if (/^(?:\{|for|select|until|while)$/.test(word)) this.#openBlocks++;
       if (word === '}' || word === 'done') this.#openBlocks--;
     }
-    if (command.program === '' && !BEFORE_PROGRAM.test(word)) this.#scan.programs.add(word);
-    command.add(word);
+    if (command.words.length === 0) this.#scan.commands.push(command);
+    command.add(word, this.#openWord.start);
+    if (command.head !== undefined) this.#scan.programs.add(command.head);
   }
 
   #takeLastJob(): boolean {
@@ -201,11 +198,12 @@ class Scanner {
     else if (this.#take("$'")) this.#literal(this.#findUnescaped("'"), 'dollar-quotes');
     else if (this.#take('"')) this.#nested(() => this.#expanded('"'));
     else if (this.#take('${')) this.#nested(() => this.#parameter());
-    else this.#expansion();
+    else this.#expansion('none');
   }
 
   #parameter(): void {
-    while (this.#at < this.#end && !this.#take('}')) this.#unquoted();
+    while (this.#at < this.#end && this.#peek() !== '}') this.#unquoted();
+    if (!this.#take('}')) this.#scan.isComplete = false;
   }
 
   /** Reads text in which variables are expanded and single quotes have no meaning. */
@@ -215,14 +213,16 @@ class Scanner {
       if (this.#takeLastJob()) continue;
       if (this.#take('${')) this.#nested(() => this.#expanded('}'));
       else if (closer === '}' && this.#take('"')) this.#nested(() => this.#expanded('"'));
-      else this.#expansion();
+      else this.#expansion('double');
     }
+    if (closer !== undefined) this.#scan.isComplete = false;
   }
 
   /** Reads one character, escape or substitution. */
-  #expansion(): void {
+  #expansion(quoting: Place['quoting']): void {
+    this.#place({ start: this.#at, end: this.#at + (this.#peek() === '\\' ? 2 : 1) }, quoting);
     if (this.#take('\\')) this.#literal(this.#at + 1, 'backslash', 0);
-    else if (this.#take('$((')) this.#nested(() => this.#arithmetic(2));
+    else if (this.#take('$((')) this.#nested(() => this.#arithmetic());
     else if (this.#take('$(')) this.#nested(() => this.commands(true));
     else if (this.#take('`')) {
       const end = this.#findUnescaped('`');
@@ -234,8 +234,9 @@ class Scanner {
   }
 
   /** Reads up to the matching parenthesis. In arithmetic, `<<` is a shift and `#` is a base. */
-  #arithmetic(parentheses: number): void {
-    for (let open = parentheses; open > 0 && this.#at < this.#end;) {
+  #arithmetic(): void {
+    this.#openWord = { command: new SimpleCommand(ARITHMETIC), start: this.#at };
+    for (let open = 2; open > 0 && this.#at < this.#end;) {
       if (this.#take('(')) open++;
       else if (this.#take(')')) open--;
       else this.#unquoted();
@@ -248,6 +249,7 @@ class Scanner {
     const end = this.#find("'");
     if (end + 1 < this.#end && !WORD_END.test(this.#scan.text[end + 1]!))
       return this.#literal(end, 'single-quotes');
+    this.#place({ start: this.#at, end }, 'single');
     this.#inner({ start: this.#at, end }, 'commands');
     this.#at = end + 1;
   }
@@ -267,13 +269,16 @@ class Scanner {
     }
     const word = { start, end: this.#at };
     const isQuoted = delimiter.length !== word.end - start;
-    this.#documents.push({ word, delimiter, isQuoted, stripsTabs, command });
+    const role = command.inputRole;
+    this.#place(word, 'none', 'syntax');
+    this.#documents.push({ word, delimiter, isQuoted, stripsTabs, command, role });
   }
 
   #readDocuments(): void {
     for (const open of this.#documents.splice(0)) {
       const { word, delimiter, isQuoted, command } = open;
       const body = this.#documentBody(open);
+      this.#place(body, isQuoted ? 'quoted-document' : 'document', open.role);
       const reader = command.program === 'cat' ? (command.piped ?? command) : command;
       if (!isQuoted) this.#inner(body, 'text');
       else if (reader.runsInput) this.#inner(body, 'commands');
@@ -303,15 +308,38 @@ class Scanner {
 
   #nested(read: () => void): void {
     if (this.#depth >= DEPTH_MAX) return this.#literal(this.#end, 'nesting');
+    const outer = this.#openWord;
     this.#depth++;
     read();
     this.#depth--;
+    this.#openWord = outer;
   }
 
   /** Reports the expressions up to `end`, and continues after the closing quote there. */
   #literal(end: number, cause: Cause, quoteLength = 1): void {
     this.#report({ start: this.#at, end }, cause);
+    this.#place({ start: this.#at, end }, 'single', cause === 'nesting' ? 'syntax' : undefined);
     this.#at = end + quoteLength;
+    if (this.#at > this.#end) this.#scan.isComplete = false;
+  }
+
+  /** Records the places of the expressions in a range. An inner shell does not change them. */
+  #place({ start, end }: TextRange, quoting: Place['quoting'], role?: Role): void {
+    const { text, ends, places } = this.#scan;
+    const isExpanded = quoting !== 'single' && quoting !== 'quoted-document';
+    for (let at = start; at < end; at++) {
+      if (!ends.has(at) || places.has(at)) continue;
+      const before = text.slice(Math.max(0, at - CONTEXT_LENGTH), at).replaceAll(/\\[^]/g, '.');
+      const isSyntax = isExpanded && /(?:\$\{?(?:[A-Za-z_]\w*)?|\\)$/.test(before);
+      places.set(at, { quoting, role: isSyntax ? 'syntax' : (role ?? this.#roleAt(at)) });
+    }
+  }
+
+  #roleAt(at: number): Role {
+    const { text, ends } = this.#scan;
+    const { command, start, isRedirecting } = this.#openWord;
+    const before = text.slice(start, Math.min(at, start + CONTEXT_LENGTH));
+    return isRedirecting ? 'word' : command.roleIn(before, text.charAt(ends.get(at)!));
   }
 
   #report(range: TextRange, cause: Cause | QuotedDocument): void {
