@@ -4,6 +4,7 @@
  */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { not } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { at, entriesOf, has, markRead, textAt, textOf, unread } from '../yaml-access.ts';
@@ -11,7 +12,6 @@ import { Fields, without } from './fields.ts';
 import { hints } from './hints.ts';
 import { expandHooks } from './hooks.ts';
 import { isPod, placeholder } from './leaves.ts';
-import { not } from './logic.ts';
 import { Modules } from './modules.ts';
 import { parametersOf } from './parameters.ts';
 import { scheduleOf } from './schedule.ts';

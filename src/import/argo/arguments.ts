@@ -1,9 +1,9 @@
 /** Passes parameters and artifacts into templates, and out of `dag` and `steps` templates. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { or } from '../conditions/condition.ts';
 import { at, has } from '../yaml-access.ts';
 import { readExpression } from './expressions.ts';
-import { or } from './logic.ts';
 import { fixedIn, resolve, textIn, type Artifact, type Result, type Scope } from './scope.ts';
 import { absenceOf, withFallback, type Text } from './text.ts';
 

@@ -1,9 +1,9 @@
 /** Expands a `dag` template. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { and, conditionText, not, opaque, or, type Condition } from '../conditions/condition.ts';
 import { at, has, markRead } from '../yaml-access.ts';
 import { readDepends, type Depends } from './depends.ts';
-import { and, call, conditionText, not, or, type Condition } from './logic.ts';
 import { fixedIn, type Scope, type Task } from './scope.ts';
 import { continuesOnFailure, expandTask } from './tasks.ts';
 
@@ -179,7 +179,7 @@ function singlesOutErrors(depends: Depends, task: string): boolean {
   const [failed, errored] = ['Failed', 'Errored'].map((phase) =>
     conditionText(
       depends.evaluate((name, result) =>
-        name === task && result !== '' ? result === phase : call(`${name}.${result}`),
+        name === task && result !== '' ? result === phase : opaque(`${name}.${result}`),
       ),
     ),
   );

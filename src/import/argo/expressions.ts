@@ -3,7 +3,10 @@
  * then read by govaluate, so a value's type follows from its text. In `{{=…}}` and `expression`,
  * which use Expr, variables are strings.
  */
-import { and, call, comparison, not, or, type Condition } from './logic.ts';
+import { and, join, not, opaque, or, type Condition } from '../conditions/condition.ts';
+import { Parser, type Grammar } from '../conditions/parser.ts';
+import { attempt, refuse } from '../untranslatable.ts';
+import { comparison } from './comparisons.ts';
 import {
   choose,
   constantOf,
@@ -27,21 +30,6 @@ const NUMBER = /^-?\d+(?:\.\d+)?$/;
 const WORD = /^[A-Za-z]\w*$/;
 /** Stands for a variable while `when` is split into tokens. */
 const MARK = '\0';
-
-class Untranslatable extends Error {}
-
-function refuse(): never {
-  throw new Untranslatable();
-}
-
-function attempt<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch (error) {
-    if (error instanceof Untranslatable) return undefined;
-    throw error;
-  }
-}
 
 /** Returns undefined if the condition cannot be translated exactly. */
 export function readWhen(when: Text): Condition | undefined {
@@ -131,46 +119,29 @@ function translate(tokens: readonly Token[]): Operand {
 }
 
 function parse(tokens: readonly Token[]): Operand {
-  if (tokens.length > TOKENS_MAX) refuse();
-  let at = 0;
-  const take = (...wanted: readonly string[]): string | undefined => {
-    const token = tokens[at];
-    if (typeof token !== 'string' || !wanted.includes(token)) return undefined;
-    at++;
-    return token;
-  };
-  const primary = (): Operand => {
-    if (take('!')) return boolean(not(conditionOf(primary())));
-    if (take('asInt')) return numberOf(primary());
-    if (take('(')) {
-      const inner = ternary();
-      return take(')') ? inner : refuse();
-    }
-    const token = tokens[at++];
+  return tokens.length > TOKENS_MAX ? refuse() : new Parser(tokens, grammar).parse();
+}
+
+const grammar: Grammar<Token, Operand> = {
+  operand(parser) {
+    const token = parser.next();
+    if (token === 'asInt') return numberOf(parser.unary());
     return typeof token === 'object' ? token : refuse();
-  };
-  const compared = (): Operand => {
-    const left = primary();
-    if (take('??')) return { type: 'string', text: withFallback(textOf(left), textOf(compared())) };
-    const operator = take('==', '!=', '<', '<=', '>', '>=', '=~', '!~');
-    return operator === undefined ? left : boolean(compare(left, operator, primary()));
-  };
-  const chain = (operator: string, join: typeof and, operand: () => Operand): Operand => {
-    let left = operand();
-    while (take(operator)) left = boolean(join(conditionOf(left), conditionOf(operand())));
-    return left;
-  };
-  const ternary = (): Operand => {
-    const test = chain('||', or, () => chain('&&', and, compared));
-    if (!take('?')) return test;
-    const first = ternary();
-    const second = take(':') ? ternary() : refuse();
+  },
+  not: (operand) => boolean(not(conditionOf(operand))),
+  comparison(left, parser) {
+    if (parser.take('??'))
+      return { type: 'string', text: withFallback(textOf(left), textOf(parser.comparison())) };
+    const operator = parser.take('==', '!=', '<', '<=', '>', '>=', '=~', '!~');
+    return operator === undefined ? left : boolean(compare(left, operator, parser.unary()));
+  },
+  join: (operator, operands) => boolean(join(operator, operands.map(conditionOf))),
+  choose(test, first, second) {
     const type = first.type === second.type && first.type !== 'boolean' ? first.type : 'unquoted';
     return { type, text: choose(conditionOf(test), textOf(first), textOf(second)) };
-  };
-  const result = ternary();
-  return at === tokens.length ? result : refuse();
-}
+  },
+  unexpected: refuse,
+};
 
 function boolean(condition: Condition): Operand {
   return { type: 'boolean', condition };
@@ -188,7 +159,7 @@ function textOf(operand: Operand): Text {
 function conditionOf(operand: Operand): Condition {
   if (operand.type === 'boolean') return operand.condition;
   if (operand.type !== 'unquoted') refuse();
-  return byCases(operand.text, 'true') ?? call(`fromJSON(${expressionOf(operand.text)})`);
+  return byCases(operand.text, 'true') ?? opaque(`fromJSON(${expressionOf(operand.text)})`);
 }
 
 function numberOf(operand: Operand): Operand & { readonly text: Text } {
@@ -212,7 +183,7 @@ function compare(left: Operand, operator: string, right: Operand): Condition {
   if (operator === '!=' || operator === '!~') return not(compare(left, `=${operator[1]}`, right));
   if (operator === '=~') {
     if ([left, right].some(({ type }) => type === 'number' || type === 'boolean')) refuse();
-    return call(`matches(${expressionOf(textOf(left))}, ${expressionOf(textOf(right))})`);
+    return opaque(`matches(${expressionOf(textOf(left))}, ${expressionOf(textOf(right))})`);
   }
   if (left.type === 'string' || right.type === 'string') refuse();
   const [a, b] = [numeric(numberOf(left).text), numeric(numberOf(right).text)];
@@ -231,7 +202,8 @@ function equal(left: Operand, right: Operand): Condition {
   }
   const same = sameText(a, b);
   if (left.type !== 'unquoted' || right.type === 'boolean') return same;
-  const matches = (pattern: string): Condition => call(`matches(${expressionOf(a)}, '${pattern}')`);
+  const matches = (pattern: string): Condition =>
+    opaque(`matches(${expressionOf(a)}, '${pattern}')`);
   if (right.type === 'unquoted') {
     const asNumbers = comparison(numeric(numberOf(left).text), '==', expressionOf(b));
     return or(same, and(matches('^-?[0-9.]+$'), asNumbers));
@@ -246,7 +218,7 @@ function equal(left: Operand, right: Operand): Condition {
 function sameText(a: Text, b: Text): Condition {
   const [x, y] = [constantOf(a), constantOf(b)];
   if (x !== undefined && y !== undefined) return x === y;
-  return byCases(a, y) ?? byCases(b, x) ?? call(`equals(${expressionOf(a)}, ${expressionOf(b)})`);
+  return byCases(a, y) ?? byCases(b, x) ?? opaque(`equals(${expressionOf(a)}, ${expressionOf(b)})`);
 }
 
 /** Returns when a variable with a few possible values, such as a status, has `value`. */

@@ -1,10 +1,10 @@
 /** Translates exit handlers and lifecycle hooks into modules behind a task or the workflow. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { and, or, type Condition } from '../conditions/condition.ts';
 import { entriesOf, at, has, markRead } from '../yaml-access.ts';
 import { readExpression, readWhen } from './expressions.ts';
 import { hints } from './hints.ts';
-import { and, or, type Condition } from './logic.ts';
 import { resolve, type Result, type Scope } from './scope.ts';
 
 export function hasHooks(owner: InputNode): boolean {

@@ -1,11 +1,13 @@
 /** Translates the templates that become a single module. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { opaque, or, type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
+import { needOf } from '../expression-text.ts';
 import { entriesOf, has, markRead } from '../yaml-access.ts';
+import { endedAs } from './comparisons.ts';
 import { keyOf } from './files.ts';
 import { hints } from './hints.ts';
-import { call, endedAs, or, property, type Condition } from './logic.ts';
 import { podOf } from './pod.ts';
 import { NO_OUTPUTS, type Result, type Scope } from './scope.ts';
 import { durationOf, secondsIn } from './settings.ts';
@@ -46,7 +48,7 @@ export function placeholder(node: InputNode, what: string, instead: string, scop
   return scope.workflow.modules.covering(() => {
     scope.workflow.notes.attention(node, what, instead);
     const result = added(scope, () => new Draft());
-    const outputs = `${property('needs', result.module)}.outputs`;
+    const outputs = `${needOf(result.module)}.outputs`;
     return {
       ...result,
       output: (name) => [{ expression: `${outputs}.${outputKey(name)}` }],
@@ -63,7 +65,7 @@ export function podLeaf(template: InputNode, scope: Scope): Leaf {
   scope.workflow.notes.unread(template, hints);
   return (foreach = new Draft()) => {
     const result = added(scope, () => new Draft().append(foreach).append(body()));
-    const outputs = `${property('needs', result.module)}.outputs`;
+    const outputs = `${needOf(result.module)}.outputs`;
     return {
       ...result,
       parameters: files.parameters,
@@ -82,7 +84,7 @@ export function podLeaf(template: InputNode, scope: Scope): Leaf {
       },
       anySucceeded() {
         wanted.add('succeeded');
-        return call(`contains(${outputs}._succeeded, 'true')`);
+        return opaque(`contains(${outputs}._succeeded, 'true')`);
       },
     };
   };

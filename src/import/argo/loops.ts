@@ -1,8 +1,10 @@
 /** Reads the items of `withItems`, `withParam` and `withSequence`. */
 import type { InputNode } from '../../pipeline/text/input.ts';
+import { type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
+import { needOf, property } from '../expression-text.ts';
 import { at, has, yamlValueOf, type YamlMap, type YamlValue } from '../yaml-access.ts';
-import { comparison, endedAs, property, type Condition } from './logic.ts';
+import { comparison, endedAs } from './comparisons.ts';
 import { fixedIn, textIn, type Items, type Scope } from './scope.ts';
 import { constantOf, expressionOf, fixedOf, templateOf, type Text } from './text.ts';
 
@@ -143,7 +145,7 @@ function listingModule(scope: Scope, env: YamlMap, command: string): ReturnType<
   const module = scope.workflow.modules.add({ ...scope, name: `${scope.name}/items` }, () =>
     new Draft().set('env', env).set('run', `${command} >> "$SKEIN_OUTPUT"`),
   );
-  const list = `${property('needs', module)}.outputs.items`;
+  const list = `${needOf(module)}.outputs.items`;
   return {
     items: itemsOf(list, comparison(`toJSON(fromJSON(${list}))`, '==', "'[]'")),
     ready: endedAs(module, scope.mayFail ? 'outcome' : 'result', 'success'),

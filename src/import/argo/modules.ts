@@ -4,9 +4,10 @@ import { hasExpression } from '../../pipeline/expressions/syntax.ts';
 import { isModuleName } from '../../pipeline/fields/module/name.ts';
 import { NAME_LENGTH_MAX, PIPELINE_MODULES_MAX } from '../../pipeline/limits.ts';
 import { chargePipeline } from '../../pipeline/work-limit.ts';
+import { and, conditionText, opaque, partsOf, type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import type { Notes } from '../notes.ts';
-import { and, call, conditionText, operandsOf, type Condition } from './logic.ts';
+import { succeededIn } from './comparisons.ts';
 
 /** The steps charged against the pipeline's work limit for each dependency or `todo` entry. */
 const STEPS_PER_ENTRY = 50;
@@ -86,13 +87,13 @@ export class Modules {
   #draftOf({ name, after, guard, isCleanup, mayFail, todo, body }: Module): Draft {
     const keys = body();
     const needs = new Set([...modulesIn(conditionText(guard)), ...modulesReadBy(keys)]);
-    const operands = operandsOf(guard, '&&');
-    const succeeded = operands.flatMap((each) => each.succeeded ?? []);
+    const operands = partsOf(guard, '&&');
+    const succeeded = operands.flatMap((each) => succeededIn(each) ?? []);
     const isPlain = !isCleanup && this.#impliesSuccess(succeeded, needs);
     if (isPlain) this.#plain.set(name, [...needs]);
     const condition = isPlain
-      ? and(guard !== false, ...operands.filter((each) => each.succeeded === undefined))
-      : and(call(isCleanup ? 'always()' : '!cancelled()'), guard);
+      ? and(...operands.filter((each) => succeededIn(each) === undefined))
+      : and(opaque(isCleanup ? 'always()' : '!cancelled()'), guard);
     return new Draft()
       .set('todo', [...todo])
       .set('needs', [...needs])

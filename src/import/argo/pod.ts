@@ -2,6 +2,7 @@
 import { literal } from '../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { conditionText, type Condition } from '../conditions/condition.ts';
 import {
   containerOf,
   isBaseImage,
@@ -14,7 +15,6 @@ import { word } from '../shell-text.ts';
 import { has, type YamlMap } from '../yaml-access.ts';
 import { commandOf, environmentOf, type Command } from './command.ts';
 import { filesOf, setOutput, type Files } from './files.ts';
-import { conditionText, type Condition } from './logic.ts';
 import { fixedIn, textIn, type Scope } from './scope.ts';
 import { settingsOf } from './settings.ts';
 import { constantOf, expressionOf, templateOf, type Text } from './text.ts';

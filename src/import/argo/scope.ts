@@ -2,12 +2,12 @@
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { chargePipeline } from '../../pipeline/work-limit.ts';
+import { not, or, type Condition } from '../conditions/condition.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
 import type { Notes } from '../notes.ts';
 import { at, type YamlValue } from '../yaml-access.ts';
 import { readExpression } from './expressions.ts';
 import type { Fields } from './fields.ts';
-import { not, or, type Condition } from './logic.ts';
 import type { Modules, Position } from './modules.ts';
 import { fixedOf, merged, oneOf, type Text } from './text.ts';
 

@@ -1,15 +1,17 @@
 /** Translates one step or DAG task, with its `when`, its loop and its hooks. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { and, not, or, type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
+import { property } from '../expression-text.ts';
 import { at, markRead, textAt, type YamlValue } from '../yaml-access.ts';
 import { enter } from './arguments.ts';
+import { comparison, endedAs } from './comparisons.ts';
 import { readWhen } from './expressions.ts';
 import { without } from './fields.ts';
 import { hints } from './hints.ts';
 import { expandHooks, hasHooks } from './hooks.ts';
 import { isPod, placeholder, podLeaf, type LeafResult } from './leaves.ts';
-import { and, comparison, endedAs, not, or, property, type Condition } from './logic.ts';
 import { itemsOf, itemText, loopOf, type Loop } from './loops.ts';
 import { NO_OUTPUTS, textIn, type Items, type Result, type Scope, type Task } from './scope.ts';
 import { absenceOf, expressionOf, withFallback, type Text } from './text.ts';

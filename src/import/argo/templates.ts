@@ -2,6 +2,7 @@
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { chargePipeline } from '../../pipeline/work-limit.ts';
+import { and, not } from '../conditions/condition.ts';
 import { STEPS_PER_EXPANSION } from '../limits.ts';
 import { at, has, itemsOf, markRead, textAt } from '../yaml-access.ts';
 import { enter, outputsOf } from './arguments.ts';
@@ -9,7 +10,6 @@ import { expandDag, type Body } from './dag.ts';
 import { scalarOf } from './fields.ts';
 import { hints } from './hints.ts';
 import { expandLeaf, placeholder } from './leaves.ts';
-import { and, not } from './logic.ts';
 import { integerIn, type Result, type Scope, type Task } from './scope.ts';
 import { expandTask } from './tasks.ts';
 

@@ -1,6 +1,6 @@
 /** Text in which Argo's `{{…}}` tags have been replaced with literals or with expressions. */
 import { asTemplate, literal } from '../../pipeline/expressions/renaming.ts';
-import { and, conditionText, not, or, type Condition } from './logic.ts';
+import { and, conditionText, not, or, type Condition } from '../conditions/condition.ts';
 
 export type Text = readonly (string | Variable)[];
 

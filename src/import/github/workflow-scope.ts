@@ -1,8 +1,10 @@
 /** Resolves the contexts of GitHub's expressions in a workflow, a job and a step. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { property } from '../expression-text.ts';
 import type { ImportContext } from '../import-context.ts';
 import type { Notes } from '../notes.ts';
+import { Untranslatable } from '../untranslatable.ts';
 import { subtreeText, type YamlValue } from '../yaml-access.ts';
 import { DefaultVariables } from './expressions/default-variables.ts';
 import {
@@ -18,12 +20,10 @@ import {
   either,
   entryNamed,
   pipelineTerm,
-  property,
   reference,
   SYSTEM,
   textReference,
   UNKNOWN,
-  Untranslatable,
   type Term,
 } from './expressions/term.ts';
 import type { JobScope, WorkflowScope } from './scope.ts';
@@ -229,7 +229,7 @@ function variableAt(position: Position, written: string): Term {
   if (isInStep && (isVariableName(name) || definition === undefined)) {
     // A script of the repository may set a variable that the workflow does not mention.
     const before = definition ?? (assigned === undefined ? UNKNOWN : constant(''));
-    const term = textReference(`env${property(name)}`, either(before, assigned ?? before));
+    const term = textReference(property('env', name), either(before, assigned ?? before));
     return { ...term, effects: definition?.effects ?? term.effects };
   }
   if (assigned !== undefined || (definition === undefined && stepVariables !== undefined))

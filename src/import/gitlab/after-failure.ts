@@ -4,9 +4,9 @@
  * and a second module, which has the job's name, fails for it.
  */
 import { Draft } from '../draft.ts';
+import { needOf } from '../expression-text.ts';
 import { subtreeText } from '../yaml-access.ts';
 import type { Job } from './jobs.ts';
-import { needOf } from './schedule.ts';
 import { assignedIn } from './scripts.ts';
 
 /** What a job's `artifacts` say. */

@@ -3,12 +3,12 @@ import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
+import { needOf } from '../expression-text.ts';
 import { at, has, itemsOf, markRead, subtreeText, type YamlMap } from '../yaml-access.ts';
 import { useAfterFailure, type Kept } from './after-failure.ts';
 import type { Job, ModuleNames } from './jobs.ts';
 import { flattened } from './reader.ts';
 import { discardStep, excludeStep } from './removals.ts';
-import { needOf } from './schedule.ts';
 import type { Variables } from './variables.ts';
 
 const EXPRESSION = /\$\{\{.*?\}\}/g;

@@ -5,7 +5,9 @@ import { literal } from '../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { chargePipeline } from '../../pipeline/work-limit.ts';
-import { all, any, not, test, type Condition } from './logic.ts';
+import { and, join, not, or, test, type Condition } from '../conditions/condition.ts';
+import { Parser } from '../conditions/parser.ts';
+import { Untranslatable } from '../untranslatable.ts';
 import type { Operand, Variables } from './variables.ts';
 
 const TOKEN = /&&|\|\||[=!][=~]|[!()]|\$\w+|"[^"]*"|'[^']*'|\/(?:\\.|[^/\\])+\/[ismU]*|null\b|\S/g;
@@ -13,15 +15,16 @@ const TOKEN = /&&|\|\||[=!][=~]|[!()]|\$\w+|"[^"]*"|'[^']*'|\/(?:\\.|[^/\\])+\/[
 const TOKENS_MAX = 200;
 const STEPS_PER_PATTERN_CHARACTER = 100;
 
+type Tokens = Parser<string, Condition>;
 type Cases = readonly (readonly [Condition, Operand])[];
-
-/** The message says why an expression cannot be translated. */
-class Untranslatable extends Error {}
 
 /** Translates an expression. If that is impossible, it needs attention, and the result is void. */
 export function conditionOf(text: string, node: InputNode, variables: Variables): Condition {
+  const tokens = text.match(TOKEN) ?? [];
+  const operand = (parser: Tokens): Condition => readComparison(parser, node, variables);
   try {
-    return new Parser(text, node, variables).parse();
+    if (tokens.length > TOKENS_MAX) throw new Untranslatable('is too long');
+    return new Parser(tokens, { operand, not, join, unexpected }).parse();
   } catch (error) {
     if (!(error instanceof Untranslatable)) throw error;
     variables.read.notes.attention(
@@ -33,88 +36,47 @@ export function conditionOf(text: string, node: InputNode, variables: Variables)
   }
 }
 
-class Parser {
-  readonly #tokens: string[];
-  readonly #node: InputNode;
-  readonly #variables: Variables;
-
-  constructor(text: string, node: InputNode, variables: Variables) {
-    this.#tokens = text.match(TOKEN) ?? [];
-    this.#node = node;
-    this.#variables = variables;
-  }
-
-  parse(): Condition {
-    if (this.#tokens.length > TOKENS_MAX) throw new Untranslatable('is too long');
-    const result = this.#either();
-    if (this.#tokens.length > 0) throw unexpected(this.#tokens[0]);
-    return result;
-  }
-
-  #accept(token: string): boolean {
-    return this.#tokens[0] === token && this.#tokens.shift() !== undefined;
-  }
-
-  #either(): Condition {
-    let result = this.#both();
-    while (this.#accept('||')) result = any(result, this.#both());
-    return result;
-  }
-
-  #both(): Condition {
-    let result = this.#comparison();
-    while (this.#accept('&&')) result = all(result, this.#comparison());
-    return result;
-  }
-
-  #comparison(): Condition {
-    if (this.#accept('!')) {
-      if (/^[=!][=~]$/.test(this.#tokens[1] ?? '')) throw unexpected(this.#tokens[1]);
-      return not(this.#comparison());
-    }
-    if (this.#accept('(')) {
-      const inner = this.#either();
-      if (!this.#accept(')')) throw unexpected(this.#tokens[0]);
-      return inner;
-    }
-    const left = this.#operand();
-    const operator = ['==', '!=', '=~', '!~'].find((each) => this.#accept(each));
-    if (operator === undefined) return over(left, isPresent);
-    const right = operator.endsWith('~') ? this.#pattern() : this.#operand();
-    const result = over(left, (a) =>
-      typeof right === 'string' ? matches(a, right) : over(right, (b) => compare(a, b)),
-    );
-    return operator.startsWith('!') ? not(result) : result;
-  }
-
-  #operand(): Cases {
-    const token = this.#tokens.shift();
-    if (token === 'null') return [[true, { text: null }]];
-    if (token === undefined || !/^(?:\$[A-Za-z_]|["'][^])/.test(token)) throw unexpected(token);
-    return token.startsWith('$')
-      ? this.#variables.operands(token.slice(1), this.#node)
-      : [[true, { text: token.slice(1, -1) }]];
-  }
-
-  #pattern(): string {
-    const token = this.#tokens.shift() ?? '';
-    const text = token.startsWith('$')
-      ? this.#variables.written(token.slice(1))
-      : token.replace(/^(["'])(.*)\1$/, '$2');
-    const [, source, flags = ''] = /^\/(.+)\/([ismU]*)$/s.exec(text ?? '') ?? [];
-    if (source === undefined) throw new Untranslatable('has no fixed /pattern/ to match');
-    return `${flags === '' ? '' : `(?${flags})`}${source.replaceAll(/\\(.)/g, (pair, sign) => (sign === '/' ? '/' : pair))}`;
-  }
+function readComparison(parser: Tokens, node: InputNode, variables: Variables): Condition {
+  // `!` would apply to the left operand alone.
+  if (parser.peek(-1) === '!' && /^[=!][=~]$/.test(parser.peek(1) ?? ''))
+    unexpected(parser.peek(1));
+  const left = casesOf(parser.next(), node, variables);
+  const operator = parser.take('==', '!=', '=~', '!~');
+  if (operator === undefined) return over(left, isPresent);
+  const right = operator.endsWith('~')
+    ? patternOf(parser.next() ?? '', variables)
+    : casesOf(parser.next(), node, variables);
+  const result = over(left, (a) =>
+    typeof right === 'string' ? matches(a, right) : over(right, (b) => compare(a, b)),
+  );
+  return operator.startsWith('!') ? not(result) : result;
 }
 
-function unexpected(token: string | undefined): Untranslatable {
-  return new Untranslatable(
+function casesOf(token: string | undefined, node: InputNode, variables: Variables): Cases {
+  if (token === 'null') return [[true, { text: null }]];
+  if (token === undefined || !/^(?:\$[A-Za-z_]|["'][^])/.test(token)) unexpected(token);
+  return token.startsWith('$')
+    ? variables.operands(token.slice(1), node)
+    : [[true, { text: token.slice(1, -1) }]];
+}
+
+function patternOf(token: string, variables: Variables): string {
+  const text = token.startsWith('$')
+    ? variables.written(token.slice(1))
+    : token.replace(/^(["'])(.*)\1$/, '$2');
+  const [, source, flags = ''] = /^\/(.+)\/([ismU]*)$/s.exec(text ?? '') ?? [];
+  if (source === undefined) throw new Untranslatable('has no fixed /pattern/ to match');
+  return `${flags === '' ? '' : `(?${flags})`}${source.replaceAll(/\\(.)/g, (pair, sign) => (sign === '/' ? '/' : pair))}`;
+}
+
+function unexpected(token: string | undefined): never {
+  throw new Untranslatable(
     token === undefined ? 'is incomplete' : `is not valid at ${quote(token)}`,
   );
 }
 
 function over(cases: Cases, check: (operand: Operand) => Condition): Condition {
-  return any(...cases.map(([when, operand]) => all(when, check(operand))));
+  return or(...cases.map(([when, operand]) => and(when, check(operand))));
 }
 
 function isPresent(operand: Operand): Condition {
@@ -131,7 +93,7 @@ function compare(a: Operand, b: Operand): Condition {
 function emptyOrNot(operand: Operand, other: Operand): Cases {
   if ('text' in operand || operand.emptyFlag === undefined || ('text' in other && other.text))
     return [[true, operand]];
-  const isEmpty = all(not(isPresent(operand)), test(operand.emptyFlag()));
+  const isEmpty = and(not(isPresent(operand)), test(operand.emptyFlag()));
   return [
     [isEmpty, { text: '' }],
     [not(isEmpty), operand],
@@ -149,7 +111,7 @@ function equals(a: Operand, b: Operand): Condition {
     // A variable that is not set must not equal a value that is merely empty.
     const [ref] = [a, b].filter(({ unset }) => unset === '');
     return ref !== undefined && [a, b].some(({ unset }) => unset === undefined)
-      ? all(isPresent(ref), same)
+      ? and(isPresent(ref), same)
       : same;
   }
   const { text } = b;

@@ -2,9 +2,9 @@
 import { literal } from '../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { test, type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import { at } from '../yaml-access.ts';
-import { test, type Condition } from './logic.ts';
 import type { Variables } from './variables.ts';
 
 const NAME_LENGTH_MAX = 30;

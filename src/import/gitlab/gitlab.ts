@@ -2,6 +2,15 @@
 import { CONDITION_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { InputMap, InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import {
+  and,
+  conditionText,
+  isPossible,
+  not,
+  or,
+  within,
+  type Condition,
+} from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { oneLine } from '../notes.ts';
@@ -13,7 +22,6 @@ import { FileTests } from './file-tests.ts';
 import { GitlabFile, isJob } from './file.ts';
 import { bodyOf, jobHints, type Body } from './job.ts';
 import { ModuleNames, readJobs, type Job, type JobsContext } from './jobs.ts';
-import { all, any, conditionText, isPossible, not, within, type Condition } from './logic.ts';
 import { dependenciesOf } from './needs.ts';
 import { isPredefined, Parameters } from './predefined.ts';
 import { Reader } from './reader.ts';
@@ -229,7 +237,7 @@ function draftOf({ job, start, body }: Module, shared: Readonly<Record<string, s
 function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Globals): void {
   for (const [text, isMissing] of schedule.missingNeeds) {
     const start = schedule.first(isMissing);
-    if (!isPossible(all(runs, isMissing)) || String(start.condition).length > CONDITION_LENGTH_MAX)
+    if (!isPossible(and(runs, isMissing)) || String(start.condition).length > CONDITION_LENGTH_MAX)
       continue;
     const run = `echo "${text}, which its rules have left out" >&2; exit 1`;
     modules.set(names.take(text), schedule.draft(start).set('run', run));
@@ -240,11 +248,11 @@ function addNeedsChecks(modules: Draft, schedule: Schedule, { names, runs }: Glo
 function whenPipelineRuns(root: InputNode, jobs: readonly Job[], globals: Globals): Condition {
   const { base, stages, runs } = globals;
   const isEdge = ({ stage }: Job): boolean => stage === 0 || stage === stages.length - 1;
-  const hasJob = (some: readonly Job[]): Condition => any(...some.map((job) => job.isIncluded));
+  const hasJob = (some: readonly Job[]): Condition => or(...some.map((job) => job.isIncluded));
   const hasEdge = hasJob(jobs.filter(isEdge));
   const hasOther = hasEdge === false || hasJob(jobs.filter((job) => !isEdge(job)));
-  const mayBeAlone = isPossible(all(runs, hasEdge, not(hasOther)));
-  const condition = within(true, all(runs, !mayBeAlone || hasOther));
+  const mayBeAlone = isPossible(and(runs, hasEdge, not(hasOther)));
+  const condition = within(true, and(runs, !mayBeAlone || hasOther));
   if (conditionText(condition).length <= CONDITION_LENGTH_MAX) return condition;
   base.read.notes.attention(
     at(root, 'workflow') ?? root,

@@ -2,6 +2,7 @@
 import { asExpression } from '../../pipeline/expressions/renaming.ts';
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { within } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import { harmless, info, unless, type Hints } from '../notes.ts';
 import { at, itemsOf, markRead, subtreeText, type YamlValue } from '../yaml-access.ts';
@@ -10,7 +11,6 @@ import { cachesOf } from './caches.ts';
 import { isDeployment } from './environments.ts';
 import { containerOfJob, servicesOf } from './images.ts';
 import type { Job } from './jobs.ts';
-import { within } from './logic.ts';
 import { isPredefined, isSecret } from './predefined.ts';
 import { CANCEL_HINT, whenRule } from './rules.ts';
 import { assignedIn, commandOf, scriptsOf, secretsOf, type AllowedCodes } from './scripts.ts';

@@ -2,10 +2,10 @@
 import { NAME_LENGTH_MAX } from '../../pipeline/limits.ts';
 import type { InputEntry, InputMap, InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { not, within, type Condition } from '../conditions/condition.ts';
 import { at, entriesOf, has, subtreeText, type YamlValue } from '../yaml-access.ts';
 import { inherits, type GitlabFile } from './file.ts';
 import type { FileTests } from './file-tests.ts';
-import { not, within, type Condition } from './logic.ts';
 import { parallelOf, type Parallel } from './parallel.ts';
 import { flattened } from './reader.ts';
 import { isMergeRequest, jobRules, whenRule, type Rule } from './rules.ts';

@@ -1,11 +1,11 @@
 /** Reads `rules`, `only`, `except` and `when` into one list of rules, of which the first match counts. */
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import { and, firstOf, not, or, type Condition } from '../conditions/condition.ts';
 import { harmless, info, type Hints } from '../notes.ts';
 import { at, has, itemsOf } from '../yaml-access.ts';
 import { conditionOf } from './expression.ts';
 import type { FileTests } from './file-tests.ts';
-import { all, any, firstOf, not, type Condition } from './logic.ts';
 import { definitionsOf, type Definitions, type Variables } from './variables.ts';
 
 const WHEN = ['on_success', 'on_failure', 'always', 'manual', 'delayed', 'never'] as const;
@@ -90,9 +90,9 @@ export function jobRules(job: InputNode, context: RuleContext, usualOnly: () => 
       };
     });
   }
-  const isChosen = only === undefined ? usualOnly() : all(...policyOf(only, context));
-  const isExcepted = except === undefined ? false : any(...policyOf(except, context));
-  return [{ ...own, applies: all(isChosen, not(isExcepted)) }];
+  const isChosen = only === undefined ? usualOnly() : and(...policyOf(only, context));
+  const isExcepted = except === undefined ? false : or(...policyOf(except, context));
+  return [{ ...own, applies: and(isChosen, not(isExcepted)) }];
 }
 
 export function workflowRules(node: InputNode, context: RuleContext): Rule[] {
@@ -117,7 +117,7 @@ function readRules(
     if (read.map(item) === undefined) return [];
     const [written, changes, exists] = ['if', 'changes', 'exists'].map((key) => at(item, key));
     const text = read.text(written);
-    const applies = all(
+    const applies = and(
       text === undefined || conditionOf(text, written!, variables),
       changes === undefined || files.changes(changes, variables),
       exists === undefined || files.exists(exists, variables),
@@ -141,7 +141,7 @@ function delayOf(node: InputNode, { variables: { read } }: RuleContext): string 
 function policyOf(node: InputNode, { variables, files }: RuleContext): Condition[] {
   const { read } = variables;
   const some = (list: InputNode, each: (text: string, item: InputNode) => Condition): Condition =>
-    any(...(read.list(list) ?? []).map((item) => each(read.text(item) ?? '', item)));
+    or(...(read.list(list) ?? []).map((item) => each(read.text(item) ?? '', item)));
   const refs = node.kind === 'map' ? at(node, 'refs') : node;
   const [tests, changes] = [at(node, 'variables'), at(node, 'changes')];
   const conditions = [
@@ -160,13 +160,13 @@ function refCondition(text: string, node: InputNode, variables: Variables): Cond
     variables.read.notes.attention(node, `${quote(text)} is not a valid ref`, 'correct it');
   const inProject = project === undefined || holds(`$CI_PROJECT_PATH == "${project}"`);
   const source = SOURCES.get(ref);
-  if (source !== undefined) return all(holds(`$CI_PIPELINE_SOURCE == "${source}"`), inProject);
+  if (source !== undefined) return and(holds(`$CI_PIPELINE_SOURCE == "${source}"`), inProject);
   const isRef = not(isMergeRequest(node, variables));
-  if (ref === 'branches') return all(holds('$CI_COMMIT_BRANCH'), isRef, inProject);
-  if (ref === 'tags') return all(holds('$CI_COMMIT_TAG'), inProject);
+  if (ref === 'branches') return and(holds('$CI_COMMIT_BRANCH'), isRef, inProject);
+  if (ref === 'tags') return and(holds('$CI_COMMIT_TAG'), inProject);
   // Unlike in a variable expression, the slashes inside this pattern need not be escaped.
   const pattern = /^\/.+\/[ismU]*$/.test(ref);
-  return all(holds(`$CI_COMMIT_REF_NAME ${pattern ? '=~' : '=='} "${ref}"`), isRef, inProject);
+  return and(holds(`$CI_COMMIT_REF_NAME ${pattern ? '=~' : '=='} "${ref}"`), isRef, inProject);
 }
 
 /** Whether the pipeline is for a merge request. It can be only if a condition asks for its source. */

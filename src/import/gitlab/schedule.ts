@@ -6,14 +6,25 @@
  * `needs` ignores only an optional dependency that is omitted.
  */
 import { CONDITION_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
-import { asTemplate, literal } from '../../pipeline/expressions/renaming.ts';
+import { asTemplate } from '../../pipeline/expressions/renaming.ts';
 import { quote } from '../../pipeline/text/problems.ts';
+import {
+  and,
+  conditionText,
+  isPossible,
+  not,
+  or,
+  partsOf,
+  test,
+  within,
+  type Condition,
+} from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
+import { needOf } from '../expression-text.ts';
 import { oneLine } from '../notes.ts';
 import { at, has, type YamlValue } from '../yaml-access.ts';
 import { environmentName } from './environments.ts';
 import type { Job, ModuleNames } from './jobs.ts';
-import { all, any, conditionText, isPossible, not, test, within, type Condition } from './logic.ts';
 import type { Dependencies, Need } from './needs.ts';
 import { whenRule, type Rule } from './rules.ts';
 
@@ -68,7 +79,7 @@ export class Schedule {
     );
     const question = `Run ${job.name} in the environment ${environment.slice(0, 100)}?`;
     const approval = this.draft(start).set('wait', { message: asTemplate(oneLine(question)) });
-    const approved = conditionText(all(NOT_CANCELLED, hasResult(name, 'success')));
+    const approved = conditionText(and(NOT_CANCELLED, hasResult(name, 'success')));
     return {
       needs: [name],
       condition: hasStatus(start.condition) ? approved : undefined,
@@ -95,14 +106,14 @@ export class Schedule {
       isOrdinary &&= !hasStatus(start.condition);
       const isOnly = isOrdinary && group.length === rules.length;
       for (const rule of group)
-        passed.set(rule, isOnly ? SUCCESS : all(NOT_CANCELLED, hasResult(name, 'success')));
+        passed.set(rule, isOnly ? SUCCESS : and(NOT_CANCELLED, hasResult(name, 'success')));
     }
-    const waited = any(...passed.values());
+    const waited = or(...passed.values());
     const unwaited = rules.filter((rule) => !passed.has(rule));
     // For these rules the waits are skipped, so `success()` would be false.
     const readyWithout = (rule: Rule): Condition =>
       this.#ready(job, rule, dependencies, waits.size === 0);
-    const condition = any(waited, ruled(job.rules, unwaited, readyWithout));
+    const condition = or(waited, ruled(job.rules, unwaited, readyWithout));
     const start = this.#start(
       [...(unwaited.length === 0 && waits.size > 0 ? [] : direct), ...waits.keys()],
       condition,
@@ -133,7 +144,7 @@ export class Schedule {
 
   /** Returns the start of a module that runs first, if a condition on the parameters holds. */
   first(condition: Condition): Omit<Start, 'waits'> {
-    return this.#start([], all(SUCCESS, condition));
+    return this.#start([], and(SUCCESS, condition));
   }
 
   #start(direct: readonly string[], given: Condition): Omit<Start, 'waits'> {
@@ -141,7 +152,7 @@ export class Schedule {
     const rest = withoutSuccess(given);
     const isImplied = rest !== undefined || given === false;
     const condition =
-      rest ?? (workflow === undefined ? given : all(hasResult(workflow, 'success'), given));
+      rest ?? (workflow === undefined ? given : and(hasResult(workflow, 'success'), given));
     const text = conditionText(condition);
     const needs = [
       ...(workflow !== undefined && (!isImplied || direct.length === 0) ? [workflow] : []),
@@ -163,23 +174,23 @@ export class Schedule {
     if (needs === undefined) {
       if (rule.when === 'on_failure') return direct.length > 0 && FAILURE;
       const isCertain = mayImply && direct.every((other) => this.#kinds.get(other) === 'certain');
-      return all(isCertain ? SUCCESS : all(not(FAILURE), NOT_CANCELLED), asked);
+      return and(isCertain ? SUCCESS : and(not(FAILURE), NOT_CANCELLED), asked);
     }
     const isOmitted = (need: Need): Condition =>
       need.isOptional && within(job.isIncluded, not(need.job.isIncluded));
     const each = (holds: (other: Job) => Condition): Condition[] =>
-      needs.map((need) => any(isOmitted(need), holds(need.job)));
+      needs.map((need) => or(isOmitted(need), holds(need.job)));
     const ran = ({ module }: Job): Condition => not(hasResult(module, 'skipped'));
     if (rule.when === 'on_failure') {
       const failed = needs.map((need) => hasResult(need.job.module, 'failure'));
-      return all(NOT_CANCELLED, any(...failed), ...(needs.length > 1 ? each(ran) : []));
+      return and(NOT_CANCELLED, or(...failed), ...(needs.length > 1 ? each(ran) : []));
     }
     const isOrdinary =
       mayImply &&
       needs.length === direct.length &&
       needs.every((need) => isOmitted(need) === false && this.#kinds.get(need.job) !== 'other');
     const succeeded = each(({ module }) => hasResult(module, 'success'));
-    return all(isOrdinary ? SUCCESS : all(NOT_CANCELLED, ...succeeded), asked);
+    return and(isOrdinary ? SUCCESS : and(NOT_CANCELLED, ...succeeded), asked);
   }
 
   #recordMissingNeeds(job: Job, { byRule }: Dependencies): void {
@@ -187,7 +198,7 @@ export class Schedule {
       (byRule.get(rule) ?? []).filter(({ isOptional }) => !isOptional).map((need) => need.job);
     for (const other of new Set(job.rules.flatMap(required))) {
       const isNeeded = whenRule(job.rules, (rule) => required(rule).includes(other));
-      const isMissing = all(isNeeded, not(other.isIncluded));
+      const isMissing = and(isNeeded, not(other.isIncluded));
       if (isPossible(isMissing))
         this.missingNeeds.set(`${job.module} needs ${other.module}`, isMissing);
     }
@@ -206,23 +217,21 @@ function ruled(
       true,
       whenRule(rules, (rule) => group.includes(rule)),
     );
-    return all(ready(group[0]!), matches);
+    return and(ready(group[0]!), matches);
   });
   // Write what all cases have in common, such as `success()`, only once.
-  const partsOf = (one: Condition): readonly Condition[] =>
-    typeof one !== 'boolean' && one.kind === '&&' ? one.parts : [one];
-  const common = partsOf(cases[0] ?? true).filter((part) =>
-    cases.every((one) => partsOf(one).some((each) => conditionText(each) === conditionText(part))),
+  const common = partsOf(cases[0] ?? true, '&&').filter((part) =>
+    cases.every((one) =>
+      partsOf(one, '&&').some((each) => conditionText(each) === conditionText(part)),
+    ),
   );
-  return all(...common, any(...cases));
+  return and(...common, or(...cases));
 }
 
 /** Returns the rest of a condition that starts with `success()` and asks for no other status. */
 function withoutSuccess(condition: Condition): Condition | undefined {
-  if (condition === SUCCESS) return true;
-  if (typeof condition === 'boolean' || condition.kind !== '&&') return undefined;
-  const [first, ...parts] = condition.parts;
-  const rest = all(...parts);
+  const [first, ...parts] = partsOf(condition, '&&');
+  const rest = and(...parts);
   return first === SUCCESS && !hasStatus(conditionText(rest)) ? rest : undefined;
 }
 
@@ -259,9 +268,4 @@ function waitOf({ name, node, variables }: Job, delay: string | undefined): Yaml
 function hasResult(module: string, result: string): Condition {
   const subject = `${needOf(module)}.result`;
   return test(`${subject} == '${result}'`, { opposite: `${subject} != '${result}'` });
-}
-
-/** Returns the expression for a dependency. */
-export function needOf(module: string): string {
-  return /^[A-Za-z_][\w-]*$/.test(module) ? `needs.${module}` : `needs[${literal(module)}]`;
 }

@@ -3,9 +3,9 @@ import { asExpression, asTemplate } from '../../pipeline/expressions/renaming.ts
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { chargePipeline } from '../../pipeline/work-limit.ts';
+import { and, conditionText, not, type Condition } from '../conditions/condition.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
 import { at, type YamlMap } from '../yaml-access.ts';
-import { all, conditionText, not, type Condition } from './logic.ts';
 import { isOfExecution, isRef, isSecret, isUsual, type Parameters } from './predefined.ts';
 import type { Reader } from './reader.ts';
 
@@ -175,11 +175,11 @@ export class Variables {
       if (!('cases' in definition)) return [[true, this.#operand(name, definition, node)]];
       let isOpen: Condition = true;
       return [...definition.cases, [true, undefined] as const].flatMap(([applies, each]) => {
-        const reached = all(isOpen, applies);
-        isOpen = all(isOpen, not(applies));
+        const reached = and(isOpen, applies);
+        isOpen = and(isOpen, not(applies));
         if (reached === false) return [];
         return of(each === undefined ? below : { definition: each, below }).map(
-          ([when, operand]) => [all(reached, when), operand] as const,
+          ([when, operand]) => [and(reached, when), operand] as const,
         );
       });
     };

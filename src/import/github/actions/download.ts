@@ -6,6 +6,7 @@ import { literal } from '../../../pipeline/expressions/renaming.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
+import { needOf } from '../../expression-text.ts';
 import { STEPS_PER_EXPANSION } from '../../limits.ts';
 import { at, entriesOf, has, subtreeText, textAt, textsOf } from '../../yaml-access.ts';
 import type { ActionTranslation } from '../action-use.ts';
@@ -171,10 +172,6 @@ function runsRegardless({ use }: ActionCall): boolean {
   return /\b(?:always|failure|cancelled|success)\s*\(/i.test(textAt(use.job.job, 'if') ?? '');
 }
 
-function needsOf(id: string): string {
-  return /^[A-Za-z_][\w-]*$/.test(id) ? `needs.${id}` : `needs[${literal(id)}]`;
-}
-
 /** Modules do not receive the artifacts of a failed module, so the step must not succeed then. */
 function guardOf(call: ActionCall, { id, job }: Producer): string[] {
   if (id === call.use.job.id || !(runsRegardless(call) || has(job, 'continue-on-error'))) return [];
@@ -187,7 +184,7 @@ function guardOf(call: ActionCall, { id, job }: Producer): string[] {
     `The artifacts of ${id} are not available, because it did not succeed`,
   );
   return [
-    `case "\${{ ${needsOf(id)}.outcome }}" in failure | cancelled) echo ${complaint} >&2; exit 1; esac`,
+    `case "\${{ ${needOf(id)}.outcome }}" in failure | cancelled) echo ${complaint} >&2; exit 1; esac`,
   ];
 }
 
@@ -198,7 +195,7 @@ function directoryOf(call: ActionCall, { id, job }: Producer): string {
   const isDirect = textsOf(at(own.job, 'needs')).includes(id);
   if (!isDirect && /\bneeds\s*(?:\.\s*\*|\))/i.test(subtreeText(own.job)))
     call.refuse('uses', `adds ${id} to \`needs\`, which the job reads as a whole`, 'name the jobs');
-  const input = `\${{ ${needsOf(id)}.outputs.${ARTIFACTS_OUTPUT} }}`;
+  const input = `\${{ ${needOf(id)}.outputs.${ARTIFACTS_OUTPUT} }}`;
   let variable = `ARTIFACTS_${id.toUpperCase().replaceAll(/\W/g, '_')}`;
   while ((module.inputs.get(variable) ?? input) !== input) variable += '_';
   module.needs.add(id);

@@ -17,7 +17,7 @@ import {
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import type { Span } from '../../../pipeline/text/problems.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
-import { allOf } from '../../all-of.ts';
+import { allOf } from '../../expression-text.ts';
 import type { ImportContext } from '../../import-context.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../../limits.ts';
 import {

@@ -7,10 +7,11 @@ import {
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { oneLine, type Notes } from '../../notes.ts';
+import { Untranslatable } from '../../untranslatable.ts';
 import { markRead, readEntries, textOf, type YamlValue } from '../../yaml-access.ts';
 import type { Limits, Scope } from '../scope.ts';
 import { translateScript, type Script } from './script.ts';
-import { concatenated, hasFallback, tested, Untranslatable, valueText, type Term } from './term.ts';
+import { concatenated, hasFallback, tested, valueText, type Term } from './term.ts';
 import {
   readable,
   templateOf,

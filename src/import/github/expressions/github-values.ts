@@ -4,7 +4,9 @@
  */
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
+import { property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
+import { Untranslatable } from '../../untranslatable.ts';
 import { entriesOf, textOf, textsOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
 import { eventsOf, fieldType, isForTags, mayHave, peek } from './events.ts';
 import {
@@ -14,12 +16,10 @@ import {
   constant,
   either,
   entryNamed,
-  property,
   reference,
   SYSTEM,
   textReference,
   UNKNOWN,
-  Untranslatable,
   withEffect,
   type Known,
   type Term,
@@ -279,7 +279,7 @@ export class GithubValues {
       return empty(this.#notes, `inputs.${name}`, 'the workflow declares no such input');
     const [key, declarations] = found;
     return {
-      ...reference(`params${property(key)}`, either(...declarations.map(knownInput))),
+      ...reference(property('params', key), either(...declarations.map(knownInput))),
       isText: declarations.every(
         (each) => !/^(?:boolean|number)$/.test(textOf(peek(each, 'type')) ?? ''),
       ),

@@ -2,7 +2,9 @@
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
+import { needOf, property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
+import { Untranslatable } from '../../untranslatable.ts';
 import {
   entriesOf,
   itemsOf,
@@ -22,12 +24,10 @@ import {
   EXAMPLE,
   indexed,
   logical,
-  property,
   reference,
   SYSTEM,
   textReference,
   UNKNOWN,
-  Untranslatable,
   type Known,
   type Term,
 } from './term.ts';
@@ -58,10 +58,7 @@ export class JobValues {
     if (found === undefined && !isOpen)
       return empty(this.#notes, `matrix.${name}`, 'the matrix has no such key');
     const [key, known] = found ?? [name, UNKNOWN];
-    return below(
-      reference(`matrix${property(key)}`, isOpen ? either(known, UNKNOWN) : known),
-      rest,
-    );
+    return below(reference(property('matrix', key), isOpen ? either(known, UNKNOWN) : known), rest);
   }
 
   strategy(name: string): Term {
@@ -92,7 +89,7 @@ export class JobValues {
       const [key = id, job] = entryNamed(jobs, id) ?? [];
       if (isCall(job) && /\bneeds(?:\.\*\.outputs|\[[^'])/i.test(subtreeText(this.#job)))
         throw unsupported(`needs.${id}.outputs`);
-      const start = `needs${property(key)}`;
+      const start = needOf(key);
       const outputs = isCall(job) ? '{}' : call('toJSON', reference(`${start}.outputs`));
       const head = `${at === 0 ? '{' : ','}${JSON.stringify(key)}:{"result":"`;
       return [head, reference(`${start}.result`), '","outputs":', outputs, '}'];
@@ -107,7 +104,7 @@ export class JobValues {
     );
     if (id === undefined) return empty(this.#notes, `needs.${name}`, 'the job does not need it');
     const [key = id, job] = entryNamed(namedEntries(peek(this.#root, 'jobs')), id) ?? [];
-    const start = `needs${property(key)}`;
+    const start = needOf(key);
     if (section === undefined) return reference(start);
     if (section.toLowerCase() === 'result' && output === undefined)
       return textReference(`${start}.result`, RESULTS);
@@ -127,7 +124,7 @@ export class JobValues {
         `needs.${name}.outputs.${output}`,
         'that job declares no such output',
       );
-    const value = reference(`${start}.outputs${property(declared ?? output)}`);
+    const value = reference(property(`${start}.outputs`, declared ?? output));
     return below(
       matrix === undefined ? { ...value, isText: true } : lastValue(value, matrix, key),
       rest,

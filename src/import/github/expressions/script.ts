@@ -10,7 +10,8 @@ import { HOLE, placesIn, type Place } from '../../../pipeline/shell/scanner.ts';
 import { bytesOf } from '../../../pipeline/text/map-reader.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { withExpandableExpressions } from '../../shell-text.ts';
-import { Untranslatable, valueText, type Term } from './term.ts';
+import { Untranslatable } from '../../untranslatable.ts';
+import { valueText, type Term } from './term.ts';
 import { templateOf, type Parts } from './translate.ts';
 
 export interface Script {

@@ -1,6 +1,8 @@
 /** What the earlier steps of a job leave for later ones: outputs, outcomes and variables. */
 import { quote } from '../../../pipeline/text/problems.ts';
+import { property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
+import { Untranslatable } from '../../untranslatable.ts';
 import { empty, unsupported } from './github-values.ts';
 import { below } from './job-values.ts';
 import {
@@ -10,11 +12,9 @@ import {
   either,
   entryNamed,
   indexed,
-  property,
   reference,
   textReference,
   UNKNOWN,
-  Untranslatable,
   type Known,
   type Term,
 } from './term.ts';
@@ -93,7 +93,7 @@ export class StepHistory {
     const [, examples] =
       entryNamed(assignmentsIn(step.script ?? '', 'GITHUB_OUTPUT'), output) ?? [];
     return below(
-      textReference(`${start}.outputs${property(output)}`, either(UNKNOWN, examples ?? UNKNOWN)),
+      textReference(property(`${start}.outputs`, output), either(UNKNOWN, examples ?? UNKNOWN)),
       rest,
     );
   }

@@ -5,17 +5,9 @@
 import { literal, namesIn } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
+import { property } from '../../expression-text.ts';
+import { Untranslatable } from '../../untranslatable.ts';
 import type { YamlValue } from '../../yaml-access.ts';
-
-/** Thrown if a pipeline has no exact equivalent of an expression. */
-export class Untranslatable extends Error {
-  readonly instead: string;
-
-  constructor(reason: string, instead = 'rewrite the expression') {
-    super(reason);
-    this.instead = instead;
-  }
-}
 
 /** Where a value comes from, in order of decreasing trust. `system` is a path, ID or number. */
 const ORIGINS = ['file', 'system', 'secret', 'outside'] as const;
@@ -74,11 +66,6 @@ export function textReference(text: string, known: Known = UNKNOWN): Term {
 
 export function withEffect(term: Term, effect: Effect): Term {
   return { ...term, effects: new Map([...term.effects, [effect, false]]) };
-}
-
-/** Returns `.name`, or `['name']` if the name is not an identifier. */
-export function property(name: string): string {
-  return /^[A-Za-z_][\w-]*$/.test(name) ? `.${name}` : `[${literal(name)}]`;
 }
 
 export function either(...all: readonly Known[]): Known {
@@ -167,8 +154,9 @@ export function indexed(base: Term, index: Term | undefined): Term {
   const start = base.isLiteral ? `(${base.text})` : operand(base, PRIMARY);
   if (index === undefined) return combined(`${start}.*`, PRIMARY, UNKNOWN, [base]);
   const [name] = index.values;
-  const access = index.isLiteral && typeof name === 'string' ? property(name) : `[${index.text}]`;
-  return combined(start + access, PRIMARY, membersOf(base, index), [base, index]);
+  const isName = index.isLiteral && typeof name === 'string';
+  const text = isName ? property(start, name) : `${start}[${index.text}]`;
+  return combined(text, PRIMARY, membersOf(base, index), [base, index]);
 }
 
 function membersOf(base: Known, index: Known): Known {

@@ -19,6 +19,7 @@ import {
   parseTemplate,
   tokensOf,
 } from '../../../pipeline/expressions/syntax.ts';
+import { Untranslatable } from '../../untranslatable.ts';
 import {
   call,
   compared,
@@ -27,7 +28,6 @@ import {
   logical,
   not,
   STATUS_FUNCTIONS,
-  Untranslatable,
   valueText,
   type Term,
 } from './term.ts';

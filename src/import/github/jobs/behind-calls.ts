@@ -6,11 +6,10 @@
 import { withCalls } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
-import { allOf } from '../../all-of.ts';
+import { allOf, needOf } from '../../expression-text.ts';
 import type { Sources } from '../../sources.ts';
 import { entriesOf, textOf, textsOf } from '../../yaml-access.ts';
 import { peek } from '../expressions/events.ts';
-import { property } from '../expressions/term.ts';
 
 const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
 
@@ -52,7 +51,7 @@ export class JobsBehindCalls {
       chargePipeline(this.#needs.get(need)!.length, 'translating its dependencies');
       for (const earlier of this.#needs.get(need)!) if (earlier !== id) needs.add(earlier);
     }
-    const results = [...needs].map((need) => `needs${property(need)}.result == 'success'`);
+    const results = [...needs].map((need) => `${needOf(need)}.result == 'success'`);
     const success = allOf(['!cancelled()', ...results]);
     if (condition === undefined || withCalls(condition, () => '') === condition)
       return { needs: [...needs], condition: allOf([success, condition ?? []].flat()) };

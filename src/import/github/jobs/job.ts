@@ -5,7 +5,7 @@ import { withCalls } from '../../../pipeline/expressions/renaming.ts';
 import { hasExpression } from '../../../pipeline/expressions/syntax.ts';
 import { TIMEOUT_MS_MAX } from '../../../pipeline/limits.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
-import { allOf } from '../../all-of.ts';
+import { allOf } from '../../expression-text.ts';
 import { Draft } from '../../draft.ts';
 import type { ImportContext } from '../../import-context.ts';
 import { oneLine, type Hints } from '../../notes.ts';

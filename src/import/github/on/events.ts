@@ -4,7 +4,7 @@
  */
 import type { InputEntry, InputNode } from '../../../pipeline/text/input.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
-import { allOf } from '../../all-of.ts';
+import { allOf } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { at, markRead, readEntries, textOf, textsOf, type YamlMap } from '../../yaml-access.ts';
 import { eventsOf as eventNames } from '../expressions/events.ts';

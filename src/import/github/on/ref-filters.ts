@@ -1,7 +1,7 @@
 /** Translates the branch and tag filters of an event into conditions. */
 import { literal } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
-import { allOf } from '../../all-of.ts';
+import { allOf } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { at, textOf } from '../../yaml-access.ts';
 import { refuse, scalarsAt } from '../typed-values.ts';

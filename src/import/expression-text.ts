@@ -1,4 +1,15 @@
-/** Combines the conditions of an imported job. */
+/** Writes the text of pipeline expressions. */
+import { literal } from '../pipeline/expressions/renaming.ts';
+
+/** Returns `owner.name`, or `owner['name']` if the name is not an identifier. */
+export function property(owner: string, name: string): string {
+  return /^[A-Za-z_][\w-]*$/.test(name) ? `${owner}.${name}` : `${owner}[${literal(name)}]`;
+}
+
+/** Returns the expression for a dependency. */
+export function needOf(module: string): string {
+  return property('needs', module);
+}
 
 /** Joins expressions with `&&`, adding parentheses where precedence requires them. */
 export function allOf(conditions: readonly string[]): string {

@@ -1,0 +1,26 @@
+/** The failure to translate an expression. */
+
+/** Thrown if a pipeline has no exact equivalent of an expression. */
+export class Untranslatable extends Error {
+  readonly instead: string;
+
+  constructor(reason: string, instead = 'rewrite the expression') {
+    super(reason);
+    this.instead = instead;
+  }
+}
+
+/** Gives up a translation whose caller reports no reason. */
+export function refuse(): never {
+  throw new Untranslatable('it is not supported');
+}
+
+/** Returns undefined if the translation is impossible. */
+export function attempt<T>(action: () => T): T | undefined {
+  try {
+    return action();
+  } catch (error) {
+    if (error instanceof Untranslatable) return undefined;
+    throw error;
+  }
+}
