@@ -33,7 +33,7 @@ const layers = {
   ],
   'src/executor': ['shared', 'process', 'workdir', 'hooks', 'drivers', 'supervisor', 'node'],
   'src/pipeline':
-    'text expressions params fields git files python reusable check print compile'.split(' '),
+    'text shell expressions params fields git files python reusable check print compile'.split(' '),
 };
 
 function list(pattern: string): string[] {

@@ -38,7 +38,8 @@ export function isPortableScript(script: string): boolean {
 }
 
 function isBasic({ head, words }: SimpleCommand): boolean {
+  const start = words.findIndex(({ text }) => text === head);
   // With an unset variable, `rm -r "$DIR"/*` would delete the node's files.
-  if (head === 'rm') return !words.some(({ text }) => text.includes('$'));
+  if (head === 'rm') return !words.slice(start).some(({ text }) => text.includes('$'));
   return head === undefined || BASIC_COMMANDS.has(head) || BLOCK_END.test(head);
 }

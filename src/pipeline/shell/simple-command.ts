@@ -61,8 +61,7 @@ export class SimpleCommand {
     this.lastWord = word;
     if (this.isShell || this.program === 'envsubst') return this.#addArgument(word, previous);
     if (this.program === '' && BEFORE_PROGRAM.test(word)) return;
-    this.head ??= word;
-    if (this.program === '') this.program = name;
+    if (this.program === '') [this.head, this.program] = [word, name];
     else if (!WRAPPER.test(this.program)) return;
     else if (/(?:^|\/)env$/.test(previous) && /^-(?:i|-ignore-environment)?$/.test(word))
       this.program = 'env -i';
