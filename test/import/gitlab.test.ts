@@ -309,3 +309,21 @@ test('a PowerShell script is not run in bash', () => {
   assert.deepEqual(imported('a: { script: Get-Date }').modules['a']!['requires'], { os: 'win32' });
   assert.ok(!stops('docker push app-$ENV:latest'));
 });
+
+test('a lowercase variable that a script tests but does not set becomes a parameter', () => {
+  const paramsOf = (script: string): string[] =>
+    Object.keys(imported(JSON.stringify({ a: { script } }))['params'] ?? {});
+  assert.deepEqual(paramsOf('if [ "$dry_run" != true ]; then deploy; fi'), ['dry_run']);
+  assert.deepEqual(paramsOf('case ${dryRun:-no} in no) deploy;; esac'), ['dryRun']);
+  for (const script of [
+    'n=1; [ $n = 1 ]',
+    'while IFS=: read -r a b; do [ -n "$b" ]; done < list',
+    'while getopts ab opt; do case $opt in a) make;; esac; done',
+    'mapfile -t all < list; [ -n "$all" ]',
+    '((n++)); [ $n = 1 ]',
+    "jq --arg name a 'select(.name == $name)'",
+    '# [ "$old" = 1 ]\nmake',
+    '$count = 1\nWrite-Host $count',
+  ])
+    assert.deepEqual(paramsOf(script), [], script);
+});

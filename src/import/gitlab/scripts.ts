@@ -1,5 +1,6 @@
 /** Translates a GitLab job's scripts into a command or steps, and finds the variables they need. */
 import { asTemplate } from '../../pipeline/expressions/renaming.ts';
+import { scanShell } from '../../pipeline/shell/scanner.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { Draft } from '../draft.ts';
@@ -28,6 +29,8 @@ const SHELL_VARIABLES =
 const BEFORE_TESTED = /(?:(?:\[|\btest)(?: !)?(?: -[nz])?| !=| ==?|\b(?:case|if)) ["x]*$/;
 const AFTER_TESTED = /^(?:[^\s}]*\})?"? (?:[!=]?=|=~|-(?:eq|ne|[gl][et])) /;
 const TEST_CONTEXT_LENGTH = 40;
+/** Builtins that set the variables that their arguments name. */
+const SETS_ARGUMENTS = /^(?:declare|getopts|let|local|mapfile|printf|read|readarray|select|unset)$/;
 
 export function scriptsOf(job: InputNode, read: Reader): Scripts {
   const lines = (key: string): string[] => {
@@ -61,7 +64,11 @@ export function assignedIn(script: string): Set<string> {
  * returns the secrets among the rest. Any other variable may come from the image or the node.
  * @param received The variables that dotenv reports may set.
  */
-export function secretsOf(job: Job, { main, after }: Scripts, received: Set<string>): string[] {
+export function secretsOf(
+  job: Job,
+  { main, after, isPowerShell }: Scripts,
+  received: Set<string>,
+): string[] {
   const { node, variables } = job;
   const text = `${main}\n${after}`;
   const assigned = assignedIn(text);
@@ -70,7 +77,7 @@ export function secretsOf(job: Job, { main, after }: Scripts, received: Set<stri
   const place = at(node, 'script') ?? node;
   const secrets = new Set<string>();
   const unset = new Set<string>();
-  for (const match of text.matchAll(/(?<!\\)\$\{?([A-Z][A-Z\d_]*)\b(:?[-+=])?/g)) {
+  for (const match of variablesIn(text, isPowerShell)) {
     const [, name = '', preset] = match;
     if (variables.parameters.globals.has(name) && !variables.has(name)) continue;
     if (variables.has(name) || received.has(name) || SHELL_VARIABLES.test(name)) continue;
@@ -89,6 +96,28 @@ export function secretsOf(job: Job, { main, after }: Scripts, received: Set<stri
       'if the project or the runner did, add them to `env` or `secrets`',
     );
   return [...secrets];
+}
+
+/**
+ * Finds the references to variables that may come from outside. A name with lowercase letters often
+ * belongs to the script itself, or to a program in it, such as a filter for `jq`.
+ */
+function variablesIn(script: string, isPowerShell: boolean): RegExpExecArray[] {
+  const found = [...script.matchAll(/(?<!\\)\$\{?([A-Za-z]\w*)(:?[-+=])?/g)];
+  const { commands, places } = scanShell(
+    script,
+    new Map(found.map(({ index }) => [index, index + 1])),
+  );
+  const own = new Set([
+    ...commands
+      .filter(({ program }) => SETS_ARGUMENTS.test(program))
+      .flatMap(({ words }) => words.map(({ text }) => text)),
+    ...Array.from(script.matchAll(/\(\([\s+-]*(\w+)/g), ([, name]) => name),
+  ]);
+  return found.filter(({ index, 1: name = '' }) => {
+    const isQuoted = /^(?:single|quoted-document)$/.test(places.get(index)?.quoting ?? '');
+    return !/[a-z]/.test(name) || !(isPowerShell || isQuoted || own.has(name));
+  });
 }
 
 function isTested({ input, index, 0: { length } }: RegExpExecArray): boolean {
