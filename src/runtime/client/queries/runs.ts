@@ -28,11 +28,11 @@ import { type QueryTools, fields, listOf, query, text } from './query.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
-interface RunFilter {
+type RunFilter = {
   readonly limit?: number;
   readonly phase?: RunPhase | '';
   readonly list?: RunListOptions;
-}
+};
 
 export const runQueries = {
   runs: query(fields<RunFilter>({}), runsListed),
