@@ -45,7 +45,7 @@ test('braces in hashFiles stay ordinary characters, as on GitHub', () => {
   assert.match(String(step['if']), /hashFiles\('\\\{a,b\}\.lock', '\*\.sum'\)/);
 });
 
-test('the place of an expression in a script', () => {
+test('determines the context of an expression in a script', () => {
   const cases = {
     '@ @': 'none program, none argument',
     'a && X=@ sudo -E "@" \\\n @': 'none word, double program, none argument',
@@ -90,7 +90,7 @@ test('only the values that the workflow lists become code', () => {
   });
 });
 
-test('[full] what cannot be translated exactly needs attention, in a valid pipeline', async () => {
+test('[full] an inexact translation is flagged, and the pipeline stays valid', async () => {
   const cases: [object, RegExp][] = [
     [{ run: '@{{ inputs.text }}' }, /would be run as code/],
     [{ run: 'a && @{{ steps.first.outputs.command }}' }, /would be run as code/],

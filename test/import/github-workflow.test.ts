@@ -334,7 +334,7 @@ test('each call of a reusable workflow passes its own secrets, and the ref of th
   assert.match(modules[2]!.env['URL']!, /needs\['live\/go'\]\.outputs\.url/);
 });
 
-test('what cannot be translated gets a todo, in a pipeline that still loads [full]', async () => {
+test('an untranslatable feature becomes a todo, and the pipeline still loads [full]', async () => {
   const deploy = (name: string): string =>
     `${name}: { runs-on: x, environment: ${name}, steps: [{ run: 'go \${{ secrets.KEY }}' }] }`;
   const planned = (matrix: string): string =>

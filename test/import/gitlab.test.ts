@@ -222,7 +222,7 @@ c: { script: ls, needs: [{ job: b, parallel: { matrix: [{ OS: y }] } }] }`);
   assert.deepEqual(modules['c']!['needs'], ['b-y']);
 });
 
-test('includes, inputs, extends, default and inherit', () => {
+test('resolves includes, inputs, extends, default and inherit', () => {
   const pipeline = imported(
     `include: [{ local: /base.yml, inputs: { text: "a: 'b'" } }]
 variables: { A: a }
@@ -244,7 +244,7 @@ b: { script: ls, inherit: { default: [tags], variables: false } }`,
   assert.equal('A' in { ...(pipeline['env'] as object), ...(b!['env'] as object) }, false);
 });
 
-test('containers, secrets, and names that are scoped to the project', () => {
+test('translates containers, secrets and project-scoped names', () => {
   const { modules, params } = imported(`a:
   image: node:22
   services: [{ name: 'mysql:8', alias: db }]
@@ -277,7 +277,7 @@ b: { script: ls out, when: always }`);
   }
 });
 
-test('what cannot be translated stops its module, or all modules', () => {
+test('an untranslatable feature stops its module, or all modules', () => {
   for (const keys of [
     'rules: [{ if: $A =~ /(?=x)/, when: never }]',
     'rules: [{ if: $A = "x" }]',

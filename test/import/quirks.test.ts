@@ -9,7 +9,7 @@ import { lacks } from '../support/portable.ts';
 import { failure } from '../pipeline/helpers.ts';
 import { document, imported, needsOf } from './support.ts';
 
-test('tasks of 0 seconds take 1 ms in plans and do nothing: 0 would mean unknown', async () => {
+test('zero-second tasks become no-ops planned at 1 ms, because 0 means unknown', async () => {
   const { spec, notes } = await imported(
     document([
       { id: 'a', runtimeInSeconds: 0 },
@@ -48,7 +48,7 @@ test('tasks without a recorded run time, or without any record, are left to the 
   );
 });
 
-test('more than 110 % of a core, empty files, files with slashes, dates that are none, scripts as arguments: not looked at', async () => {
+test('ignores CPU usage over 110 %, unusual files, invalid dates and scripts in arguments', async () => {
   const text = JSON.parse(
     document(
       [
@@ -82,7 +82,7 @@ test('more than 110 % of a core, empty files, files with slashes, dates that are
   );
 });
 
-test('isolated tasks, several sources and several sinks', async () => {
+test('imports isolated tasks and multiple sources and sinks', async () => {
   const { spec } = await imported(
     document([
       { id: 'alone' },
@@ -95,7 +95,7 @@ test('isolated tasks, several sources and several sinks', async () => {
   assert.deepEqual(needsOf(spec), { alone: [], a: [], b: [], c: ['a', 'b'], d: ['b'] });
 });
 
-test('an edge listed at only one end, and an edge listed twice', async () => {
+test('imports one-sided and duplicate edges', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', children: ['b', 'b'] },
@@ -106,7 +106,7 @@ test('an edge listed at only one end, and an edge listed twice', async () => {
   assert.deepEqual(needsOf(spec), { a: [], b: ['a'], c: ['b'] });
 });
 
-test('a task with 1,000 parents, in a level that is 1,000 wide', async () => {
+test('imports a task with 1,000 parents', async () => {
   const wide = Array.from({ length: 1000 }, (_, i) => ({ id: `w${i}` }));
   const { spec } = await imported(
     document([...wide, { id: 'end', parents: wide.map(({ id }) => id) }]),
@@ -154,7 +154,7 @@ test('IDs with invalid characters, YAML keywords, and names that collide after c
   assert.equal(spec.modules.at(-1)?.needs.length, ids.length - 1);
 });
 
-test('whatever the ids are, modules get names of their own that are allowed', () => {
+test('any task IDs produce unique, valid module names', () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(
@@ -176,7 +176,7 @@ test('whatever the ids are, modules get names of their own that are allowed', ()
   );
 });
 
-test('up to 1.4: parents by name, else by id; `jobs`; cores; kilobytes; run time under its old name', async () => {
+test('reads the legacy fields and units of schema 1.4 and earlier', async () => {
   const task = { type: 'compute', files: [{ link: 'input', name: '/a', size: 0 }], machine: 'mem' };
   const tasks = [
     { ...task, name: 'first', id: 'ID1', runtime: 2, cores: 2, memory: 14_660 },

@@ -11,7 +11,7 @@ import { failure, repository } from '../pipeline/helpers.ts';
 import { readFixture, skip } from './support.ts';
 import { importWritten, unreadable } from './written.ts';
 
-test('all workflows at hand are imported [full]', { skip }, async (t) => {
+test('imports every fixture workflow [full]', { skip }, async (t) => {
   for (const folder of ['ci-workflows', 'argo']) {
     const names = readdirSync(path.join(repository, '../shared/fixtures', folder));
     assert.ok(names.length > 0);

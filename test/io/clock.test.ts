@@ -33,7 +33,7 @@ test('wall time is wall time, randomness is in range', () => {
   assert.notDeepEqual(random.bytes(16), random.bytes(16));
 });
 
-test('what settling settles is done in the same turn, and settling without end lets other events through', async () => {
+test('nested settle callbacks run in the same turn, and an endless chain does not starve other events', async () => {
   const clock = realClock();
   const order: string[] = [];
   let rounds = 0;
@@ -57,7 +57,7 @@ test('what settling settles is done in the same turn, and settling without end l
 });
 
 test(
-  'what a function causes that is executed behind the events of a turn is settled before the next events',
+  'work caused by an end-of-turn callback settles before the next events',
   { skip: performance.nodeTiming.uvMetricsInfo === undefined && 'Node.js does not count turns' },
   async () => {
     const clock = realClock();

@@ -10,7 +10,7 @@ function answerOf(command: string, timeoutMs?: number): Promise<{ isOff: boolean
   return new Promise((resolve) => fenceCommand(command, timeoutMs)(node, resolve));
 }
 
-test('it finds the machine in its environment, and its last line is told', async () => {
+test('passes the node in environment variables, and reports the last output line', async () => {
   const command = 'echo first; echo "$SKEIN_FENCED_NODE $SKEIN_FENCED_ID $SKEIN_FENCED_ADDRESSES"';
   assert.deepEqual(await answerOf(command), {
     isOff: true,
@@ -18,7 +18,7 @@ test('it finds the machine in its environment, and its last line is told', async
   });
 });
 
-test('another exit code, and a command that there is not, prove nothing', async () => {
+test('a nonzero exit code or a missing command does not confirm fencing', async () => {
   assert.deepEqual(await answerOf('echo no answer >&2; exit 3'), {
     isOff: false,
     said: 'no answer',

@@ -8,7 +8,7 @@ import { inParallel } from '../../src/io/in-parallel.ts';
 const items = Array.from({ length: 100 }, (_, i) => i);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('each item once, no more than 16 at a time', async () => {
+test('processes each item once, at most 16 at a time', async () => {
   const done: number[] = [];
   let now = 0;
   let most = 0;
@@ -21,7 +21,7 @@ test('each item once, no more than 16 at a time', async () => {
   assert.deepEqual([done.toSorted((a, b) => a - b), most], [items, 16]);
 });
 
-test('after an error nothing more is begun', async () => {
+test('starts no more items after an error', async () => {
   let begun = 0;
   await assert.rejects(
     inParallel(items, async (item) => {

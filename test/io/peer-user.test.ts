@@ -52,7 +52,7 @@ test(
   },
 );
 
-test('a client that has gone is nobody, not root', { skip: elsewhere }, async (t) => {
+test('does not identify a disconnected client as root', { skip: elsewhere }, async (t) => {
   const { client, socket } = await accepted(t, '127.0.0.1', '127.0.0.1');
   client.end('x');
   client.destroy();
@@ -84,7 +84,7 @@ const ends = (remotePort: number): SocketEnds => ({
 });
 
 test(
-  'only a connected socket with a process counts, and only the row of the other end',
+  "matches only the peer's row of a connected socket that has a process",
   { skip: elsewhere },
   async (t) => {
     const server = '0100007F:1F90';
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  '50,000 sockets: one reading for all who ask, and the loop goes on',
+  'concurrent lookups share one non-blocking read of 50,000 sockets',
   { skip: elsewhere },
   async (t) => {
     const rows = Array.from({ length: 50_000 }, (_, i) =>
@@ -131,23 +131,23 @@ test(
   },
 );
 
-test(
-  'whoever listens on a port is known, whoever does not is not',
-  { skip: elsewhere },
-  async (t) => {
-    const { socket, client } = await accepted(t, '127.0.0.1', '127.0.0.1');
-    assert.deepEqual(listeningUsers(socket.localPort ?? 0), [process.geteuid?.()]);
-    assert.deepEqual(listeningUsers(client.localPort ?? 0), []);
-  },
-);
+test('finds the owner of a port only if it is listening', { skip: elsewhere }, async (t) => {
+  const { socket, client } = await accepted(t, '127.0.0.1', '127.0.0.1');
+  assert.deepEqual(listeningUsers(socket.localPort ?? 0), [process.geteuid?.()]);
+  assert.deepEqual(listeningUsers(client.localPort ?? 0), []);
+});
 
-test('without tables nobody is known', async () => {
+test('identifies no user without socket tables', async () => {
   const users = new PeerUsers({ tcp: '/nonexistent/tcp', tcp6: '/nonexistent/tcp6' });
   assert.equal(await users.userOf(ends(1)), undefined);
   assert.equal(await users.userOf({} as SocketEnds), undefined);
 });
 
-test('the own user is trusted where users can be told apart', { skip: elsewhere }, async () => {
-  const trusted = await trustedUsers();
-  assert.ok(trusted.size === 0 || trusted.has(process.geteuid?.() ?? -1));
-});
+test(
+  "trusts the node's own user where users can be distinguished",
+  { skip: elsewhere },
+  async () => {
+    const trusted = await trustedUsers();
+    assert.ok(trusted.size === 0 || trusted.has(process.geteuid?.() ?? -1));
+  },
+);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { executableName, programName } from '../../src/io/program-name.ts';
 
-test('installed, the program calls itself skein; in a checkout it says what starts it there', () => {
+test('the program name is skein when installed, and the launch command in a checkout', () => {
   const checkout = 'file:///srv/ada/skein/dist/node.js';
   const installed = 'file:///usr/lib/node_modules/skein/dist/node.js';
   assert.equal(programName('/usr/bin/skein', checkout), 'skein');

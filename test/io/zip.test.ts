@@ -68,7 +68,7 @@ const hasPython = ((): boolean => {
 })();
 const skip = hasPython ? false : 'there is no python3 here';
 
-test('files, programs and folders, with any name', { skip }, async (t) => {
+test('archives files, executables and directories with any name', { skip }, async (t) => {
   const entries = [
     entry('run/Füße 😀.txt', 'one\n'),
     entry('run/tool', '#!/bin/sh\n', 0o100755),
@@ -90,7 +90,7 @@ test('files, programs and folders, with any name', { skip }, async (t) => {
   });
 });
 
-test('more files than the old format has numbers for [full]', { skip }, async (t) => {
+test('archives more files than classic ZIP can count [full]', { skip }, async (t) => {
   const entries = Array.from({ length: 70_000 }, (_, at) => entry(`f${at}`, 'text'));
   const archive = await bytesOf(entries);
   assert.equal(archive.length, zipLength(entries));
@@ -98,14 +98,14 @@ test('more files than the old format has numbers for [full]', { skip }, async (t
   assert.deepEqual([bad, count], [null, 70_000]);
 });
 
-test('a file that is not as long as it was said to be cuts the archive off', async () => {
+test("aborts the archive if a file's size differs from the declared size", async () => {
   await assert.rejects(
     bytesOf([{ ...entry('a', 'text'), size: 5 }]),
     /a is 4 bytes long, expected 5/,
   );
 });
 
-test('the checksum for old versions of Node.js is that of the new ones', () => {
+test('the fallback checksum for old Node.js matches the built-in one', () => {
   const [one, other] = [Buffer.from('some text'), Buffer.from([0, 255, 7])];
   assert.equal(ownCrc32(other, ownCrc32(one)), crc32(other, crc32(one)));
 });

@@ -13,12 +13,12 @@ import {
 import { checkTiming, timingProfiles } from '../../src/options/timing.ts';
 import { parseAddress, parseTimeout } from '../../src/options/values.ts';
 
-test('nothing said gives the defaults', () => {
+test('uses the defaults when no options are given', () => {
   assert.deepEqual(resolveOptions({}, {}), defaultOptions());
   assert.deepEqual(resolveOptions({}, { SKEIN_SLOTS: '', SKEIN_BOOTSTRAP: '' }), defaultOptions());
 });
 
-test('flag before environment before default', () => {
+test('a flag overrides the environment, which overrides the default', () => {
   const env = {
     SKEIN_NAME: 'env',
     SKEIN_SLOTS: '3',
@@ -47,7 +47,7 @@ test('flag before environment before default', () => {
   assert.deepEqual(resolveOptions({}, env).bootstrap, ['/dns/a/tcp/1', '/dns/b/tcp/2']);
 });
 
-test('a port that is named is fixed, a default one may move', () => {
+test('an explicit port is fixed, and a default port may change', () => {
   const { p2pPort, httpPort } = resolveOptions({ 'p2p-port': '9000' }, { SKEIN_HTTP_PORT: '0' });
   assert.deepEqual(
     [p2pPort, httpPort],
@@ -59,7 +59,7 @@ test('a port that is named is fixed, a default one may move', () => {
   assert.deepEqual(defaultOptions().p2pPort, { port: 9000, fixed: false });
 });
 
-test('how long files are kept, what room they have, and how fast they leave', () => {
+test('parses file retention, quota and upload rate', () => {
   const { blobRetentionMs, blobQuota, blobBytesPerSecond } = resolveOptions(
     { 'blob-retention': '30d', 'blob-quota': '12.5 %' },
     { SKEIN_BLOB_BANDWIDTH: '10MB', SKEIN_BLOB_QUOTA: '1GiB' },
@@ -98,7 +98,7 @@ test('the address for a stalled cluster is checked, and never quoted', () => {
   });
 });
 
-test('a bad value is quoted with where it came from and what is allowed', () => {
+test('an invalid value is reported with its source and the allowed values', () => {
   const cases: [FlagValues, Record<string, string>, RegExp][] = [
     [{ slots: '-1' }, {}, /^--slots is "-1", but must be a whole number from 0 to 65536$/],
     [{ slots: '1e3' }, {}, /--slots is "1e3"/],
@@ -195,7 +195,7 @@ test('a short token is refused without showing it', () => {
   );
 });
 
-test('combinations that cannot be meant', () => {
+test('rejects contradictory options', () => {
   const cases: [FlagValues, Record<string, string>, RegExp][] = [
     [{ 'key-file': 'k' }, { SKEIN_KEY: 'abc' }, /--key-file and SKEIN_KEY/],
     [{ 'hook-host': '::' }, {}, /--hook-host needs --hook-port/],
@@ -268,7 +268,7 @@ test('any text as a value gives options or OPTION_INVALID [full]', () => {
   );
 });
 
-test('addresses as people type them', () => {
+test('parses common address formats', () => {
   const cases: [string, string][] = [
     ['192.168.1.5', '/ip4/192.168.1.5/tcp/9000'],
     ['192.168.1.5:9001', '/ip4/192.168.1.5/tcp/9001'],
@@ -286,7 +286,7 @@ test('addresses as people type them', () => {
   for (const [typed, address] of cases) assert.equal(parseAddress(typed, '--bootstrap'), address);
 });
 
-test('durations', () => {
+test('parses durations', () => {
   assert.deepEqual(
     ['500ms', '10s', '1.5m', '2h', '7d'].map((text) => parseTimeout(text, 'it')),
     [500, 10_000, 90_000, 7_200_000, 604_800_000],
@@ -300,7 +300,7 @@ test('durations', () => {
     );
 });
 
-test('every profile keeps the order of its durations; broken ones are refused with both values', () => {
+test("every profile's durations are ordered, and a violation is reported with both values", () => {
   for (const timing of Object.values(timingProfiles)) checkTiming(timing);
   const { default: timing } = timingProfiles;
   assert.throws(
@@ -319,7 +319,7 @@ test('every profile keeps the order of its durations; broken ones are refused wi
   assert.throws(() => checkTiming({ ...timing, seekMs: NaN }), /seekMs = NaN/);
 });
 
-test('variables that look mistyped are pointed out, others are left alone', () => {
+test('warns only about environment variables that look mistyped', () => {
   assert.deepEqual(
     suspectVariables({ SKEIN_BOOTSTRP: 'x', SKEIN_RUN_ID: 'x', SKEIN_SLOTS: '1', PATH: 'x' }),
     ['the environment variable SKEIN_BOOTSTRP is not known; did you mean SKEIN_BOOTSTRAP?'],
@@ -327,7 +327,7 @@ test('variables that look mistyped are pointed out, others are left alone', () =
   assert.deepEqual(suspectVariables({ SKEIN_ENTIRELY_OTHER_THING: 'x' }), []);
 });
 
-test('a program gives options by name and kind, all that the command line has', () => {
+test('validates programmatic options by name and type', () => {
   const given = { ...defaultOptions(), modules: {}, observer: {}, http: true };
   assert.deepEqual(checkLibraryOptions(given), given);
   assert.deepEqual(checkLibraryOptions({ name: undefined, slots: 2 }), { slots: 2 });

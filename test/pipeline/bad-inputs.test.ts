@@ -34,7 +34,7 @@ if (process.argv.includes('--rewrite')) {
 
 const { cases } = readCases();
 
-test('there are cases', () => assert.ok(cases.length > 50));
+test('the list of bad inputs is not empty', () => assert.ok(cases.length > 50));
 
 for (const { name, text, said } of cases) {
   test(`bad input: ${name}`, async () => {
@@ -49,7 +49,7 @@ for (const { name, text } of cases.filter((one) => one.name.endsWith('(schema)')
   test(`the editor's schema refuses: ${name}`, () => assert.equal(validate(parse(text)), false));
 }
 
-test('an empty file', async () => {
+test('rejects an empty file', async () => {
   const error = await failure(load(''), 'PIPELINE_INVALID');
   assert.equal(
     error.message,

@@ -52,7 +52,7 @@ async function execute(
   return done;
 }
 
-test('four-modules: the waves', async () => {
+test('four-modules: has the expected waves', async () => {
   const { modules } = await compileFile(path.join(fourModules, 'pipeline.yaml'));
   const waves = planWaves(modules).map((wave) => wave.map((position) => modules[position]?.name));
   assert.deepEqual(waves, [
@@ -172,7 +172,7 @@ const packageFiles = {
   'nm/empty/readme.md': 'not a package either',
 };
 
-test('audit: counts what is there, each package once', async (t) => {
+test('audit: counts each package once', async (t) => {
   const folder = await folderWith(t, packageFiles);
   const [report, ledger] = [path.join(folder, 'out/report.md'), path.join(folder, 'ledger')];
   const spec = await compileFile(audit, { folder: path.join(folder, 'nm'), report, ledger });
@@ -229,7 +229,7 @@ test('audit: the default is the repository itself, 100 to 250 modules', async ()
   assert.equal(Object.keys(spec.bundles).length, 1);
 });
 
-test('audit: a folder without packages is refused with the reason', async (t) => {
+test('audit: rejects a directory without packages', async (t) => {
   const folder = await folderWith(t, {});
   const error = await failure(compileFile(audit, { folder }), 'PIPELINE_INVALID');
   assert.match(

@@ -114,7 +114,7 @@ const nearlyRight = fc.record(
   { requiredKeys: ['modules'] },
 );
 
-test('any text', () =>
+test('the loader handles arbitrary text', () =>
   fc.assert(
     fc.asyncProperty(fc.string({ maxLength: 200, unit: 'binary' }), (text) =>
       survives(() => load(text)),
@@ -122,7 +122,7 @@ test('any text', () =>
     options,
   ));
 
-test('YAML-like text', () => {
+test('the loader handles random YAML-like text', () => {
   const pieces = fc.constantFrom(
     'modules',
     'a',
@@ -165,7 +165,7 @@ test('YAML-like text', () => {
   );
 });
 
-test('right files with one piece changed [full]', () => {
+test('the loader handles valid files with one mutation [full]', () => {
   const change = fc.tuple(
     fc.constantFrom(...Object.values(goodCorpus)),
     fc.nat(),
@@ -181,7 +181,7 @@ test('right files with one piece changed [full]', () => {
   );
 });
 
-test('any document as YAML, as JSON and through the builder [full]', () =>
+test('handles any document as YAML, as JSON and through the builder [full]', () =>
   fc.assert(
     fc.asyncProperty(fc.oneof(values, nearlyRight), async (value) => {
       await survives(() => load(stringify(value, { aliasDuplicateObjects: false })));
@@ -191,7 +191,7 @@ test('any document as YAML, as JSON and through the builder [full]', () =>
     { ...options, numRuns: 400 },
   ));
 
-test('aliases of aliases do not multiply', async () => {
+test('nested aliases do not expand exponentially', async () => {
   const levels = Array.from(
     { length: 30 },
     (_, level) =>
@@ -203,7 +203,7 @@ test('aliases of aliases do not multiply', async () => {
   assert.match(problem?.message ?? '', /^aliases add more than 100000 values/);
 });
 
-test('deep nesting [full]', async () => {
+test('handles deep nesting [full]', async () => {
   assert.match(
     (await problemsOf(`modules: ${'['.repeat(70)}${']'.repeat(70)}`))[0]?.message ?? '',
     /nested deeper than 64/,
@@ -218,7 +218,7 @@ test('deep nesting [full]', async () => {
   );
 });
 
-test('prototype keys are names like any other, and no names for anything here', async () => {
+test('prototype keys are ordinary names and never resolve to inherited properties', async () => {
   const messages = (
     await problemsOf(
       'env: { __proto__: x }\nparams: { constructor: {} }\nmodules: { __proto__: { run: a }, b: { __proto__: { run: x } } }',
@@ -234,7 +234,7 @@ test('prototype keys are names like any other, and no names for anything here', 
   assert.equal(({} as { run?: unknown }).run, undefined);
 });
 
-test('a builder given values that contain themselves, functions and instances', async () => {
+test('the builder handles circular values, functions and class instances', async () => {
   const circular: Record<string, unknown> = { run: 'a' };
   circular['env'] = circular;
   for (const module of [circular, () => 1, new Map(), Symbol('x'), 5n, new Date(0)]) {
@@ -242,7 +242,7 @@ test('a builder given values that contain themselves, functions and instances', 
   }
 });
 
-test('a chain of 4,000 modules, and the circle that it makes [full]', async () => {
+test('handles a chain of 4,000 modules, and detects a cycle through it [full]', async () => {
   const chain = Array.from(
     { length: 4000 },
     (_, index) => `  m${index}: { run: a, needs: [${index === 0 ? '' : `m${index - 1}`}] }`,

@@ -20,7 +20,7 @@ function model({ name, params, env, policy, modules }: Pipeline): unknown {
   return { name, params, env, policy, modules };
 }
 
-test('caches in the words of GitHub and of GitLab', async () => {
+test('accepts GitHub and GitLab cache syntax', async () => {
   const { modules } = await load(`source: .
 modules:
   github:
@@ -234,7 +234,7 @@ for (const [name, text] of Object.entries(goodCorpus)) {
   });
 }
 
-test('a folder stands for the pipeline file in it', async (t) => {
+test('a directory resolves to the pipeline file in it', async (t) => {
   const folder = await folderWith(t, {
     'ci/pipeline.yml': 'modules: { a: { run: a } }',
     'none/readme.md': '',
@@ -246,7 +246,7 @@ test('a folder stands for the pipeline file in it', async (t) => {
   assert.match(error.message, /the directory contains none of pipeline\.yaml, /);
 });
 
-test('files that are not there, not text or too large', async (t) => {
+test('rejects missing, binary and oversized files', async (t) => {
   const folder = await folderWith(t, {
     'large.yaml': `# ${'x'.repeat(16 * 1024 * 1024)}`,
     'latin.yaml': '',
@@ -271,7 +271,7 @@ test('files that are not there, not text or too large', async (t) => {
   );
 });
 
-test('text without a folder cannot use files', async () => {
+test('pipeline text without a directory cannot use files', async () => {
   const error = await failure(
     loadPipeline({ text: 'modules: { a: { uses: ./a.ts } }', directory: null }),
     'PIPELINE_INVALID',
@@ -279,7 +279,7 @@ test('text without a folder cannot use files', async () => {
   assert.match(error.message, /submitted as text without its files/);
 });
 
-test('problems carry data for programs', async () => {
+test('problems include machine-readable data', async () => {
   const error = await failure(load('modules:\n  a: { run: a, retries: 3 }\n'), 'PIPELINE_INVALID');
   const [problem] = error.data['problems'] as object[];
   assert.deepEqual(

@@ -30,7 +30,7 @@ export default definePipeline({ name: path.basename(import.meta.dirname) === '' 
   'wrong.ts': `import { definePipeline } from 'skein';\nexport default definePipeline({ modules: { build: { run: 'a', retri: 3, needs: ['fetch'] } } } as never);\n`,
 };
 
-test('a TypeScript file with imports and files of its own', async (t) => {
+test('loads a TypeScript pipeline with its own imports and files', async (t) => {
   const folder = await folderWith(t, files);
   const pipeline = await loadPipeline(folder);
   assert.equal(pipeline.name, 'looped');
@@ -44,7 +44,7 @@ test('a TypeScript file with imports and files of its own', async (t) => {
   );
 });
 
-test('a JavaScript file, and a pipeline that is a promise', async (t) => {
+test('loads a JavaScript pipeline, and one exported as a promise', async (t) => {
   const folder = await folderWith(t, files);
   assert.equal((await loadPipeline(path.join(folder, 'later.js'))).modules.length, 1);
 });
@@ -75,13 +75,13 @@ const faults: readonly (readonly [string, 'PIPELINE_INVALID' | 'BUNDLE_FAILED', 
 ];
 
 for (const [file, code, message] of faults) {
-  test(`a script with a fault: ${file}`, async (t) => {
+  test(`reports a faulty script: ${file}`, async (t) => {
     const folder = await folderWith(t, files);
     assert.match((await failure(loadPipeline(path.join(folder, file)), code)).message, message);
   });
 }
 
-test('modules made from parameters', async () => {
+test('generates modules from parameters', async () => {
   const defined = definePipeline({
     name: 'sharded',
     params: { shards: { type: 'integer', default: 2, min: 1 }, tag: { required: false } },
@@ -108,7 +108,7 @@ test('modules made from parameters', async () => {
   assert.deepEqual(spec.params, { shards: 4, tag: null });
 });
 
-test('a function for modules that throws or returns something else', async () => {
+test('reports a `modules` function that throws or returns an invalid value', async () => {
   const throwing = await loadPipeline(
     definePipeline({
       modules: () => {

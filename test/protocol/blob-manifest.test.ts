@@ -20,7 +20,7 @@ import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES, MESSAGE_BYTES_MAX } from '../../src/p
 const digest = (text: string): Uint8Array =>
   new Uint8Array(createHash('sha256').update(text).digest());
 
-test('the name of a small file is the CID that other tools give it', () => {
+test("a small file's CID matches that of other tools", () => {
   // `printf hello | ipfs add --cid-version 1 --raw-leaves` says the same.
   assert.equal(
     cidOf('raw', digest('hello')),
@@ -28,7 +28,7 @@ test('the name of a small file is the CID that other tools give it', () => {
   );
 });
 
-test('a name is read back to what it was made of', () => {
+test('a CID parses back to its components', () => {
   fc.assert(
     fc.property(
       fc.constantFrom('raw' as const, 'manifest' as const),
@@ -42,12 +42,12 @@ test('a name is read back to what it was made of', () => {
   );
 });
 
-test('what is no digest has no name', () => {
+test('cannot build a CID from an invalid digest', () => {
   for (const length of [0, 31, 33, 64])
     assert.throws(() => cidOf('raw', new Uint8Array(length)), /cannot build a CID/);
 });
 
-test('second spellings, other hashes, versions and codecs are no names', () => {
+test('rejects non-canonical CIDs and other hashes, versions and codecs', () => {
   const cid = CID.parse(cidOf('raw', digest('x')));
   const others = [
     '',
@@ -90,7 +90,7 @@ function readSlowly(
   }
 }
 
-test('what is a name and what is none is what the library for all of them says', () => {
+test('CID validation agrees with the reference library', () => {
   const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789AZ';
   fc.assert(
     fc.property(
@@ -117,7 +117,7 @@ test('what is a name and what is none is what the library for all of them says',
   );
 });
 
-test('a manifest says of every chunk how long it is and what it holds', () => {
+test('a manifest gives the length and hash of every chunk', () => {
   fc.assert(
     fc.property(fc.integer({ min: BLOB_CHUNK_BYTES + 1, max: 20 * BLOB_CHUNK_BYTES }), (size) => {
       const count = Math.ceil(size / BLOB_CHUNK_BYTES);
@@ -145,7 +145,7 @@ test('the largest blob has a manifest that fits into one message', () => {
   assert.ok(encodeManifest(BLOB_BYTES_MAX, digests).byteLength <= MESSAGE_BYTES_MAX);
 });
 
-test('what only looks like a manifest is refused, and says why', () => {
+test('rejects a malformed manifest with a reason', () => {
   const cid = cidOf('manifest', digest('m'));
   const size = BLOB_CHUNK_BYTES + 1;
   const two = new Uint8Array(64);
@@ -175,7 +175,7 @@ test('what only looks like a manifest is refused, and says why', () => {
   );
 });
 
-test('a name of one kind is not used for the other', () => {
+test('raw and manifest CIDs are not interchangeable', () => {
   assert.throws(
     () => layoutOfRaw(cidOf('manifest', digest('m')), 5),
     (error) => isSkeinError(error, 'BLOB_INVALID'),

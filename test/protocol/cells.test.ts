@@ -76,7 +76,7 @@ if (flag === '--record')
   );
 
 for (const file of readdirSync(folder).filter((name) => name.endsWith('.cells.gz')))
-  test(`logs in ${file} come to what they came to`, () => {
+  test(`the logs in ${file} replay to their recorded state`, () => {
     const all = JSON.parse(
       gunzipSync(readFileSync(new URL(file, folder))).toString(),
     ) as Recorded[];

@@ -73,7 +73,7 @@ function refusesOrDecodes(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Ar
 }
 
 for (const { name, samples, encode: encodeMessage, decode } of codecs) {
-  test(`${name}: every message comes back as it was`, () => {
+  test(`${name}: every message round-trips`, () => {
     for (const sample of samples)
       assert.deepEqual(plain(decode(encodeMessage(sample as never))), plain(sample));
   });
@@ -85,7 +85,7 @@ for (const { name, samples, encode: encodeMessage, decode } of codecs) {
     );
   });
 
-  test(`${name}: arbitrary CBOR lists likewise`, () => {
+  test(`${name}: arbitrary CBOR lists are decoded or cleanly rejected`, () => {
     const value = fc.letrec((tie) => ({
       item: fc.oneof(
         { depthSize: 'small' },
@@ -109,7 +109,7 @@ for (const { name, samples, encode: encodeMessage, decode } of codecs) {
     );
   });
 
-  test(`${name}: a message with one changed, missing or added byte likewise`, () => {
+  test(`${name}: a message with one changed, missing or added byte is decoded or cleanly rejected`, () => {
     const encoded = samples.map((sample) => Uint8Array.from(encodeMessage(sample as never)));
     fc.assert(
       fc.property(
@@ -135,7 +135,7 @@ for (const { name, samples, encode: encodeMessage, decode } of codecs) {
   });
 }
 
-test('keys of a peer never reach a prototype', () => {
+test('keys from a peer cannot pollute a prototype', () => {
   const hostile = {
     ...spec,
     params: JSON.parse('{"__proto__": {"polluted": 1}, "constructor": 2}') as never,
@@ -146,7 +146,7 @@ test('keys of a peer never reach a prototype', () => {
   assert.equal(({} as Record<string, unknown>)['polluted'], undefined);
 });
 
-test('equal modules are written once: ten thousand take little more than their names', () => {
+test('deduplicates identical modules, so 10,000 take little more space than their names', () => {
   const template = spec.modules[2]!;
   const modules = Array.from({ length: 10_000 }, (_, index) => ({
     ...template,
@@ -158,7 +158,7 @@ test('equal modules are written once: ten thousand take little more than their n
   assert.deepEqual(decodeSpec(Uint8Array.from(bytes)).modules[9999], modules[9999]);
 });
 
-test('what a node offers arrives though it is over the bounds: the leader says so', () => {
+test('decodes oversized capabilities so that the leader can reject them', () => {
   const [open] = workMessages;
   assert.ok(open?.type === 'sessionOpen');
   const capabilities = {
@@ -170,7 +170,7 @@ test('what a node offers arrives though it is over the bounds: the leader says s
   assert.deepEqual(decodeWork(encodeWork(message, LEVEL)), message);
 });
 
-test('what another node is told of a failure is cut, not refused there', () => {
+test('truncates a long error instead of having the receiver reject it', () => {
   const message = 'x'.repeat(10_000);
   const told = decodeWork(
     encodeWork(

@@ -45,7 +45,7 @@ const tree: FileTree = {
   ],
 };
 
-test('marks, links and folders, in whatever order they are given', () => {
+test('encodes file attributes, symlinks and directories regardless of input order', () => {
   const { bytes } = encode(tree)!;
   assert.deepEqual(decode(bytes, bare(tree.files)), tree);
   const turned = { files: tree.files.toReversed(), folders: tree.folders.toReversed() };
@@ -53,7 +53,7 @@ test('marks, links and folders, in whatever order they are given', () => {
   assert.equal(encode({ files: [file('a')], folders: [] }), undefined, 'nothing is known');
 });
 
-test('the digest is that of all but times, and none where nothing is special', () => {
+test('the digest excludes timestamps, and is absent without special attributes', () => {
   const digest = (files: readonly BlobFile[], folders: FileTree['folders'] = []): string =>
     encode({ files, folders })!.digest;
   const usual = [
@@ -73,7 +73,7 @@ test('the digest is that of all but times, and none where nothing is special', (
   assert.equal(digest([file('a', { marks: marks(0o600, 77) })]), special[0]);
 });
 
-test('as many as there may be', () => {
+test('encodes the maximum number of entries', () => {
   const files = Array.from({ length: FILES_COUNT_MAX }, (_, i) =>
     file(`f/${i}`, { marks: marks(0o664, 1_717_200_000_000_000 + i) }),
   );
@@ -83,7 +83,7 @@ test('as many as there may be', () => {
   assert.deepEqual(decode(bytes, bare(sorted)).files, sorted);
 });
 
-test('what cannot be there is refused', () => {
+test('rejects invalid file details', () => {
   const isInvalid = (error: unknown): boolean => isSkeinError(error, 'BLOB_INVALID');
   const files = [file('a')];
   for (const [known, folders] of [
@@ -113,7 +113,7 @@ test('what cannot be there is refused', () => {
   });
 });
 
-test('any bytes: refused, or sound paths', () => {
+test('arbitrary bytes are rejected or decode to safe paths', () => {
   const sound = encode(tree)!.bytes;
   const damaged = fc
     .tuple(fc.nat({ max: sound.byteLength - 1 }), fc.nat({ max: 255 }))

@@ -66,7 +66,7 @@ test('entries survive a round trip, and their length is known before', () => {
   );
 });
 
-test('what a follower writes are the bytes that came', () => {
+test('a follower writes exactly the bytes it received', () => {
   fc.assert(
     fc.property(log, (entries) => {
       const bytes = encodeEntries(entries);
@@ -75,7 +75,7 @@ test('what a follower writes are the bytes that came', () => {
   );
 });
 
-test('one entry alone is what it is among others', () => {
+test('an entry encodes identically alone and in a batch', () => {
   fc.assert(
     fc.property(log, (entries) => {
       assert.deepEqual(
@@ -103,7 +103,7 @@ test('arbitrary bytes are refused or decoded, and nothing else happens', () => {
   );
 });
 
-test('mutated bytes are refused, or mean other entries that encode to just these bytes', () => {
+test('mutated bytes are rejected or decode to entries with exactly that encoding', () => {
   const mutation = fc.record({
     at: fc.nat(),
     byte: fc.nat({ max: 255 }),
@@ -129,7 +129,7 @@ test('mutated bytes are refused, or mean other entries that encode to just these
   );
 });
 
-test('what only a broken or hostile peer sends is refused', () => {
+test('rejects malformed entries from a faulty or hostile peer', () => {
   const noop = (index: number, term: number): Entry => ({
     index,
     term,
@@ -149,7 +149,7 @@ test('what only a broken or hostile peer sends is refused', () => {
   refused(Uint8Array.of(0xff, 0xff, 0xff, 0x7f)); // more entries than bytes
 });
 
-test('an entry over the size limit is a bug of its maker, and refused from a peer', () => {
+test('an oversized entry is a bug when encoding, and is rejected when decoding', () => {
   const data = new Uint8Array(ENTRY_DATA_BYTES_MAX);
   assert.equal(
     decodeEntries(encodeEntries([{ index: 1, term: 1, kind: 'command', data }]))[0]?.data.length,
@@ -169,7 +169,7 @@ test('an entry over the size limit is a bug of its maker, and refused from a pee
   refused(bytes.subarray(0, at + data.length + 1));
 });
 
-test('a config with too many voters, of a wrong form or nested without end is refused', () => {
+test('rejects a config that is malformed, too deeply nested or has too many voters', () => {
   const empty: Config = { voters: [], outgoing: [], standbys: [], removed: [] };
   const many = Array.from(
     { length: CONFIG_MEMBERS_MAX + 1 },

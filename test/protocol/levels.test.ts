@@ -62,7 +62,7 @@ const again: Record<string, (bytes: Uint8Array, level: number) => Uint8Array> = 
 
 for (const { commit, level, said } of releases) {
   for (const [kind, rewrite] of Object.entries(again)) {
-    test(`${kind}: what ${commit} wrote is read, and written for it byte for byte`, () => {
+    test(`${kind}: reads and writes the exact bytes of ${commit}`, () => {
       assert.ok(said[kind]!.length > 0);
       for (const text of said[kind]!)
         assert.equal(Buffer.from(rewrite(bytesOf(text), level)).toString('base64'), text);
@@ -90,7 +90,7 @@ for (const { commit, level, said } of releases) {
   });
 }
 
-test('a node of level 0 hears of files what it knows of them, and so does a log of that level', () => {
+test('level 0 nodes and logs receive only the file fields they support', () => {
   const known = /"(?:marks|details)":/;
   const told = workMessages.filter((message) => known.test(JSON.stringify(message)));
   assert.deepEqual([...new Set(told.map(({ type }) => type))].toSorted(), [
@@ -111,7 +111,7 @@ test('a node of level 0 hears of files what it knows of them, and so does a log 
   }
 });
 
-test('a log below level 2 is told nothing of how long executions took to begin', () => {
+test('a log below level 2 omits execution start delays', () => {
   const told = commands.filter((command) => JSON.stringify(command).includes('"beginning"'));
   assert.ok(told.length > 0);
   for (const command of told) {
@@ -131,7 +131,7 @@ test('names of listed files and remarks reach neither a log nor a node below lev
   assert.ok(isTold(read(3)) && !isTold(read(2)));
 });
 
-test('a node of an earlier level is told of a claim without how its needs have ended', () => {
+test('claims sent to older nodes omit dependency outcomes', () => {
   const told = workMessages.filter((message) => JSON.stringify(message).includes('needEnds'));
   assert.equal(told.length, 1);
   for (const level of [0, 1])
@@ -139,7 +139,7 @@ test('a node of an earlier level is told of a claim without how its needs have e
   assert.deepEqual(decodeWork(encodeWork(told[0]!, LEVEL)), told[0]);
 });
 
-test('below level 3 nothing is said of the memory that executions take', () => {
+test('memory usage is omitted below level 3', () => {
   const telling = /memory/i;
   const told = commands.filter(
     (command) => telling.test(JSON.stringify(command)) && command.type === 'results',
@@ -175,7 +175,7 @@ test('below level 5 results have no log index, failed step or kept directory', (
     assert.doesNotMatch(JSON.stringify(decodeWork(encodeWork(message, 4))), details);
 });
 
-test('from level 3 on messages of Raft leave out the nodes, which the receiver knows by the connection', () => {
+test('from level 3, Raft messages omit node IDs that the connection implies', () => {
   const [sender, receiver] = [nodeId('s'.repeat(52)), nodeId('r'.repeat(52))];
   for (const message of raftMessages) {
     const whole = { cell, from: memberId(sender, 'a1'), to: memberId(receiver, 'b2'), message };
@@ -226,7 +226,7 @@ test('fields that a later version appended to a specification are skipped, and n
   assert.deepEqual(encodeSpec(read), encodeSpec(structuredClone(spec)));
 });
 
-test('a log entry with more fields than this version knows is refused: its state would be another one', () => {
+test('rejects a log entry with unknown fields, to prevent state divergence', () => {
   const fields = decode(bytesOf(released['command']![0]!)) as unknown[];
   assert.throws(() => decodeCommand(encode([...fields, 1])), /trailing fields/);
 });

@@ -5,7 +5,7 @@ import { encode } from 'cborg';
 import fc from 'fast-check';
 import { encodeMessage, encodeWire } from '../../src/protocol/message-bytes.ts';
 
-test('whatever is written after a message, its bytes stay those of the package', () => {
+test('an encoded message matches the CBOR library, and is unaffected by later writes', () => {
   const item = fc.oneof(
     fc.integer(),
     fc.double(),
@@ -39,7 +39,7 @@ test('a long-lived value of any size gets a buffer of its own', () => {
   }
 });
 
-test('what has no form is refused, and the next message is whole', () => {
+test('rejects an unencodable value without corrupting the next message', () => {
   assert.throws(() => encodeMessage([1, () => 1]), /unsupported type/);
   assert.deepEqual(Uint8Array.from(encodeMessage([1, 'two'])), Uint8Array.from(encode([1, 'two'])));
 });

@@ -35,7 +35,7 @@ const item = fc.oneof(
 );
 const list = fc.array(item, { maxLength: 40 });
 
-test('whatever was read before, a list is read as the package reads it', () => {
+test('decoding matches the CBOR library regardless of earlier reads', () => {
   fc.assert(
     fc.property(list, (items) =>
       assert.deepEqual(withNames(encode(items)), decode(encode(items), wireCbor)),
@@ -44,7 +44,7 @@ test('whatever was read before, a list is read as the package reads it', () => {
   );
 });
 
-test('whatever was written before, the bytes are those of the package', () => {
+test('encoding matches the CBOR library regardless of earlier writes', () => {
   fc.assert(
     fc.property(list, (items) =>
       assert.deepEqual(Uint8Array.from(encode(items, namesOnly)), Uint8Array.from(encode(items))),
@@ -53,7 +53,7 @@ test('whatever was written before, the bytes are those of the package', () => {
   );
 });
 
-test('a name comes as the same text again, whole or not at all', () => {
+test('a repeated name decodes to the same string, and never partially', () => {
   const [first, second] = withNames(
     encode(['node-7/8899aabbccddeeff', 'node-7/8899aabbccddeeff']),
   ) as [string, string];
@@ -63,7 +63,7 @@ test('a name comes as the same text again, whole or not at all', () => {
     assert.throws(() => withNames(bytes.subarray(0, length)));
 });
 
-test('changed bytes mean what they mean to the package', () => {
+test('mutated bytes decode as they do in the CBOR library', () => {
   fc.assert(
     fc.property(list, fc.nat(), fc.nat(255), (items, where, byte) => {
       const bytes = Uint8Array.from(encode(items));
@@ -82,7 +82,7 @@ test('changed bytes mean what they mean to the package', () => {
   );
 });
 
-test('bytes inside a Buffer are no Buffer', () => {
+test('bytes decoded from a Buffer are not a Buffer', () => {
   const [bytes] = withNames(Buffer.from(encode([new Uint8Array([1, 2])]))) as [Uint8Array];
   assert.ok(!Buffer.isBuffer(bytes));
 });

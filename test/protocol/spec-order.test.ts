@@ -35,7 +35,7 @@ const valid: readonly RunSpec[] = [
   ...Array.from({ length: 12 }, (_, seed) => ({ ...wildSpec(seed), env: { B: '', A: '' } })),
 ];
 
-test('the order of records makes no other bytes', () => {
+test('key order does not affect the encoding', () => {
   for (const each of [spec, ...valid])
     assert.deepEqual(encodeSpec(reversed(each)), encodeSpec({ ...each }));
   assert.equal(
@@ -45,7 +45,7 @@ test('the order of records makes no other bytes', () => {
   );
 });
 
-test('a replica that was restored while a run was live keeps the same of it when it has ended', () => {
+test('a replica restored during a run stores the same finished run', () => {
   for (const each of valid) {
     const cell = new TestCell();
     cell.state = { ...cell.state, hooks: cellHooks };

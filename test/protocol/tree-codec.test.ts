@@ -22,7 +22,7 @@ const cid = cidOf('raw', new Uint8Array(32));
 const entry = (path: string): BlobFile => ({ path, cid, size: 1, executable: false });
 const isInvalid = (error: unknown): boolean => isSkeinError(error, 'BLOB_INVALID');
 
-test('as many files as there may be, under their paths [full]', () => {
+test('encodes the maximum number of files with their paths [full]', () => {
   const files = Array.from({ length: FILES_COUNT_MAX }, (_, i) =>
     entry(`folder ${i % 100}/\u00fc ${String(i).padStart(6, '0')}\n`),
   );
@@ -34,14 +34,14 @@ test('as many files as there may be, under their paths [full]', () => {
   );
 });
 
-test('the order in which files are given does not show', () => {
+test('file order does not affect the encoding', () => {
   assert.deepEqual(
     encodeTree([entry('b'), entry('a/c'), entry('a.c')]),
     encodeTree([entry('a.c'), entry('b'), entry('a/c')]),
   );
 });
 
-test('a path that leads elsewhere, or nowhere, is none', () => {
+test('rejects empty and escaping paths', () => {
   const bad = [
     '',
     '/',
@@ -68,7 +68,7 @@ test('a path that leads elsewhere, or nowhere, is none', () => {
     assert.deepEqual(decodeTree(encodeTree([entry(path)])), [entry(path)]);
 });
 
-test('files that cannot be there at once', () => {
+test('rejects conflicting paths', () => {
   assert.throws(() => decodeTree(encodeTree([entry('a'), entry('a')])), /a path is listed twice/);
   assert.throws(
     () => decodeTree(encodeTree([entry('a/b/c'), entry('a/b'), entry('a/bc')])),
@@ -76,7 +76,7 @@ test('files that cannot be there at once', () => {
   );
 });
 
-test('entries that are none', () => {
+test('rejects malformed entries', () => {
   for (const fields of [
     ['a', 'no name', 1, false],
     ['a', cid, -1, false],
@@ -93,12 +93,12 @@ test('entries that are none', () => {
     assert.throws(() => decodeTree(encodeWire(whole)), isInvalid);
 });
 
-test('what a later version says of a file, or of the list, is skipped', () => {
+test('skips file and list fields from later versions', () => {
   const grown = encodeWire([1, [['a', cid, 1, false, 1_700_000_000]], 'more']);
   assert.deepEqual(decodeTree(grown), [{ path: 'a', cid, size: 1, executable: false }]);
 });
 
-test('any bytes: refused as a list, or a list of sound paths', () => {
+test('arbitrary bytes are rejected or decode to a list of safe paths', () => {
   const sound = encodeTree([entry('a/b'), entry('c')]);
   const damaged = fc
     .tuple(fc.nat({ max: sound.byteLength - 1 }), fc.nat({ max: 255 }))
@@ -115,7 +115,7 @@ test('any bytes: refused as a list, or a list of sound paths', () => {
   );
 });
 
-test('what is no name on Windows', () => {
+test('detects names that are invalid on Windows', () => {
   const bad = [
     'con',
     'PRN.txt',
@@ -141,7 +141,7 @@ test('what is no name on Windows', () => {
     assert.equal(windowsProblem(path), '', path);
 });
 
-test('in slices: the same bytes and the same files, no slice much longer than it should be', () => {
+test('incremental coding gives the same bytes and files, in bounded slices', () => {
   const files = Array.from({ length: 20_000 }, (_, i) =>
     entry(`folder ${i % 100}/${String(i).padStart(6, '0')}`),
   );

@@ -17,7 +17,7 @@ test('a new log command or message comes with a new level, and nodes of all leve
   assert.equal(WIRE_VERSION, 6);
 });
 
-test('a cell at level 0 is kept as the first release keeps it, others with their level', () => {
+test("a level 0 cell is stored in the first release's format, and others store their level", () => {
   const cell = new TestCell();
   const header = (): readonly unknown[] => toSections(cell.state).header as readonly unknown[];
   assert.deepEqual([header()[0], header().length], [9, 20]);

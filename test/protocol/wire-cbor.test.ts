@@ -41,7 +41,7 @@ function outcome(read: () => unknown, isRefusal: (error: unknown) => boolean): u
   }
 }
 
-test('whole or damaged, a list is what it is at once', () => {
+test('incremental and one-shot decoding agree on intact and damaged lists', () => {
   let refused = 0;
   fc.assert(
     fc.property(
@@ -73,7 +73,7 @@ test('whole or damaged, a list is what it is at once', () => {
   assert.ok(refused > 100, `${refused} refused`);
 });
 
-test('lists that are written in slices are written as they are at once', () => {
+test('incremental and one-shot encoding give the same bytes', () => {
   const drainedBytes = (items: readonly unknown[], slice: Slice): Uint8Array => {
     const writer = new SlicedWriter();
     writer.list(3);

@@ -36,7 +36,7 @@ const recorded = JSON.parse(
   readFileSync(new URL('released-64ead81.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, Recorded>>;
 
-test('specifications have the bytes and the plain form of 64ead81, both ways', () => {
+test('specifications encode and decode exactly as in 64ead81', () => {
   assert.deepEqual(Object.keys(specs), Object.keys(recorded));
   for (const [name, spec] of Object.entries(specs)) {
     const { wire, plain } = recorded[name]!;
@@ -60,7 +60,7 @@ const after = struct({
   loud: added(1, flag),
 });
 
-test('an added field is not in the bytes of who lacks it, and comes back where it is', () => {
+test('an added field is encoded only when present, and round-trips', () => {
   const [old, present] = [codecOf(before), codecOf(after)];
   const [oldPlain, presentPlain] = [recordCodecOf(before, 'it'), recordCodecOf(after, 'it')];
   const bare = { name: 'a', count: 1 };
@@ -78,7 +78,7 @@ test('an added field is not in the bytes of who lacks it, and comes back where i
   }
 });
 
-test('a field with a value for when it is missing is always there', () => {
+test('a field with a default is always present', () => {
   const told = struct({ name: text(10), wall: added(1, whole(0, 99), 0) });
   const codec = codecOf(told);
   assert.deepEqual(codec.fields({ name: 'a', wall: 0 }), ['a', 0]);
@@ -86,7 +86,7 @@ test('a field with a value for when it is missing is always there', () => {
   assert.deepEqual(readEntireList(codec, decodeWire(encodeWire(['a']))), { name: 'a', wall: 0 });
 });
 
-test('a record that takes over the fields of another keeps its place when that one grows', () => {
+test('an extending record keeps its field positions when its base record grows', () => {
   const troubles = added(0, values(text(9), 9), []);
   const [small, grown] = [
     codecOf(struct({ ...before.fields, troubles })),
@@ -99,7 +99,7 @@ test('a record that takes over the fields of another keeps its place when that o
   assert.deepEqual(readEntireList(grown, decodeWire(more)), { ...value, gpus: 3 });
 });
 
-test('a version is given the fields that it knows, also of records within others', () => {
+test('encodes only the fields that a version supports, including in nested records', () => {
   const outer = struct({ one: optional(after), all: list(after, 9), late: added(2, flag) });
   const known = { name: 'a', count: 1 };
   const value = { one: { ...known, note: 'x' }, all: [known, { ...known, loud: true }] };
@@ -115,7 +115,7 @@ test('a version is given the fields that it knows, also of records within others
     assert.equal(atLevel(outer, level)(told), told);
 });
 
-test('a description travels, is kept in summaries, and is left out where it is not known', () => {
+test('a description is encoded and kept in summaries, but omitted for older versions', () => {
   const [module] = specs['plain']!.modules;
   const described = { ...module!, description: 'Says hello.' };
   const spec = { ...specs['plain']!, modules: [described, module!] };
@@ -140,7 +140,7 @@ test('a description travels, is kept in summaries, and is left out where it is n
   assert.equal(specAtLevel(spec, LEVEL), spec);
 });
 
-test('after which failures a module is tried again travels and is stored, and is left out where it is not known', () => {
+test('retry conditions are encoded and stored, but omitted for older versions', () => {
   const [module] = specs['plain']!.modules;
   const retry = { ...module!.retry, only: ['75', 'MODULE_TIMEOUT'], never: ['2'] };
   const spec = { ...specs['plain']!, modules: [{ ...module!, retry }] };
@@ -150,7 +150,7 @@ test('after which failures a module is tried again travels and is stored, and is
   assert.deepEqual(specAtLevel(spec, 1).modules, [module]);
 });
 
-test('items with numbers as they were written: older versions give commands the text, functions the number', () => {
+test("older versions pass a number item's original text to commands and its value to functions", () => {
   const [module] = specs['plain']!.modules;
   const source = { type: 'list', values: [3.1, 2], written: ['3.10', 2] } as const;
   const foreach = { source, failFast: true, parallelMax: 0 };

@@ -59,7 +59,7 @@ class Fixture {
   }
 }
 
-test('a log is removed only when its last write has ended, and nothing of it is found afterwards', () => {
+test('removes a log completely, and only after its last write finishes', () => {
   const fixture = new Fixture();
   const { fake, host, disk } = fixture;
   fixture.fault = ({ type }) => (type === 'write' ? { type: 'delay', delayMs: 500 } : undefined);
@@ -85,7 +85,7 @@ test('a log is removed only when its last write has ended, and nothing of it is 
   assert.equal(before.split('/')[0], host.member.split('/')[0]);
 });
 
-test('a disk that does not answer costs the office, told once, and no longer than it lasts', () => {
+test('a stalled disk is reported once, and prevents leadership only while it lasts', () => {
   const fixture = new Fixture();
   const { host, fake } = fixture;
   fixture.fault = ({ type }) => (type === 'sync' ? { type: 'delay', delayMs: 3000 } : undefined);

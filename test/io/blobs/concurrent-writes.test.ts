@@ -36,12 +36,12 @@ async function growing(t: TestContext, bytes: Uint8Array): Promise<string> {
 }
 
 for (const size of [0, 5, BLOB_CHUNK_BYTES + 5]) {
-  test(`the name of a file of ${size} bytes that grows is that of what it had`, async (t) => {
+  test(`a growing file of ${size} bytes gets the CID of its original content`, async (t) => {
     const bytes = new Uint8Array(size).fill(7);
     assert.deepEqual(await hashFile(await growing(t, bytes)), await hashBytes(bytes));
   });
 
-  test(`what a module left, ${size} bytes, and still writes to becomes no blob`, async (t) => {
+  test(`does not store a ${size}-byte output that is still being written`, async (t) => {
     const file = await growing(t, new Uint8Array(size).fill(7));
     const { store, node } = testBlobs(join(file, '../blobs'));
     await assert.rejects(
@@ -52,7 +52,7 @@ for (const size of [0, 5, BLOB_CHUNK_BYTES + 5]) {
   });
 }
 
-test('who writes to a file after it became a blob breaks its seal', async (t) => {
+test('writing to a stored blob breaks its seal', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-growing-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, 'file');

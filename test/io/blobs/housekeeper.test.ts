@@ -83,7 +83,7 @@ function lab(
   };
 }
 
-test('what nobody needs any more goes when its time is over; live, pinned, and young ones stay, with the files of lists [full]', async (t) => {
+test('collects expired blobs, and keeps live, pinned and recent ones with their listed files [full]', async (t) => {
   const first = lab(t);
   const old = 2 * RETENTION_MS;
   const [gone, pinned, live, ended, member, young] = await Promise.all(
@@ -127,7 +127,7 @@ test('what nobody needs any more goes when its time is over; live, pinned, and y
   );
 });
 
-test('the files of a list that is pinned are pinned', async (t) => {
+test('pinning a list pins its files', async (t) => {
   const first = lab(t);
   const member = await first.put('member', 2 * RETENTION_MS);
   const tree = await first.put(
@@ -141,7 +141,7 @@ test('the files of a list that is pinned are pinned', async (t) => {
   assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
-test('a list that is pinned while the cell is asked keeps its files', async (t) => {
+test('a list pinned during the liveness query keeps its files', async (t) => {
   let asked = (): void => undefined;
   const first = lab(t, {
     read: (_query, _argument, done) => (
@@ -175,7 +175,7 @@ test('a list that is pinned while the cell is asked keeps its files', async (t) 
   );
 });
 
-test('a list that is damaged ends the sweep: what it lists is not known', async (t) => {
+test('a damaged file list aborts the sweep', async (t) => {
   const first = lab(t);
   const member = await first.put('member', 2 * RETENTION_MS);
   const tree = await first.put(
@@ -199,7 +199,7 @@ test('a list that is damaged ends the sweep: what it lists is not known', async 
   await second.node.gc(false);
 });
 
-test('for room the least recently used goes, and what was used a moment ago never', async (t) => {
+test('evicts least recently used blobs, but never one that was just used', async (t) => {
   const first = lab(t, { quota: { bytes: 1000 } });
   const a = await first.put(new Uint8Array(400).fill(1), 3 * RECENT_MS);
   const b = await first.put(new Uint8Array(400).fill(2), 2 * RECENT_MS);
@@ -216,7 +216,7 @@ test('for room the least recently used goes, and what was used a moment ago neve
   assert.deepEqual(readdirSync(join(second.store.path, 'new')), []);
 });
 
-test('what runs need stays, and what a module left is refused then', async (t) => {
+test('rejects new outputs instead of evicting blobs that runs need', async (t) => {
   const first = lab(t, { quota: { bytes: 1000 } });
   const live = await first.put(new Uint8Array(800).fill(1), 3 * RECENT_MS);
   first.needs.set(live, { live: true });
@@ -229,7 +229,7 @@ test('what runs need stays, and what a module left is refused then', async (t) =
   assert.deepEqual(second.here(), [live]);
 });
 
-test('when the cell does not answer nothing goes', async (t) => {
+test('removes nothing if the cell does not respond', async (t) => {
   const silent: HousekeeperInit['read'] = (_query, _argument, done) =>
     done(new SkeinError('NO_LEADER', 'nobody leads'));
   const first = lab(t, { read: silent, quota: { bytes: 1000 } });
@@ -243,7 +243,7 @@ test('when the cell does not answer nothing goes', async (t) => {
   assert.deepEqual([...(await second.node.standings())], []);
 });
 
-test('an answer that is none removes nothing [full]', async (t) => {
+test('removes nothing after a malformed response [full]', async (t) => {
   const needs = [null, 7, [[0]], [[99, true, 0, false]], [['0', true, 0, false]]].map((wrong) => ({
     cell: 'cell',
     founded: 1,
@@ -266,7 +266,7 @@ test('an answer that is none removes nothing [full]', async (t) => {
   }
 });
 
-test('what was here before the cell was founded may be of another one, out of sight: it stays, for its time and for room', async (t) => {
+test('neither expires nor evicts blobs that predate the cell', async (t) => {
   const founded = { at: Date.now() };
   const read: HousekeeperInit['read'] = (_query, _argument, done) =>
     setImmediate(() => done(undefined, { cell: 'cell', founded: founded.at, needs: [] }));
@@ -285,7 +285,7 @@ test('what was here before the cell was founded may be of another one, out of si
   );
 });
 
-test('a node that goes to another cell while it asks removes nothing', async (t) => {
+test('removes nothing if the node changes cells during the query', async (t) => {
   let cell = 0;
   const first = lab(t, {
     read: (_query, _argument, done) =>
@@ -302,7 +302,7 @@ test('a node that goes to another cell while it asks removes nothing', async (t)
   assert.equal(first.again().here().length, NEEDS_PER_QUERY_MAX + 1);
 });
 
-test('what a module left here and the log does not know yet stays, however old, with the files of its lists', async (t) => {
+test('keeps unrecorded outputs and their listed files, however old', async (t) => {
   const unrecorded: BlobRef[] = [];
   const first = lab(t, { unrecorded: () => unrecorded });
   const member = await first.put('member', 2 * RETENTION_MS);
@@ -316,7 +316,7 @@ test('what a module left here and the log does not know yet stays, however old, 
   assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
-test('sweeps follow each other, also one that is asked for when another has just ended', async (t) => {
+test('sweeps run sequentially, even if one is requested just as another ends', async (t) => {
   let asking = 0;
   let most = 0;
   const read: HousekeeperInit['read'] = (_query, _argument, done) => {
@@ -338,7 +338,7 @@ test('sweeps follow each other, also one that is asked for when another has just
   assert.equal(most, 1);
 });
 
-test('more blobs than one question holds [full]', async (t) => {
+test('handles more blobs than fit in one query [full]', async (t) => {
   const first = lab(t);
   const cids: Cid[] = [];
   for (let i = 0; i < NEEDS_PER_QUERY_MAX + 5; i += 1) {

@@ -65,7 +65,7 @@ function bed(t: TestContext): Bed {
   };
 }
 
-test('what looks as it did is not read, what the node has is not sent [full]', async (t) => {
+test('does not read unchanged files or upload files that the node has [full]', async (t) => {
   const { folder, has, sent, put, local } = bed(t);
   writeFileSync(path.join(folder, 'small'), 'a');
   writeFileSync(path.join(folder, 'same'), 'a');
@@ -83,7 +83,7 @@ test('what looks as it did is not read, what the node has is not sent [full]', a
   assert.equal(sent(), 1, 'the node had lost it');
 });
 
-test('a file that was changed and given its old time is read [full]', async (t) => {
+test('reads a changed file even if its modification time was restored [full]', async (t) => {
   const { folder, put, local } = bed(t);
   const file = path.join(folder, 'a');
   writeFileSync(file, 'a');
@@ -99,7 +99,7 @@ test('a file that was changed and given its old time is read [full]', async (t) 
   assert.notEqual((await put([local('a')]))[0]?.cid, second?.cid, 'nor is a quick change missed');
 });
 
-test('a file that is gone is left out', async (t) => {
+test('omits a deleted file', async (t) => {
   const { folder, put, local } = bed(t);
   writeFileSync(path.join(folder, 'a'), 'a');
   const file = local('a');

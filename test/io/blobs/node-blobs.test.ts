@@ -51,7 +51,7 @@ async function contentOf(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
 }
 
 for (const size of [0, 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 2 * BLOB_CHUNK_BYTES + 12_345]) {
-  test(`${size} bytes in, the same out, also after a restart`, async (t) => {
+  test(`a blob of ${size} bytes round-trips, also after a restart`, async (t) => {
     const path = folder(t);
     const bytes = randomBytes(size);
     const stored = await testBlobs(path).node.put(pieces(bytes, 100_000));
@@ -86,7 +86,7 @@ for (const deleted of ['.', 'whole', 'manifests', 'parts', 'pins', 'new']) {
   });
 }
 
-test('the name depends on the bytes alone, not on how they come', async (t) => {
+test('the CID depends only on the content, not on its chunking', async (t) => {
   const { store } = testBlobs(folder(t));
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 500);
   const names = new Set<string>();
@@ -95,7 +95,7 @@ test('the name depends on the bytes alone, not on how they come', async (t) => {
   assert.equal(names.size, 1);
 });
 
-test('a damaged copy is found wherever it is damaged, and removed [full]', async (t) => {
+test('detects and removes a blob that is corrupt at any position [full]', async (t) => {
   const path = folder(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 5000);
   await fc.assert(
@@ -121,7 +121,7 @@ test('a damaged copy is found wherever it is damaged, and removed [full]', async
   );
 });
 
-test('a damaged manifest is found, too', async (t) => {
+test('detects a corrupt manifest', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
@@ -129,7 +129,7 @@ test('a damaged manifest is found, too', async (t) => {
   assert.equal(await node.verify(cid), false);
 });
 
-test('files that are cut short, foreign or half there are not listed', async (t) => {
+test('does not list truncated, foreign or incomplete files', async (t) => {
   const path = folder(t);
   const first = testBlobs(path);
   const big = await first.node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
@@ -143,7 +143,7 @@ test('files that are cut short, foreign or half there are not listed', async (t)
   assert.deepEqual(readdirSync(join(path, 'new')), []);
 });
 
-test('what lies among the blobs and is none is named and left alone', async (t) => {
+test('reports foreign files in the blob directory without touching them', async (t) => {
   const path = folder(t);
   const { cid } = await testBlobs(path).node.put(pieces(randomBytes(10), 10));
   const strays = [join(path, 'whole', '.DS_Store'), join(path, 'whole', `${cid}.tmp`)];
@@ -161,7 +161,7 @@ test('what lies among the blobs and is none is named and left alone', async (t) 
   assert.ok(strays.every((stray) => existsSync(stray)));
 });
 
-test('a blob that somebody wrote to is noticed, read again, and not given to anybody', async (t) => {
+test('detects and rechecks a modified blob, and does not serve it', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(300_000), 100_000));
@@ -189,7 +189,7 @@ test('the time of last use survives a restart', async (t) => {
   assert.equal(testBlobs(path).node.list()[0]?.usedAt, 1_000_000);
 });
 
-test('a name of bytes that are no manifest is a damaged blob, and harms nobody', async (t) => {
+test('treats a malformed manifest as a damaged blob', async (t) => {
   const path = folder(t);
   const { store, node } = testBlobs(path);
   const nonsense = randomBytes(100);
@@ -202,7 +202,7 @@ test('a name of bytes that are no manifest is a damaged blob, and harms nobody',
   assert.deepEqual(node.list(), []);
 });
 
-test('a source that breaks leaves nothing behind', async (t) => {
+test('a failing source stream leaves no partial files', async (t) => {
   const path = folder(t);
   const { node } = testBlobs(path);
   async function* broken(): AsyncGenerator<Uint8Array> {
@@ -214,7 +214,7 @@ test('a source that breaks leaves nothing behind', async (t) => {
   assert.deepEqual(readdirSync(join(path, 'new')), []);
 });
 
-test('removing takes file and manifest; what is not here is said to be so', async (t) => {
+test('remove deletes the file and its manifest, and reports a missing blob', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
@@ -227,14 +227,18 @@ test('removing takes file and manifest; what is not here is said to be so', asyn
   );
 });
 
-test('files are for their owner alone', { skip: process.platform === 'win32' }, async (t) => {
-  const path = folder(t);
-  const { node, store } = testBlobs(join(path, 'blobs'));
-  const { cid } = await node.put(pieces(new Uint8Array([1]), 1));
-  assert.equal(statSync(store.fileOf(wholeFile(cid))).mode & 0o077, 0);
-});
+test(
+  'blob files have owner-only permissions',
+  { skip: process.platform === 'win32' },
+  async (t) => {
+    const path = folder(t);
+    const { node, store } = testBlobs(join(path, 'blobs'));
+    const { cid } = await node.put(pieces(new Uint8Array([1]), 1));
+    assert.equal(statSync(store.fileOf(wholeFile(cid))).mode & 0o077, 0);
+  },
+);
 
-test('a wait that is over or given up leaves the fetch to go on', async (t) => {
+test('a fetch continues after its caller times out or aborts', async (t) => {
   const { node } = testBlobs(folder(t));
   const missing = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
   assert.deepEqual(await node.fetch(missing, { waitMs: 1 }), {
@@ -247,7 +251,7 @@ test('a wait that is over or given up leaves the fetch to go on', async (t) => {
   assert.equal(node.progress(missing).whole, false);
 });
 
-test('of files that are put in their places together, only the one at fault fails', async (t) => {
+test('when files are moved into place together, only the faulty one fails', async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const names = await Promise.all(
@@ -269,7 +273,7 @@ test('of files that are put in their places together, only the one at fault fail
   assert.equal(store.list().length, 7);
 });
 
-test('a file that is put again replaces one that is damaged, also for whoever has it open', async (t) => {
+test('uploading a file again replaces a damaged copy, even for open readers', async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
@@ -295,7 +299,7 @@ test('bytes that are already stored are written again only if their file has cha
   assert.equal(statSync(file).ino, ino);
 });
 
-test('what is stored while the same is being removed stays', async (t) => {
+test('keeps a blob that is stored while it is being removed', async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 1);
   const { cid } = await node.put(pieces(bytes, 100_000));
@@ -316,7 +320,7 @@ test('what is stored while the same is being removed stays', async (t) => {
   assert.equal(await node.verify(cid), true);
 });
 
-test('what is removed while the same is being stored is what was there before', async (t) => {
+test('a removal during a store deletes only the earlier copy', async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
@@ -341,7 +345,7 @@ test('what is removed while the same is being stored is what was there before', 
   assert.equal(await node.verify(cid), true);
 });
 
-test('what a module left and is here already is not removed to make room for the rest of it', async (t) => {
+test("does not evict an already stored output to make space for the module's other outputs", async (t) => {
   const { node, store, blobs } = testBlobs(folder(t));
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
@@ -356,7 +360,7 @@ test('what a module left and is here already is not removed to make room for the
   assert.equal(await node.verify(cid), true);
 });
 
-test('what a module left takes the place of a damaged file that is being compared', async (t) => {
+test("a module's output replaces a damaged blob that is being verified", async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 1);
   const { cid } = await node.put(pieces(bytes, 100_000));
@@ -375,7 +379,7 @@ test('what a module left takes the place of a damaged file that is being compare
   assert.ok(bytes.equals(readFileSync(file)));
 });
 
-test('a file counts as missing from when it is to be compared until it is sealed, and not sealed when somebody wrote to it meanwhile', async (t) => {
+test('a blob counts as missing during verification, and is not sealed if it was modified meanwhile', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(1000), 1000));
@@ -398,7 +402,7 @@ test('a file counts as missing from when it is to be compared until it is sealed
   assert.equal(await state(), 'broken');
 });
 
-test('a small blob can be read at once, is sealed when it is synced, and is not believed when the process ended before', async (t) => {
+test('a small blob is readable immediately, sealed once synced, and distrusted after an earlier crash', async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);
@@ -422,7 +426,7 @@ test('a small blob can be read at once, is sealed when it is synced, and is not 
   assert.equal(statSync(file).mode & 0o777, 0o400);
 });
 
-test('what a module left takes the place of a small blob that is not synced yet', async (t) => {
+test("a module's output replaces an unsynced small blob", async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);
@@ -443,7 +447,7 @@ test('what a module left takes the place of a small blob that is not synced yet'
   assert.equal(store.isDurable(cid), true);
 });
 
-test('many small blobs at once are all synced, with few files open [full]', async (t) => {
+test('syncs many concurrent small blobs with few open files [full]', async (t) => {
   const { store } = testBlobs(folder(t));
   const all = Array.from({ length: 1000 }, (_, i) => Buffer.from(`blob ${i}`));
   const cids = all.map((bytes) => cidOf('raw', createHash('sha256').update(bytes).digest()));

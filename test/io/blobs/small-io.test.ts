@@ -43,7 +43,7 @@ function write(
   }).outcomes;
 }
 
-test('what was written is read again, beside what is missing or shorter', (t) => {
+test('reads back written files in a batch that includes missing and truncated ones', (t) => {
   const where = folders(t);
   assert.deepEqual(write(where, { a: 'first', empty: '', b: 'second' }), [
     'written',
@@ -66,7 +66,7 @@ test('what was written is read again, beside what is missing or shorter', (t) =>
   assert.equal(Buffer.from(bytes).toString('latin1', 0, 14), 'second\0\0\0first');
 });
 
-test('a sealed file stays, one that somebody wrote to, or of another length, is replaced', (t) => {
+test('keeps a sealed file, and replaces a modified or wrong-sized one', (t) => {
   const where = folders(t);
   for (const name of ['sealed', 'written', 'short'])
     writeFileSync(join(where.folder, name), 'there');
@@ -84,7 +84,7 @@ test('a sealed file stays, one that somebody wrote to, or of another length, is 
   assert.deepEqual(readdirSync(where.through), []);
 });
 
-test('one that cannot be written is told, and leaves nothing half done', (t) => {
+test('reports a failed write and leaves no partial file', (t) => {
   const where = folders(t);
   mkdirSync(join(where.folder, 'taken'));
   const [first, taken, last] = write(where, { first: '1', taken: '2', last: '3' });
@@ -93,7 +93,7 @@ test('one that cannot be written is told, and leaves nothing half done', (t) => 
   assert.deepEqual(readdirSync(where.through), []);
 });
 
-test("what a thread that ended in the middle has left is in nobody's way", (t) => {
+test('leftovers of an interrupted thread do not block later writes', (t) => {
   const where = folders(t);
   writeFileSync(join(where.through, 'small-a'), 'ha', { mode: 0o400 });
   assert.deepEqual(write(where, { a: 'half' }), ['written']);
@@ -101,7 +101,7 @@ test("what a thread that ended in the middle has left is in nobody's way", (t) =
   assert.deepEqual(readdirSync(where.through), []);
 });
 
-test('few are left to the caller; many go through the thread, each with its own bytes', async (t) => {
+test('leaves small batches to the caller, and sends large ones to the worker thread', async (t) => {
   const { folder, through } = folders(t);
   const batches = new SmallBatches(folder, through);
   t.after(() => batches.close());
@@ -132,7 +132,7 @@ test('few are left to the caller; many go through the thread, each with its own 
   );
 });
 
-test('when it is closed what was under way is left to the caller', async (t) => {
+test('closing returns in-progress operations to the caller', async (t) => {
   const { folder, through } = folders(t);
   const batches = new SmallBatches(folder, through);
   const all = Promise.all(

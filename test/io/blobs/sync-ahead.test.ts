@@ -14,7 +14,7 @@ import type { BlobDone } from '../../../src/ports/blobs.ts';
 
 const MIB = 1024 * 1024;
 
-test('a sync begins with every eight megabytes, never two of a file', () => {
+test('starts a sync every 8 MB, one at a time per file', () => {
   const begun: { readonly name: string; readonly done: BlobDone }[] = [];
   const ahead = new SyncAhead((name, done) => void begun.push({ name, done }));
   for (let i = 0; i < 3; i++) ahead.written('a', 4 * MIB);
@@ -34,7 +34,7 @@ test('a sync begins with every eight megabytes, never two of a file', () => {
   assert.deepEqual([last.over, last.failure, begun.length], [true, undefined, 3]);
 });
 
-test('the system says once that it could not write: it is said again at the end, and not of the next file of that name', () => {
+test('reports an early sync error at the end, but not for the next file with that name', () => {
   let fails = true;
   const ahead = new SyncAhead((_name, done) => done(fails ? new Error('EIO') : undefined));
   ahead.written('a', 8 * MIB);
@@ -43,7 +43,7 @@ test('the system says once that it could not write: it is said again at the end,
   assert.equal(ended(ahead, 'a').failure, undefined);
 });
 
-test('a sync that is under way at the end is waited for: it may be the one that is told', () => {
+test('waits for an in-progress sync at the end, because it may report the error', () => {
   const begun: BlobDone[] = [];
   const ahead = new SyncAhead((_name, done) => void begun.push(done));
   ahead.written('a', 8 * MIB);
@@ -59,7 +59,7 @@ test('a sync that is under way at the end is waited for: it may be the one that 
   assert.deepEqual([last.over, last.failure?.message], [true, 'EIO']);
 });
 
-test('a part whose last sync failed is gone: what the disk has not taken would look well in memory the next time', async (t) => {
+test('deletes a partial file whose last sync failed', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-parts-'));
   const store = new DirectoryBlobStore(folder);
   t.after(() => (store.close(), rmSync(folder, { recursive: true, force: true })));

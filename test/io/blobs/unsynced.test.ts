@@ -12,7 +12,7 @@ import { isSealed, UNSYNCED, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { UnsyncedBlobs } from '../../../src/io/blobs/unsynced.ts';
 
 test(
-  'what comes once more while it is synced is synced for those who waited for the first',
+  'a blob stored again during a sync is synced for the original waiters',
   { timeout: 20_000 },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-unsynced-'));
@@ -47,7 +47,7 @@ test(
 );
 
 test(
-  'many together are synced by one call, a few by themselves',
+  'syncs large batches with one call, and small ones file by file',
   { timeout: 20_000 },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-unsynced-'));

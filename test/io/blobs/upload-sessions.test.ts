@@ -47,7 +47,7 @@ async function nameOf({ store }: Lab, bytes: Uint8Array): Promise<string> {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 for (const size of [0, 10, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES + 77]) {
-  test(`${size} bytes in three goes are the same file as in one`, async (t) => {
+  test(`uploading ${size} bytes in three parts gives the same file as in one`, async (t) => {
     const one = lab(t);
     const bytes = randomBytes(size);
     let received = 0;
@@ -82,7 +82,7 @@ for (const size of [0, 10, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES, 2 * BLOB_CHUN
   });
 }
 
-test('it goes on only where it broke off, or from its beginning; what is not known begins at 0', async (t) => {
+test('an upload resumes only at its offset or from the start, and an unknown one starts at 0', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   await assert.rejects(one.sessions.state('upload-1'), (error) =>
@@ -103,7 +103,7 @@ test('it goes on only where it broke off, or from its beginning; what is not kno
   assert.deepEqual(one.halves(), []);
 });
 
-test('whoever asks, or sends again, ends what still seems to come', async (t) => {
+test('a status query or a resend aborts the stale connection of an upload', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   const silent = new PassThrough({ highWaterMark: 2 * BLOB_CHUNK_BYTES });
@@ -125,7 +125,7 @@ test('whoever asks, or sends again, ends what still seems to come', async (t) =>
   assert.equal(stored.cid, await nameOf(one, bytes));
 });
 
-test('why it was refused is told again, and nothing is left of it', async (t) => {
+test('a rejected upload repeats its error and leaves no data', async (t) => {
   const one = lab(t);
   const { makeRoom } = one.store;
   one.store.makeRoom = () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'there is no room'));
@@ -141,7 +141,7 @@ test('why it was refused is told again, and nothing is left of it', async (t) =>
   );
 });
 
-test('of many that broke off the oldest goes, of many that come none [full]', async (t) => {
+test('evicts the oldest interrupted upload, but never an active one [full]', async (t) => {
   const one = lab(t);
   await assert.rejects(one.sessions.put('first', 0, breaking(randomBytes(10))), /aborted/);
   const coming = Array.from({ length: UPLOADS_MAX }, (_, i) => {
@@ -159,7 +159,7 @@ test('of many that broke off the oldest goes, of many that come none [full]', as
   assert.equal((await one.sessions.put('more', 0, Readable.from([Buffer.from('x')]))).size, 1);
 });
 
-test('what comes is not forgotten, though an earlier connection for it ended meanwhile', async (t) => {
+test('keeps an active upload when its earlier connection closes', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   const silent = new PassThrough();

@@ -45,34 +45,30 @@ const anyBytes = fc.oneof(
     .map((length) => new Uint8Array(randomBytes(length))),
 );
 
-test(
-  'whatever is compressed comes back as it was, also by way of a message [full]',
-  { skip },
-  async () => {
-    await fc.assert(
-      fc.asyncProperty(anyBytes, async (bytes) => {
-        const compressed = await compress(bytes);
-        if (compressed === undefined) return;
-        assert.ok(compressed.byteLength <= (bytes.byteLength * 7) / 8);
-        const message = encodePiece({
-          type: 'piece',
-          id: 5,
-          offset: 0,
-          total: bytes.byteLength,
-          bytes: compressed,
-          rawBytes: bytes.byteLength,
-        });
-        const piece = decodePiece(message);
-        const back = zstd.decompress(piece.bytes, piece.rawBytes!);
-        assert.ok(back !== undefined && Buffer.from(back).equals(bytes));
-      }),
-      { numRuns: 200 },
-    );
-  },
-);
+test('compressed data round-trips, also through a message [full]', { skip }, async () => {
+  await fc.assert(
+    fc.asyncProperty(anyBytes, async (bytes) => {
+      const compressed = await compress(bytes);
+      if (compressed === undefined) return;
+      assert.ok(compressed.byteLength <= (bytes.byteLength * 7) / 8);
+      const message = encodePiece({
+        type: 'piece',
+        id: 5,
+        offset: 0,
+        total: bytes.byteLength,
+        bytes: compressed,
+        rawBytes: bytes.byteLength,
+      });
+      const piece = decodePiece(message);
+      const back = zstd.decompress(piece.bytes, piece.rawBytes!);
+      assert.ok(back !== undefined && Buffer.from(back).equals(bytes));
+    }),
+    { numRuns: 200 },
+  );
+});
 
 test(
-  'sources become much less; what cannot become less is told so; so is nothing at all',
+  'compresses source code well, and reports incompressible and empty input',
   { skip },
   async () => {
     const compressed = await compress(source);
@@ -83,7 +79,7 @@ test(
 );
 
 test(
-  'a message that was changed anywhere gives nothing, or as many bytes as it says: never more',
+  'a corrupt message decompresses to nothing or exactly its declared size',
   { skip },
   async () => {
     const bytes = source.subarray(0, 5000);
@@ -127,7 +123,7 @@ test(
   },
 );
 
-test('arbitrary bytes, as if they had been compressed [full]', { skip }, () => {
+test('handles arbitrary bytes as compressed input [full]', { skip }, () => {
   fc.assert(
     fc.property(
       fc.boolean(),
@@ -142,7 +138,7 @@ test('arbitrary bytes, as if they had been compressed [full]', { skip }, () => {
   );
 });
 
-test('less or more than it says is none, however much it would be', { skip }, async () => {
+test('rejects data that decompresses to a size other than the declared one', { skip }, async () => {
   const bytes = new Uint8Array(BLOB_PIECE_BYTES).fill(7);
   const compressed = (await compress(bytes))!;
   assert.ok(zstd.decompress(compressed, BLOB_PIECE_BYTES) !== undefined);
@@ -161,34 +157,30 @@ test('less or more than it says is none, however much it would be', { skip }, as
   assert.ok(process.memoryUsage.rss() - before < 64 * 1024 * 1024, 'nothing of it was undone');
 });
 
-test(
-  'a frame that asks for more memory than a piece is refused, though little comes out',
-  { skip },
-  () => {
-    // The magic number, no content size, the window descriptor, and one final run-length block.
-    const length = 1000;
-    const block = (length << 3) | (1 << 1) | 1;
-    for (const [log, allowed] of [
-      [18, true],
-      [19, false],
-      [27, false],
-      [31, false],
-    ] as const) {
-      const frame = Uint8Array.from([
-        ...magic,
-        0,
-        (log - 10) << 3,
-        block & 255,
-        (block >> 8) & 255,
-        block >> 16,
-        7,
-      ]);
-      assert.equal(zstd.decompress(frame, length) !== undefined, allowed, `2 to the ${log}`);
-    }
-  },
-);
+test('rejects a frame whose window is larger than a piece', { skip }, () => {
+  // The magic number, no content size, the window descriptor, and one final run-length block.
+  const length = 1000;
+  const block = (length << 3) | (1 << 1) | 1;
+  for (const [log, allowed] of [
+    [18, true],
+    [19, false],
+    [27, false],
+    [31, false],
+  ] as const) {
+    const frame = Uint8Array.from([
+      ...magic,
+      0,
+      (log - 10) << 3,
+      block & 255,
+      (block >> 8) & 255,
+      block >> 16,
+      7,
+    ]);
+    assert.equal(zstd.decompress(frame, length) !== undefined, allowed, `2 to the ${log}`);
+  }
+});
 
-test('a compressed piece says what it is: more than a piece, or no less than it was, is refused', () => {
+test('rejects a compressed piece that is oversized or no smaller than the original', () => {
   const of = (length: number, rawBytes: number): Uint8Array =>
     encodePiece({
       type: 'piece',

@@ -38,11 +38,11 @@ const answers: readonly [string, string][] = [
   ['', ''],
 ];
 
-test('versions are read from what tools really say', () => {
+test('parses versions from real tool output', () => {
   for (const [answer, version] of answers) assert.equal(parseVersion(answer), version, answer);
 });
 
-test('no answer makes it throw, and a version is digits and dots', () => {
+test('version parsing never throws, and returns only digits and dots', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 300 }), (answer) =>
       assert.match(parseVersion(answer), /^[\d.]{0,64}$/),
@@ -51,7 +51,7 @@ test('no answer makes it throw, and a version is digits and dots', () => {
 });
 
 test(
-  'a tool that is there, one that fails, one that hangs on its input, one that knows no version',
+  'probes tools that work, fail, hang on input or print no version',
   { skip: process.platform === 'win32' ? 'shell scripts' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));
@@ -94,7 +94,7 @@ test(
   },
 );
 
-test('graphics processors are named, emulated ones are not', () => {
+test('lists real GPUs but not emulated ones', () => {
   assert.deepEqual(namesOfNvidiaSmi('NVIDIA GeForce RTX 4090\nNVIDIA GeForce RTX 4090\n'), [
     'NVIDIA GeForce RTX 4090',
     'NVIDIA GeForce RTX 4090',
@@ -110,7 +110,7 @@ test('graphics processors are named, emulated ones are not', () => {
   assert.deepEqual(namesOfMac('rubbish'), []);
 });
 
-test('this machine', async (t) => {
+test('detects the capabilities of this host', async (t) => {
   const spawned = t.mock.fn();
   subscribe('child_process', spawned);
   t.after(() => unsubscribe('child_process', spawned));
@@ -142,7 +142,7 @@ test('this machine', async (t) => {
 });
 
 test(
-  'programs are found that are installed later, updated and removed; those whose version nobody needs are not executed',
+  'detects installed, updated and removed programs, and runs only those whose version is needed',
   { skip: process.platform === 'win32' ? 'shell scripts' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));

@@ -23,7 +23,7 @@ test('launchers get only what the slots leave', () => {
   assert.equal(launchersAllowed(8, 100, Infinity), 6);
 });
 
-test('what this machine allows can be found out', () => {
+test('reads the resource limits of this host', () => {
   const { slots, why } = slotsAllowed(1);
   assert.deepEqual([slots, why], [1, '']);
 });

@@ -70,7 +70,7 @@ function holders(answers: readonly Answer[]): Answer[] {
   return answers.filter((answer) => 'path' in answer);
 }
 
-test('a named directory is made, private, and held by one', async (t) => {
+test('creates a named data directory with private permissions and an exclusive lock', async (t) => {
   const dataDir = path.join(temporaryFolder(t), 'deep', 'er');
   const dir = await acquire(t, { dataDir });
   assert.deepEqual([dir.path, dir.slot], [dataDir, undefined]);
@@ -83,7 +83,7 @@ test('a named directory is made, private, and held by one', async (t) => {
   await acquire(t, { dataDir });
 });
 
-test('plain starts take the slots in turn, and a free one first', async (t) => {
+test('default starts take the first free slot', async (t) => {
   const env = { XDG_DATA_HOME: temporaryFolder(t) };
   const first = await acquire(t, { env });
   const second = await acquire(t, { env });
@@ -95,7 +95,7 @@ test('plain starts take the slots in turn, and a free one first', async (t) => {
   assert.ok(DEFAULT_DATA_DIRS_MAX > 3);
 });
 
-test('the socket of a killed process is stale: nobody answers, and the next takes it over', async (t) => {
+test('takes over the stale socket of a killed process', async (t) => {
   const env = { ...process.env, XDG_DATA_HOME: temporaryFolder(t) };
   const [starter] = await starters(t, 1, env);
   assert.deepEqual(await starter!.ask({ type: 'acquire' }), {
@@ -120,7 +120,7 @@ test('the socket of a killed process is stale: nobody answers, and the next take
   );
 });
 
-test('where machines share a folder, the lock of another one is not taken for dead, and it is said whose it is', async (t) => {
+test("respects another host's lock on a shared directory, and names its owner", async (t) => {
   const here = { name: 'anser', machine: 'a1', boot: 'first' };
   const root = temporaryFolder(t);
   const dataDir = path.join(root, 'skein', '0');
@@ -175,7 +175,7 @@ test('a stopped process still holds its directory', async (t) => {
   await assert.rejects(acquireDataDir({ dataDir }), isLocked);
 });
 
-test('of several processes that start at once exactly one wins, over a stale lock or none, round after round [full]', async (t) => {
+test('exactly one of several concurrent starts gets the lock, with or without a stale lock [full]', async (t) => {
   const dataDir = temporaryFolder(t);
   let all = await starters(t, 4);
   for (let round = 0; round < 12; round++) {
@@ -193,7 +193,7 @@ test('of several processes that start at once exactly one wins, over a stale loc
   }
 });
 
-test('several that start at once with plain options get a slot each [full]', async (t) => {
+test('concurrent starts with default options each get a slot [full]', async (t) => {
   const env = { ...process.env, XDG_DATA_HOME: temporaryFolder(t) };
   const all = await starters(t, 4, env);
   const answers = await Promise.all(all.map((starter) => starter.ask({ type: 'acquire' })));
@@ -236,7 +236,7 @@ const linux = only(process.platform === 'linux', 'elsewhere such a start is refu
 const root = only(process.geteuid?.() === 0, 'only root can give files away');
 
 test(
-  'a folder for sockets that is not private is not used, and the command line finds the node',
+  'avoids a socket directory that is not private, and the CLI still finds the node',
   { skip: linux },
   async (t) => {
     const places = ['link', 'other'].slice(0, root === false ? 2 : 1);
@@ -264,7 +264,7 @@ test(
 );
 
 test(
-  'an own folder for sockets that others can open is closed first',
+  "tightens the permissions of the user's own socket directory before using it",
   { skip: linux },
   async (t) => {
     const env = { XDG_RUNTIME_DIR: temporaryFolder(t) };
@@ -277,7 +277,7 @@ test(
   },
 );
 
-test('the socket of another user is not spoken to', { skip: root }, async (t) => {
+test("does not connect to another user's socket", { skip: root }, async (t) => {
   const dataDir = temporaryFolder(t);
   const server = net.createServer().listen(path.join(dataDir, 'node.sock'));
   await once(server, 'listening');
@@ -287,7 +287,7 @@ test('the socket of another user is not spoken to', { skip: root }, async (t) =>
   assert.match(localSocketOf(dataDir).problem, /belongs to another user \(uid 65533\)/);
 });
 
-test('a data directory that others can change is warned about, whether itself or what it lies in', async (t) => {
+test('warns if other users can write to the data directory or its parents', async (t) => {
   const above = temporaryFolder(t);
   const dataDir = path.join(above, 'data');
   const warnings = async (): Promise<string> => {
@@ -305,7 +305,7 @@ test('a data directory that others can change is warned about, whether itself or
   assert.equal(await warnings(), '', 'as in /tmp, where only its owner can');
 });
 
-test('the bound server hands on connections once somebody listens, and closes them before', async (t) => {
+test('the bound server closes connections until a handler is attached', async (t) => {
   const dir = await acquire(t, { dataDir: temporaryFolder(t) });
   const early = net.connect(dir.socketPath).resume();
   await once(early, 'close');
@@ -317,7 +317,7 @@ test('the bound server hands on connections once somebody listens, and closes th
   assert.equal(chunks.join(''), 'hello');
 });
 
-test('a directory that cannot be made is an error that names it', async (t) => {
+test('names the directory in the error if it cannot be created', async (t) => {
   const file = path.join(temporaryFolder(t), 'file');
   fs.writeFileSync(file, '');
   await assert.rejects(

@@ -31,7 +31,7 @@ function create(): DiskHarness & { readonly disk: DirectoryDisk } {
 
 diskConformance('real', create);
 
-test('the folder and its files are private', async () => {
+test('the directory and its files are private', async () => {
   const { disk, settle, dispose } = create();
   const inner = new DirectoryDisk(path.join(disk.path, 'cell'));
   await settle((done) => inner.writeAt('a', 0, bytes('x'), done));
@@ -41,7 +41,7 @@ test('the folder and its files are private', async () => {
   dispose();
 });
 
-test('folders, sockets and links are not files of the disk', async () => {
+test('does not list directories, sockets or symlinks as files', async () => {
   const { disk, dispose } = create();
   fs.mkdirSync(path.join(disk.path, 'folder'));
   fs.symlinkSync('nowhere', path.join(disk.path, 'link'));
@@ -66,7 +66,7 @@ test(
 );
 
 test(
-  'what is stored is on the disk when its write has ended',
+  'data is on disk when its write completes',
   { skip: process.platform !== 'linux' && 'reads in /proc how files are open' },
   async () => {
     const { disk, settle, dispose } = create();

@@ -31,7 +31,7 @@ function folder(t: TestContext): string {
   return path;
 }
 
-test('a key is one line of 43 characters and comes back as it was', () => {
+test('a key encodes to one line of 43 characters and round-trips', () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ minLength: CLUSTER_KEY_BYTES, maxLength: CLUSTER_KEY_BYTES }),
@@ -44,7 +44,7 @@ test('a key is one line of 43 characters and comes back as it was', () => {
   );
 });
 
-test('what is no key is refused with the place and the reason, and never shown', () => {
+test('rejects an invalid key with its source and the reason, without printing it', () => {
   const good = formatKey(new Uint8Array(32).fill(7));
   const bad: readonly (readonly [string, RegExp])[] = [
     ['', /empty/],
@@ -65,7 +65,7 @@ test('what is no key is refused with the place and the reason, and never shown',
   }
 });
 
-test('no text is taken for a key unless it is one', () => {
+test('accepts only well-formed keys', () => {
   fc.assert(
     fc.property(fc.string({ maxLength: 60 }), (text) => {
       try {
@@ -77,7 +77,7 @@ test('no text is taken for a key unless it is one', () => {
   );
 });
 
-test('the key of the environment wins over the file and makes none', (t) => {
+test('a key in the environment overrides the key file and does not create one', (t) => {
   const keyFile = join(folder(t), 'cluster.key');
   const key = loadClusterKey({ key: formatKey(new Uint8Array(32).fill(7)), keyFile });
   assert.equal(key.source, 'environment');
@@ -92,7 +92,7 @@ test('the key of the environment wins over the file and makes none', (t) => {
   );
 });
 
-test('the first start makes the file, readable by its user alone; later ones read it', (t) => {
+test('the first start creates an owner-only key file, and later starts read it', (t) => {
   const env = { XDG_CONFIG_HOME: folder(t) };
   const first = loadClusterKey({ env });
   assert.equal(first.source, 'created');

@@ -17,7 +17,7 @@ import { privateNetwork } from '../../../src/io/libp2p/protector.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 import { makeTransport, pskOf, silence, stopAll, testPsk, until } from './support.ts';
 
-test('another cluster key: no connection, and one line that names the fix', async (t) => {
+test('a different cluster key prevents the connection and logs the fix', async (t) => {
   const notes: Note[] = [];
   const dial = t.mock.method(Connector.prototype, 'dial');
   const a = await makeTransport({}, notes);
@@ -43,7 +43,7 @@ test('another cluster key: no connection, and one line that names the fix', asyn
   assert.deepEqual(ups, []);
 });
 
-test('another cluster name: refused, both sides say why, and no storm of dials follows', async (t) => {
+test('a different cluster name is rejected on both sides without a dial storm', async (t) => {
   const notes: Note[][] = [[], []];
   const a = await makeTransport({ clusterName: 'one' }, notes[0]);
   const b = await makeTransport({ clusterName: 'two' }, notes[1]);
@@ -58,7 +58,7 @@ test('another cluster name: refused, both sides say why, and no storm of dials f
   assert.deepEqual([a.peers(), b.peers()], [[], []]);
 });
 
-test('two processes with one node key: whoever sees both says so, and where they are', async (t) => {
+test('reports two processes that share a node key, with their addresses', async (t) => {
   const notes: Note[] = [];
   const privateKey = await generateKeyPair('Ed25519');
   const sees = await makeTransport({}, notes);
@@ -106,7 +106,7 @@ async function write(
   return stream;
 }
 
-test('garbage from a peer with the right key ends its streams, and the node lives', async (t) => {
+test('garbage from an authenticated peer closes its streams without crashing the node', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const b = await makeTransport();
@@ -162,7 +162,7 @@ test('garbage from a peer with the right key ends its streams, and the node live
   await until(() => heard === 1, 'and is heard');
 });
 
-test('a peer with the right key that speaks a newer version is refused with both versions [full]', async (t) => {
+test('rejects a peer with a newer protocol version, and names both versions [full]', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const newer = await stranger();
@@ -193,7 +193,7 @@ test('a peer with the right key that speaks a newer version is refused with both
   assert.deepEqual(ups, []);
 });
 
-test('a peer that claims another id is shut out', async (t) => {
+test('rejects a peer that claims another ID', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const liar = await stranger();

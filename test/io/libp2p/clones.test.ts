@@ -41,7 +41,7 @@ for (const way of ['address', 'address with node ID', 'report to the earlier one
   });
 }
 
-test('a node that reaches itself through a forwarded port is no clone', async (t) => {
+test('a node that reaches itself through a forwarded port is not treated as a clone', async (t) => {
   let port = 0;
   const proxy = createServer((outer) => {
     const inner = connect(port, '127.0.0.1');

@@ -17,7 +17,7 @@ async function occupy(t: TestContext): Promise<number> {
   return address.port;
 }
 
-test('a busy default port moves to the next free one, a chosen one is an error that names it', async (t) => {
+test('tries the next port if the default is busy, but fails if an explicit port is busy', async (t) => {
   const port = await occupy(t);
   const moved = await makeTransport({ listen: { hosts: ['127.0.0.1'], port, fixed: false } });
   t.after(() => stopAll([moved]));
@@ -29,7 +29,7 @@ test('a busy default port moves to the next free one, a chosen one is an error t
   );
 });
 
-test('others are told the addresses that are listened on, and no more', async (t) => {
+test('announces only the addresses it listens on', async (t) => {
   // A Mac has only one IPv4 address on its loopback interface.
   const hosts = ['127.0.0.1', process.platform === 'darwin' ? '::1' : '127.0.0.2'];
   const node = await makeTransport({ listen: { hosts, port: 0, fixed: true } });
@@ -63,7 +63,7 @@ test('bootstrap takes multiaddr, host:port and DNS name, and finds a node that s
   assert.equal(seed.peers().length, joiners.length);
 });
 
-test('an own address in the bootstrap list is harmless, a malformed one is an error', async (t) => {
+test("ignores the node's own address in the bootstrap list, and rejects a malformed one", async (t) => {
   const port = await occupy(t);
   const notes: Note[] = [];
   const self = await makeTransport(

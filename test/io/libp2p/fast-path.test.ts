@@ -72,7 +72,7 @@ function watchNormalPath(t: TestContext) {
   return [t.mock.method(layers, 'send'), t.mock.method(layers, 'onData')];
 }
 
-test('small frames pass through no buffer of libp2p, neither out nor in', async (t) => {
+test("small frames bypass libp2p's buffers in both directions", async (t) => {
   const world = await pair(t);
   const longWays = watchNormalPath(t);
   const frames = 1000;
@@ -113,7 +113,7 @@ test('blob data takes the fast path, even if every record arrives in three parts
   for (const { mock } of longWays) assert.ok(mock.callCount() < 200, `${mock.callCount()}`);
 });
 
-test('small and large frames of all channels keep their order, wherever the line cuts them [full]', async (t) => {
+test('frames of all sizes and channels keep their order however the stream is split [full]', async (t) => {
   const world = await pair(t);
   // Hold back the end of each piece until the next turn, so that reads end inside lengths, headers
   // and tags.
@@ -148,7 +148,7 @@ test('small and large frames of all channels keep their order, wherever the line
   assert.equal(world.downs, 0);
 });
 
-test('small frames wait when the window is used up, and go on when it opens', async (t) => {
+test('small frames wait for the flow control window to reopen', async (t) => {
   const world = await pair(t);
   world.back!.pause();
   const length = 4000;
@@ -170,7 +170,7 @@ test('small frames wait when the window is used up, and go on when it opens', as
 });
 
 for (const firstPart of [Infinity, 1000])
-  test(`a frame that was changed on the line is not delivered, and ends the connection (${firstPart === Infinity ? 'whole' : 'in two parts'})`, async (t) => {
+  test(`a frame corrupted in transit is dropped and closes the connection (${firstPart === Infinity ? 'whole' : 'in two parts'})`, async (t) => {
     const world = await pair(t);
     let relayed = Promise.resolve();
     world.line = (bytes, to) => {

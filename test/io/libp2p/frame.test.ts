@@ -24,7 +24,7 @@ function pieces(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   return cut;
 }
 
-test('what was framed comes out again, however the stream is cut', () => {
+test('frames round-trip however the stream is split', () => {
   fc.assert(
     fc.property(
       frames,
@@ -44,7 +44,7 @@ test('what was framed comes out again, however the stream is cut', () => {
   );
 });
 
-test('the same where memory is used again: a payload is whole until the next piece of the stream', () => {
+test('with buffer reuse, a payload stays valid until the next chunk', () => {
   fc.assert(
     fc.property(
       frames,
@@ -64,7 +64,7 @@ test('the same where memory is used again: a payload is whole until the next pie
   );
 });
 
-test('garbage is told by a code, holds no more than it brought, and never comes back as a message over the limit', () => {
+test('garbage yields an error code, bounded buffering and no oversized message', () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 20 }),
@@ -93,7 +93,7 @@ test('garbage is told by a code, holds no more than it brought, and never comes 
   );
 });
 
-test('a flipped bit gives other messages or a code, never a crash', () => {
+test('a flipped bit yields different messages or an error code, never a crash', () => {
   fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 8 }),
@@ -115,7 +115,7 @@ test('a flipped bit gives other messages or a code, never a crash', () => {
   );
 });
 
-test('a length over the limit is refused before anything is held', () => {
+test('rejects an oversized length before buffering', () => {
   const parser = new FrameParser();
   const length = new Uint8Array(LENGTH_BYTES);
   new DataView(length.buffer).setUint32(0, FRAME_BYTES_MAX + 1);
@@ -145,7 +145,7 @@ test('an empty frame and lengths that do not add up are invalid', () => {
   );
 });
 
-test('limits hold inside a frame: size of a message, number of messages', () => {
+test('enforces message size and count limits within a frame', () => {
   const large = new Uint8Array(LENGTH_BYTES);
   new DataView(large.buffer).setUint32(0, MESSAGE_BYTES_MAX + 1);
   assert.throws(

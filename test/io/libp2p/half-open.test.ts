@@ -8,7 +8,7 @@ import { startLibp2p, type SkeinLibp2p } from '../../../src/io/libp2p/node.ts';
 import { router } from './router.ts';
 import { makeTransport, redialUntilReached, silence, stopAll, testPsk, until } from './support.ts';
 
-test('a peer that lost its connection and comes back is answered on the new one, although the old one was never closed here', async (t) => {
+test('replies to a reconnected peer on its new connection while the old one is half-open', async (t) => {
   const clock = realClock();
   let laterMs = 0;
   const stays = await makeTransport({ clock: { ...clock, now: () => clock.now() + laterMs } });
@@ -45,7 +45,7 @@ test('a peer that lost its connection and comes back is answered on the new one,
   await until(() => heard.includes('42'), 'it is heard');
 });
 
-test('who dials again because a connection does not answer speaks on the new one', async (t) => {
+test('uses the new connection after redialling an unresponsive one', async (t) => {
   const asked = await makeTransport();
   const dials = await makeTransport();
   t.after(() => stopAll([asked, dials]));
@@ -67,7 +67,7 @@ test('who dials again because a connection does not answer speaks on the new one
   );
 });
 
-test('a connection that is pinged several times at once answers each time: libp2p closes those that do not', async (t) => {
+test('answers every concurrent ping so that libp2p keeps the connection open', async (t) => {
   const start = async (): Promise<SkeinLibp2p> => {
     const { node } = await startLibp2p({
       privateKey: await generateKeyPair('Ed25519'),

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
 
 test(
-  'they are told by such an address, and reached with and without the name of the network card [full]',
+  'announces link-local addresses, and dials them with or without an interface name [full]',
   { skip: noOwnNetwork },
   () => {
     const [told, met] = inOwnNetwork(

@@ -38,7 +38,7 @@ test('a cluster name makes a valid DNS label', () => {
   assert.match(serviceTag('Büro 3. Stock/'.repeat(20)), /^_skein-[a-z0-9-]{1,56}\._udp\.local$/);
 });
 
-test('a question and an answer of the first version are understood', () => {
+test("parses the first release's queries and responses", () => {
   assert.deepEqual(decodeMdnsPacket(released.question, tag, ''), { type: 'question' });
   assert.deepEqual(decodeMdnsPacket(released.answer, tag, ''), {
     type: 'answer',
@@ -49,7 +49,7 @@ test('a question and an answer of the first version are understood', () => {
   });
 });
 
-test('the first version understands this one: the same question, and a text for each address', () => {
+test('sends queries and TXT records that the first release understands', () => {
   assert.deepEqual(Buffer.from(encodeMdnsQuery(tag)), Buffer.from(released.question));
   const address = `/ip4/192.168.1.5/tcp/9000/p2p/${self}`;
   const { type, answers } = decode(Buffer.from(encodeMdnsResponse(tag, self, [address])));
@@ -71,7 +71,7 @@ test('the first version understands this one: the same question, and a text for 
   );
 });
 
-test('an address of one link is reached by the card by which it was heard', () => {
+test('scopes a link-local address to the interface that received it', () => {
   const addresses = ['/ip6/fe80::1/tcp/9000', '/ip6/fd00::1/tcp/9000'].map(
     (address) => `${address}/p2p/${self}`,
   );
@@ -82,7 +82,7 @@ test('an address of one link is reached by the card by which it was heard', () =
   });
 });
 
-test('a node with many addresses tells as many as one packet takes', () => {
+test('announces as many addresses as fit in one packet', () => {
   const addresses = Array.from(
     { length: 500 },
     (_, i) => `/ip4/10.0.${i >> 8}.${i & 255}/tcp/9000/p2p/${self}`,
@@ -94,7 +94,7 @@ test('a node with many addresses tells as many as one packet takes', () => {
   assert.deepEqual(said.addresses, addresses.slice(0, said.addresses.length));
 });
 
-test('what is broken or about something else is left alone', () => {
+test('ignores malformed and unrelated packets', () => {
   const printer = '_ipp._tcp.local';
   const name = `x.${tag}`;
   const ptr = { type: 'PTR', name: tag, data: name } as const;

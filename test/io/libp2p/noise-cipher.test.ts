@@ -21,7 +21,7 @@ function inTwo(whole: Uint8Array, cut: number): never {
   }) as never;
 }
 
-test('both speak the same, whole or in pieces', () => {
+test('both cipher implementations interoperate, on whole or chunked input', () => {
   fc.assert(
     fc.property(bytes, key, nonce, ad, fc.nat(), (plain, k, n, data, at) => {
       const cut = at % (plain.byteLength + 1);
@@ -36,7 +36,7 @@ test('both speak the same, whole or in pieces', () => {
   );
 });
 
-test('a changed bit, other data beside it, or another key: refused', () => {
+test('rejects a flipped bit, different associated data or a wrong key', () => {
   fc.assert(
     fc.property(bytes, key, nonce, fc.nat(), (plain, k, n, at) => {
       const sealed = Uint8Array.from(

@@ -48,7 +48,7 @@ const hello: Hello = {
   level: 1,
 };
 
-test('a hello comes back as it was, and fields of later versions are ignored', () => {
+test('a hello round-trips, and fields from later versions are ignored', () => {
   assert.deepEqual(decodeHello(encodeHello(hello)), hello);
   assert.deepEqual(
     decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v', 2, { more: true }])).bootId,
@@ -56,11 +56,11 @@ test('a hello comes back as it was, and fields of later versions are ignored', (
   );
 });
 
-test('a hello without a level is of the first release', () => {
+test('treats a hello without a level as coming from the first release', () => {
   assert.equal(decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v'])).level, 0);
 });
 
-test('no bytes make the hello decoder do anything but answer FRAME_INVALID or FRAME_TOO_LARGE', () => {
+test('the hello decoder fails only with FRAME_INVALID or FRAME_TOO_LARGE', () => {
   const junk = fc.oneof(
     fc.uint8Array({ maxLength: 100 }),
     fc.uint8Array({ minLength: HELLO_BYTES_MAX + 1, maxLength: HELLO_BYTES_MAX + 50 }),
@@ -88,7 +88,7 @@ function encodable(value: unknown): Uint8Array {
   }
 }
 
-test('both sides come to the same refusal', () => {
+test('both peers reject a handshake for the same reason', () => {
   const newer = { ...hello, wireVersion: WIRE_VERSION + 1, version: '9.9.9' };
   const other = { ...newer, clusterName: 'lab' };
   assert.equal(refusal(hello, hello), undefined);
@@ -111,7 +111,7 @@ test('both sides say which version to install where', () => {
   assert.match(versionAdvice(hello, 'there', undefined), /install the same version on both$/);
 });
 
-test('what a peer speaks is seen without its hello', () => {
+test("detects a peer's protocol version without its hello", () => {
   const protocols = ['/ipfs/id/1.0.0', '/skein/raft/7', '/skein/work/7'];
   assert.deepEqual(versionsFromIdentify(protocols, 'skein/9.9.9 node/24'), {
     wireVersion: 7,
@@ -120,7 +120,7 @@ test('what a peer speaks is seen without its hello', () => {
   assert.equal(versionsFromIdentify(['/ipfs/id/1.0.0'], 'js-libp2p/3'), undefined);
 });
 
-test('a queue keeps order and counts, makes frames of bounded size, and refuses beyond its bounds', () => {
+test('the send queue keeps order, bounds frame sizes and rejects overflow', () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(90_000), { maxLength: 60 }),
@@ -154,7 +154,7 @@ test('a queue keeps order and counts, makes frames of bounded size, and refuses 
   assert.equal(queue.push(new Uint8Array(0)), false);
 });
 
-test('host and port of an address', () => {
+test('extracts the host and port of an address', () => {
   assert.deepEqual(
     hostPort('/ip4/10.0.0.1/tcp/9000/p2p/12D3KooWRdo3GLWPd6YBdr9CRAfr9vjF9wvqgiKDMnfx9b6H9k9q'),
     { host: '10.0.0.1', port: 9000 },
@@ -164,7 +164,7 @@ test('host and port of an address', () => {
   assert.equal(bareAddress('/dns4/node1/tcp/9000'), '/dns/node1/tcp/9000');
 });
 
-test('an address of one link is dialled by the network card that leads there, or by each in turn', () => {
+test('dials a link-local address on its interface, or on each interface in turn', () => {
   const known = '/ip6zone/eth0/ip6/fe80::1/tcp/9000';
   assert.equal(
     bareAddress(`${known}/p2p/12D3KooWRdo3GLWPd6YBdr9CRAfr9vjF9wvqgiKDMnfx9b6H9k9q`),
@@ -182,7 +182,7 @@ test('an address of one link is dialled by the network card that leads there, or
   assert.deepEqual(inZones([told, known, ...others], ['wlan0']), [known, ...others]);
 });
 
-test('addresses of one link are told by who listens on all addresses of their family', () => {
+test("announces link-local addresses when listening on their family's wildcard address", () => {
   const own = ['192.168.1.5', '169.254.7.7', 'fe80::1', 'fd00::1'];
   const told = (...hosts: string[]): string[] => linkLocalAddresses(own, { hosts, port: 9000 });
   assert.deepEqual(told('0.0.0.0', '::'), ['/ip4/169.254.7.7/tcp/9000', '/ip6/fe80::1/tcp/9000']);
@@ -190,7 +190,7 @@ test('addresses of one link are told by who listens on all addresses of their fa
   assert.deepEqual(told('192.168.1.5'), []);
 });
 
-test('addresses of a peer are merged newest first, without doubles, bounded', () => {
+test("merges a peer's addresses newest first, deduplicated and bounded", () => {
   assert.deepEqual(
     mergedAddresses(
       ['/ip4/10.0.0.1/tcp/1'],
@@ -202,7 +202,7 @@ test('addresses of a peer are merged newest first, without doubles, bounded', ()
   assert.equal(mergedAddresses([], many).length, ADDRESSES_PER_PEER_MAX);
 });
 
-test('loopback addresses of a peer on another machine are not dialled, those of a neighbour are', () => {
+test('dials loopback addresses only for peers on the same host', () => {
   const own = ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.5/tcp/9000'];
   const away = ['/ip4/127.0.0.1/tcp/9000', '/ip4/192.168.1.6/tcp/9000'];
   assert.deepEqual(dialOrder(away, own), ['/ip4/192.168.1.6/tcp/9000']);
@@ -216,7 +216,7 @@ test('loopback addresses of a peer on another machine are not dialled, those of 
   assert.equal(dialOrder(twoHomes, own, '192.168.1.6')[0], '/ip4/192.168.1.6/tcp/1');
 });
 
-test('the line to join shows an IPv4 address of the network first', () => {
+test('the join command prefers a LAN IPv4 address', () => {
   const addresses = [
     '/ip4/127.0.0.1/tcp/9000',
     '/ip6/fd00::2/tcp/9000',
@@ -256,7 +256,7 @@ test('the outcome of a dial is read from the error', () => {
   assert.equal(dialFailure('a string', false), 'unreachable');
 });
 
-test('backoff grows from its base to its end and never leaves them', () => {
+test('backoff grows from its base to its cap and stays within them', () => {
   assert.equal(backoffMs(0, 1), REDIAL_BACKOFF_MS);
   assert.equal(backoffMs(100, 1), REDIAL_BACKOFF_MS_MAX);
   fc.assert(
@@ -267,7 +267,7 @@ test('backoff grows from its base to its end and never leaves them', () => {
   );
 });
 
-test('a peer that is back is tried again within half of the time that it was away, whatever the dice', () => {
+test('redials a returning peer within half of its downtime, for any jitter', () => {
   fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: 20, maxLength: 20 }),
@@ -283,7 +283,7 @@ test('a peer that is back is tried again within half of the time that it was awa
   );
 });
 
-test('the same warning about the same peer is given once in a while, about another at once', () => {
+test('rate-limits repeated warnings per peer', () => {
   const given: Note[] = [];
   let now = 0;
   const notes = new TransportLog(

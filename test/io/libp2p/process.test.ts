@@ -51,7 +51,7 @@ test('a peer killed with SIGKILL is down at once, and redial finds its port clos
   );
 });
 
-test('a stopped peer stays connected, redial calls it unreachable, and after SIGCONT it is well again [full]', async (t) => {
+test('a suspended peer stays connected, is reported unreachable, and recovers after SIGCONT [full]', async (t) => {
   const peer = await remote(t);
   const transport = await makeTransport();
   t.after(() => stopAll([transport]));

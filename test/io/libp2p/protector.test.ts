@@ -48,7 +48,7 @@ test('a write of megabytes reaches the cipher in small pieces and arrives whole'
   a.abort(new Error('done'));
 });
 
-test('the places of closed connections are used again', async () => {
+test('reuses the slots of closed connections', async () => {
   const places = new Set<number>();
   for (let i = 0; i < 50; i++) {
     const pair = await boxes();

@@ -6,7 +6,7 @@ import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
 /** These addresses are neither private nor reserved for documentation. */
 const PUBLIC = ['192.0.1.7', '2a00:1450::7'] as const;
 
-test('it is the first that others are told to join by [full]', { skip: noOwnNetwork }, () => {
+test('the public address is the first join address [full]', { skip: noOwnNetwork }, () => {
   const [addresses, port] = inOwnNetwork(
     [`${PUBLIC[0]}/24`, `${PUBLIC[1]}/64`],
     `const transport = await makeTransport({ listen: { port: 0, fixed: true } });

@@ -48,19 +48,19 @@ async function redialled(failures: readonly DialFailure[]): Promise<Answer> {
   return { outcome: answers[0]!, dials, afterMs: now };
 }
 
-test('a port that nobody listens at is known at the first question', async () => {
+test('detects a closed port on the first probe', async () => {
   assert.deepEqual(await redialled(['refused']), { outcome: 'refused', dials: 1, afterMs: 0 });
   assert.deepEqual(await redialled(['other-peer']), { outcome: 'rebooted', dials: 1, afterMs: 0 });
 });
 
-test('a dying process that lets us in and cuts us off is asked again, and is gone a moment later', async () => {
+test('probes a dying process again after it drops the connection, and finds it gone', async () => {
   const answer = await redialled(['unreachable', 'key', 'refused']);
   assert.equal(answer.outcome, 'refused');
   assert.equal(answer.dials, 3);
   assert.ok(answer.afterMs < REDIAL_TIMEOUT_MS / 10, `after ${answer.afterMs} ms`);
 });
 
-test('a machine that cannot be reached is not asked without end', async () => {
+test('stops probing an unreachable host', async () => {
   const { outcome, dials, afterMs } = await redialled(['unreachable']);
   assert.deepEqual({ outcome, afterMs }, { outcome: 'unreachable', afterMs: REDIAL_TIMEOUT_MS });
   assert.ok(dials < 10, `${dials} attempts`);

@@ -42,7 +42,7 @@ async function answersTo(prepare: (stream: Stream) => void): Promise<number> {
   return answers;
 }
 
-test('a receiver does not answer every frame with a window update any more', async () => {
+test('a receiver does not send a window update for every frame', async () => {
   assert.ok(
     (await answersTo(() => undefined)) >= FRAMES,
     'yamux does so by itself: if this fails the mend can go',
@@ -50,7 +50,7 @@ test('a receiver does not answer every frame with a window update any more', asy
   assert.ok((await answersTo(batchWindowUpdates)) < FRAMES / 20);
 });
 
-test('with sparing updates a stream carries many windows', async () => {
+test('a stream transfers many windows of data with infrequent window updates', async () => {
   const [near, far] = multiaddrConnectionPair();
   const muxer = yamux({ enableKeepAlive: false })();
   const [sender, receiver] = [muxer.createStreamMuxer(near), muxer.createStreamMuxer(far)];
@@ -67,7 +67,7 @@ test('with sparing updates a stream carries many windows', async () => {
     connection.abort(new Error('done'));
 });
 
-test('under noise, a buffer that is too short for a length is waited for without an error, and whole frames are decoded as before', () => {
+test('Noise decoding waits for an incomplete length prefix, and decodes whole frames', () => {
   let short = 0;
   const lengthDecoder = (data: {
     readonly byteLength: number;
@@ -99,7 +99,7 @@ test('under noise, a buffer that is too short for a length is waited for without
   factory.createStreamMuxer({} as never);
 });
 
-test('a raft message overtakes megabytes of bulk', async (t) => {
+test('a Raft message overtakes megabytes of bulk data', async (t) => {
   const [a, b] = [await makeTransport(), await makeTransport()];
   t.after(() => stopAll([a, b]));
   let bulk = 0;
@@ -129,7 +129,7 @@ test('a raft message overtakes megabytes of bulk', async (t) => {
   );
 });
 
-test("libp2p's log becomes debug notes, and nothing when off", () => {
+test("forwards libp2p's log at debug level only when enabled", () => {
   const notes: Note[] = [];
   const log = libp2pLogger({ notify: (note) => notes.push(note) }).forComponent('libp2p:x');
   log('dialling %a at %d with %o', { toString: () => '/ip4/1.2.3.4' }, 7, { a: 1 });

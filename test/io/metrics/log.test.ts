@@ -36,7 +36,7 @@ const note: Note = {
   data: { peer: '12D3', term: 4 },
 };
 
-test('JSON: one object a line, RFC 3339 time, level as a word, data beside', () => {
+test('JSON logs have one object per line with an RFC 3339 time, level name and data', () => {
   const text = log([note, { ...note, level: 'warn' }], { bindings: () => ({ node: 'node1' }) });
   const lines = text
     .trim()
@@ -95,7 +95,7 @@ test('secrets are masked by name and by value, however deep', () => {
   }
 });
 
-test('pretty: time, level, sentence, data as pairs; a stack only for errors', () => {
+test('pretty logs show time, level, message and key-value pairs, with stacks only for errors', () => {
   const text = log([{ ...note, data: { peer: '12D3', words: 'two words' } }], { format: 'pretty' });
   assert.match(text, /^\d\d:\d\d:00\.005 INFO {2}node1 leads peer=12D3 words="two words"\n$/);
   assert.match(
@@ -139,7 +139,7 @@ test('any data makes one valid line', () => {
   );
 });
 
-test('tee gives each observer every note, whatever another one throws', () => {
+test('tee delivers every event to each observer even if one throws', () => {
   const counts = eventCounts();
   const both = tee({ notify: () => assert.fail('broken observer') }, counts);
   both.notify(note);

@@ -5,7 +5,7 @@ import { ReadyTimes } from '../../../src/io/metrics/ready-times.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer, type TestServer } from '../../http/support.ts';
 
-test('a module that needs no other waits since its run was submitted', () => {
+test('measures the wait of a module without dependencies from submission', () => {
   const times = new ReadyTimes();
   times.submitted('run', 5);
   times.ready('run', 'second', 9);
@@ -27,7 +27,7 @@ async function scrape({ request }: TestServer): Promise<string[]> {
   return answer.payload.split('\n');
 }
 
-test('the cluster, its runs and this node', async () => {
+test('exports cluster, run and node metrics', async () => {
   const server = testServer();
   const { api, app } = server;
   api.now = Date.now();
@@ -64,7 +64,7 @@ test('the cluster, its runs and this node', async () => {
   assert.equal(api.watcherCount, 0);
 });
 
-test('who does not lead counts no runs, and names come to an end', async () => {
+test('only the leader counts runs, and the number of names is bounded', async () => {
   const server = testServer();
   const { api, app } = server;
   api.now = Date.now();

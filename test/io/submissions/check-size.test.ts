@@ -26,12 +26,12 @@ function runWithCommands(count: number, commandLength: number): RunSpec {
   };
 }
 
-test('the largest run has no more parts and bytes than a cell takes', () => {
+test("the largest run fits a cell's limits on parts and bytes", () => {
   assert.ok(Math.ceil(RUN_BYTES_MAX / SUBMIT_PART_BYTES) <= PARTS_PER_SUBMIT_MAX);
   assert.ok(SUBMIT_PART_BYTES <= PART_BYTES_MAX && RUN_BYTES_MAX <= SUBMIT_BYTES_MAX);
 });
 
-test('a run over that is refused with its size [full]', () => {
+test('rejects an oversized run and reports its size [full]', () => {
   assert.throws(
     () => checkSize(runWithCommands(700, 50_000)),
     (error) =>

@@ -33,7 +33,7 @@ const check = async (
 ): Promise<PipelineCheckJson> =>
   pipelineCheckSchema.parse(await checkPipelineText(body({ pipeline, ...more }), on, place));
 
-test('a sound pipeline: its parameters, its steps, and who could not be served', async () => {
+test("reports a valid pipeline's parameters, steps and unschedulable modules", async () => {
   const found = await check(`
 name: film
 params:
@@ -80,7 +80,7 @@ modules:
   assert.deepEqual(found.assumedTools, ['exiftool']);
 });
 
-test('every mistake has its place; what needs the files beside it says what to type', async () => {
+test('locates every error, and suggests a command if the pipeline needs local files', async () => {
   const wrong = await check('modules:\n  a: { rnu: x }\n  b: { run: x, needs: [c] }\n');
   assert.deepEqual(
     wrong.problems.map(({ line, column, message }) => [line, column, message]),
@@ -114,7 +114,7 @@ test('given parameters are checked too, by name', async () => {
   );
 });
 
-test('who is drained or silent now is told apart from who lacks something', async () => {
+test('distinguishes drained or unresponsive nodes from nodes that lack a requirement', async () => {
   const all = (state: OfferedNode['state']): OfferedNode[] =>
     nodes.map((node) => ({ ...node, state }));
   const text = async (on: readonly OfferedNode[]): Promise<string | undefined> =>
@@ -125,7 +125,7 @@ test('who is drained or silent now is told apart from who lacks something', asyn
   assert.equal(await text(all('dead')), 'no node is connected');
 });
 
-test('of 3,000 modules some are named, and all are counted [full]', async () => {
+test('counts all of 3,000 modules but lists only some [full]', async () => {
   const lines = Array.from(
     { length: 3000 },
     (_, i) => `  m${i}: { run: x, requires: { labels: [rocket] } }`,
@@ -135,7 +135,7 @@ test('of 3,000 modules some are named, and all are counted [full]', async () => 
   assert.deepEqual([found.unplaced[0]?.count, found.unplaced[0]?.modules.length], [3000, 10]);
 });
 
-test('a thread answers the same; a body that is no pipeline text is refused [full]', async () => {
+test('a worker thread gives the same result, and rejects a body that is not pipeline text [full]', async () => {
   const threads = new SubmissionThreads({ place });
   try {
     const given = { pipeline: 'modules: { a: { run: x } }' };
@@ -152,7 +152,7 @@ test('a thread answers the same; a body that is no pipeline text is refused [ful
   }
 });
 
-test('the values that are given decide what is skipped, how many items there are, and who would wait', async () => {
+test('parameter values determine skipped modules, item counts and waiting modules', async () => {
   const pipeline = `
 params: { ship: { type: boolean, default: false }, tag: {}, sizes: { default: '[1, 2]' } }
 concurrency: release

@@ -30,7 +30,7 @@ const readHere = async (bytes: Uint8Array): Promise<RunSpec> =>
 const withFile =
   'params: { src: { type: file } }\nmodules: { a: { run: a, inputs: { SRC: "${{ params.src }}" } } }\n';
 
-test('a thread reads what the node would have read [full]', async () => {
+test('a worker thread parses a submission like the main thread [full]', async () => {
   const threads = new SubmissionThreads({ place });
   const bodies: readonly unknown[] = [
     { spec: fakeSpec() },
@@ -72,7 +72,7 @@ const large = {
   pipeline: `modules:\n${Array.from({ length: 30_000 }, (_, i) => `  m${i}: { run: "true" }`).join('\n')}`,
 };
 
-test('what takes too long or too much memory is refused, and the next one is read [full]', async () => {
+test('rejects a submission over the time or memory limit, and parses the next one [full]', async () => {
   for (const [limits, why] of [
     [{ readMsMax: 300 }, /longer than 0\.3 s/],
     [{ memoryMibMax: 40 }, /more than 40 MiB of memory/],
@@ -92,7 +92,7 @@ test('what takes too long or too much memory is refused, and the next one is rea
   }
 });
 
-test('who waits when the node stops is told so', async () => {
+test('rejects pending submissions when the node stops', async () => {
   const threads = new SubmissionThreads({ place });
   const waiting = [1, 2, 3].map(() => threads.read(body({ spec: fakeSpec() })));
   threads.close();

@@ -313,7 +313,7 @@ test('a run that writes into its directory starts runs only for files that match
   assert.deepEqual(bench.runs, ['a.csv=x']);
 });
 
-test('only the same place, listed twice with other files in it, proves a deletion', async (t) => {
+test('a file counts as deleted only after two non-empty listings of the same directory', async (t) => {
   const bench = new WatchBench(t);
   const { path } = bench.settings;
   bench.write('kept');

@@ -14,14 +14,14 @@ const read = (...expressions: string[]): string =>
     needs,
   );
 
-test('a value that is taken as it is, and was not given, is named with those that were', () => {
+test('warns about an unset output that is used directly, and lists those that were set', () => {
   assert.equal(
     read('needs.a.outputs.verison', "format('{0}', (needs['b/c'].outputs.x))"),
     'needs.a.outputs.verison was empty: a set only version, size; needs.b/c.outputs.x was empty: b/c set no outputs',
   );
 });
 
-test('nothing is said of what is there, has another value, is compared, or comes of what was not executed', () => {
+test('does not warn about values that are set, have a fallback, are compared, or come from modules that did not run', () => {
   assert.equal(
     read(
       'needs.a.outputs.size',

@@ -22,7 +22,7 @@ async function doubted(words: string, p = ''): Promise<string> {
   return doubtsIn(await load(text), { p });
 }
 
-test('a result that there is not, a retry without attempts, a list that was meant to be a word', async () => {
+test('warns about an unknown result, a retry without attempts, and a list in place of a string', async () => {
   assert.match(
     await doubted(`if: "needs.a.result == 'failed'"`),
     /`failed` is not a module result/,
@@ -35,7 +35,7 @@ test('a result that there is not, a retry without attempts, a list that was mean
   );
 });
 
-test('a key under `exclude` that is no list of the matrix: what, where, and what is allowed', async () => {
+test('warns about an unknown matrix key under `exclude`, with its location and the valid keys', async () => {
   assert.match(
     await doubted('strategy: { matrix: { os: [a], node: [1], exclude: [{ os: a, nod: 1 }] } }'),
     /^\S+:1:111 module `b`: .*`exclude` names `nod`, .* excludes nothing; allowed: os, node; did you mean `node`\?$/,
@@ -51,7 +51,7 @@ test('a key under `exclude` that is no list of the matrix: what, where, and what
   assert.equal(await doubted(`strategy: { matrix: ${given} }`, '[{"n": 1}]'), '');
 });
 
-test('the same in a part, and in the matrix over it, once each', async (t) => {
+test("warns once each about `exclude` in a reusable pipeline and in its caller's matrix", async (t) => {
   const folder = await folderWith(t, {
     'part.yaml':
       'modules: { a: { run: x, strategy: { matrix: { n: [1], exclude: [{ m: 1 }] } } } }',
@@ -66,7 +66,7 @@ modules:
   );
 });
 
-test('what is meant is left in peace', async () => {
+test('does not warn about intentional usage', async () => {
   for (const words of [
     `if: "needs.a.result != 'Failure' && needs.a.outputs.result == 'green'"`,
     `if: "join(needs.*.result, ' ') == 'success'"`,

@@ -42,7 +42,7 @@ function onlyText({ bundles }: RunSpec): string {
   return source;
 }
 
-test('one bundle a file, named by its hash', async (t) => {
+test('builds one bundle per file, named by its hash', async (t) => {
   const folder = await folderWith(t, files);
   const spec = await compileRun(await loadPipeline(folder));
   const [hash = ''] = Object.keys(spec.bundles);
@@ -66,7 +66,7 @@ test('one bundle a file, named by its hash', async (t) => {
   assert.deepEqual(await code.fetchAll({ params: { n: 4 } }), { n: 5 });
 });
 
-test('the same files give the same bundle in another folder', async (t) => {
+test('the same files give the same bundle in another directory', async (t) => {
   const [one, two] = [
     realpathSync(await folderWith(t, files)),
     realpathSync(await folderWith(t, files)),
@@ -77,7 +77,7 @@ test('the same files give the same bundle in another folder', async (t) => {
   );
 });
 
-test('a pipeline and its functions in one file', async (t) => {
+test('compiles a pipeline and its functions from one file', async (t) => {
   const text = `import { definePipeline } from 'skein';\nexport const work = () => ({ ok: true });\nexport default definePipeline({ modules: { a: { uses: './all.ts#work' } } });\n`;
   const folder = await folderWith(t, { 'all.ts': text });
   const spec = await compileRun(await loadPipeline(path.join(folder, 'all.ts')));
@@ -89,7 +89,7 @@ test('a pipeline and its functions in one file', async (t) => {
   assert.deepEqual(code.work(), { ok: true });
 });
 
-test('a missing export and a missing file, with what was meant', async (t) => {
+test('suggests corrections for a missing export and a missing file', async (t) => {
   const yaml =
     'modules:\n  a: { uses: "./steps.ts#fetchAl" }\n  b: { uses: ./step.ts }\n  c: { uses: "./steps.ts#report" }\n';
   const folder = await folderWith(t, { ...files, 'bad.yaml': yaml });
@@ -114,7 +114,7 @@ test('a missing export and a missing file, with what was meant', async (t) => {
   );
 });
 
-test('code that cannot be bundled: the place and the line', async (t) => {
+test('reports the location and source line of a bundling error', async (t) => {
   const folder = await folderWith(t, {
     'broken.ts': 'export const a = 1;\nexport function b( {\n',
     'pipeline.yaml': 'modules: { a: { uses: "./broken.ts#a" } }',
@@ -128,7 +128,7 @@ function tableOf(bytes: number): string {
   return `export const data = ${JSON.stringify('x'.repeat(bytes))};\nexport const length = () => ({ length: data.length });\n`;
 }
 
-test('a bundle that is too large for the log is put as a blob, once, and goes by its name', async (t) => {
+test('uploads a bundle that is too large for the log once, and refers to it by CID', async (t) => {
   const yaml =
     'modules:\n  a: { uses: "./large.ts#length" }\n  b: { uses: "./in/../large.ts#length" }\n  c: { uses: "./small.ts#length" }\n';
   const folder = await folderWith(t, {
@@ -166,7 +166,7 @@ test('a bundle that is too large for the log is put as a blob, once, and goes by
   );
 });
 
-test('a large bundle without a place to put it, and one that the place refuses: the file is named', async (t) => {
+test('names the file if a large bundle has no blob store or is rejected by it', async (t) => {
   const folder = await folderWith(t, {
     'large.ts': tableOf(300_000),
     'pipeline.yaml': 'modules: { render: { uses: "./large.ts#length" } }',
@@ -199,7 +199,7 @@ test('a bundle over the limit names the module', async (t) => {
   assert.equal(error.data['module'], 'render');
 });
 
-test('a bundle that fits without its map, or without its whitespace, is made smaller', async (t) => {
+test('drops the source map or whitespace to make a bundle fit', async (t) => {
   const lines = Array.from(
     { length: 600 },
     (_, index) =>
@@ -215,7 +215,7 @@ test('a bundle that fits without its map, or without its whitespace, is made sma
   assert.equal(await bytesOf(minified - 1), minified, 'there is no smaller one');
 });
 
-test('CommonJS packages may ask for what Node.js brings', async (t) => {
+test('CommonJS packages can require Node.js built-ins', async (t) => {
   const folder = await folderWith(t, {
     'node_modules/old/index.js':
       "const path = require('path'); exports.base = (file) => path.basename(file);\n",
@@ -243,7 +243,7 @@ test('the environment that a run carries fits the HTTP API and the reducer', asy
   assert.equal(runSpecSchema.safeParse(spec).success, true);
 });
 
-test('who only looks at a pipeline gives no values, and what is given is still checked', async (t) => {
+test('inspecting a pipeline needs no parameters, but validates those that are given', async (t) => {
   const folder = await folderWith(t, {
     'pipeline.yaml': `
 params:

@@ -49,7 +49,7 @@ async function refusal(name: string): Promise<string> {
   return `${message}; ${JSON.stringify(data)}`;
 }
 
-test('one combination with what it needs, requires and may do', async () => {
+test('selecting one combination keeps its dependencies, requirements and settings', async () => {
   const spec = await compiled(['test (darwin, 22)']);
   assert.deepEqual(
     spec.modules.map(({ name }) => name),
@@ -64,7 +64,7 @@ test('one combination with what it needs, requires and may do', async () => {
   ]);
 });
 
-test('several keep their order and their index in the whole list', async () => {
+test('selected items keep their order and their index in the full list', async () => {
   const spec = await compiled(['test[2]', 'test (linux, 22)', 'test[1]']);
   const { action, env, condition, excusedItems } = spec.modules[1]!;
   assert.deepEqual(excusedItems, [0]);
@@ -95,12 +95,12 @@ test('several keep their order and their index in the whole list', async () => {
   );
 });
 
-test('all of them where the module itself is named or needed', async () => {
+test('keeps all items if the module itself is selected or needed', async () => {
   for (const other of ['test', 'report'])
     assert.deepEqual(await compiled(['test[1]', other]), await compiled([other]));
 });
 
-test('a wrong name lists the right ones, as a run calls them', async () => {
+test('an unknown item name lists the valid names', async () => {
   for (const name of ['test (linux, 23)', 'test(linux,22)', 'test[4]'])
     assert.match(
       await refusal(name),
@@ -115,14 +115,14 @@ test('a wrong name lists the right ones, as a run calls them', async () => {
   assert.match(await refusal('left (a)'), /another module's output.*runs rerun/);
 });
 
-test('a list whose parameter is not given yet is not judged', async () => {
+test('does not validate a list whose parameter is not given yet', async () => {
   const pipeline = await load(
     text.replace("{ default: '[20, 22]' }", '{}').replace(/ +requires:.*\n/, ''),
   );
   await compileRun(pipeline, {}, { only: ['test (linux, 22)'], isOnlySeen: true });
 });
 
-test('no text is kept that would execute all items; copies that parameters make can be named', async (t) => {
+test('a selection drops the pipeline text, and can name copies generated from parameters', async (t) => {
   assert.equal(pipelineToStore(await load(text), ['test[1]']), undefined);
   assert.equal(pipelineToStore(await load(text), ['test'])?.modules.length, 2);
   const folder = await folderWith(t, {
@@ -159,7 +159,7 @@ test('a selected item of a cached command keeps its text, and has its index in t
   );
 });
 
-test('items of which only some have a field `index` are not chosen together where it is read', async () => {
+test('rejects a selection that reads `index` if only some items have that field', async () => {
   const pipeline = await load(
     `modules: { t: { foreach: [{ n: 1 }, { index: 9 }, { n: 3 }], run: 'echo \${{ item.index }}' } }`,
   );

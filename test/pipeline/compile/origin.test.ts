@@ -52,7 +52,7 @@ function earlier(spec: RunSpec): NodeApi {
   return known as NodeApi;
 }
 
-test('the text, as it was written, and numbers as they were given', async (t) => {
+test('keeps the original pipeline text and the spelling of numbers', async (t) => {
   const { spec, plain } = await submitted(t, { version: '3.10' });
   assert.equal(textOf(spec), files['pipeline.yaml']);
   assert.equal(spec.origin?.file, 'pipeline.yaml');
@@ -65,7 +65,7 @@ test('the text, as it was written, and numbers as they were given', async (t) =>
   assert.equal(specAtLevel<RunSpec>(spec, 1).origin, undefined);
 });
 
-test('without its folder the same text makes the same run, with other parameters another one', async (t) => {
+test('the stored text reproduces the run without its directory, and accepts new parameters', async (t) => {
   const { blobs, spec } = await submitted(t, { version: '3.10' });
   const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const text = files['pipeline.yaml'];
@@ -89,7 +89,7 @@ test('without its folder the same text makes the same run, with other parameters
   assert.match(error.message, /`\.\/other\.ts` was not uploaded with the earlier run/);
 });
 
-test('files of the node are no defaults of what comes as text', async (t) => {
+test("a pipeline submitted as text cannot use the node's files as defaults", async (t) => {
   const { blobs, spec } = await submitted(t, {});
   const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const error = await failure(
@@ -105,7 +105,7 @@ test('files of the node are no defaults of what comes as text', async (t) => {
   assert.match(error.message, /cannot read the client's files/);
 });
 
-test('a pipeline that a program made has no text', async (t) => {
+test('a programmatically built pipeline has no source text', async (t) => {
   const folder = await folderWith(t, {
     'pipeline.ts':
       "import { definePipeline } from 'skein';\nexport default definePipeline({ name: 'p', modules: { a: { run: 'true' } } });\n",

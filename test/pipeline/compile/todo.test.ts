@@ -41,7 +41,7 @@ modules:
   lint: { needs: build, run: echo REAL }
 `;
 
-test('neither the module nor anything behind it does its work', async () => {
+test('a todo blocks its module and all dependents', async () => {
   const { modules, real, warnings } = await compiled(await load(RELEASE));
   assert.deepEqual(real, ['build', 'lint']);
   assert.match(warnings.join('\n'), /have a `todo`, and fail instead of running: `sign`$/m);
@@ -62,7 +62,7 @@ test('neither the module nor anything behind it does its work', async () => {
   assert.match(scriptOf(approve!.action)!, /because `sign` before it has a `todo`/);
 });
 
-test('a module that its parameters rule out holds back nothing', async () => {
+test('a todo on a module that its parameters skip blocks nothing', async () => {
   const { real, warnings } = await compiled(await load(RELEASE), { sign: false });
   assert.deepEqual([real, warnings], [['build', 'roll-back', 'report', 'lint'], []]);
 });

@@ -13,7 +13,7 @@ import {
   evaluateCondition,
 } from '../../../src/pipeline/expressions/condition.ts';
 
-test('what reads parameters only is settled for each way in which the needs may end', () => {
+test('precomputes a parameter-only condition for every dependency outcome', () => {
   const params = { go: true, count: 0 };
   for (const [text, under] of [
     ['always()', ALL_STATUSES_MASK],
@@ -30,7 +30,7 @@ test('what reads parameters only is settled for each way in which the needs may 
     assert.deepEqual(compileCondition(text, params), { text, under, open: false });
 });
 
-test('what reads needs is left open, and answered with the same bits', () => {
+test('defers a condition that reads `needs`, and evaluates it to the same bit mask', () => {
   const context = {
     params: {},
     needs: {
@@ -49,7 +49,7 @@ test('what reads needs is left open, and answered with the same bits', () => {
   assert.throws(() => under('fromJSON(needs.b.outcome)'), /not JSON/);
 });
 
-test('what reads an item is answered for each', () => {
+test('evaluates a condition that reads the item once per item', () => {
   const items = [1, 2, 3].map((value) => ({ type: 'value', value }) as const);
   const context = { params: {}, needs: {}, run: { id: '', name: '' } };
   const answer = runToCompletion((slice) =>

@@ -17,7 +17,7 @@ function nested(times: number, wrap: (inner: string) => string, text = 'params.v
 
 const doubling = nested(26, (inner) => `toJSON(${inner})`);
 
-test('every way to grow a value or to take long ends at a limit', () => {
+test('limits the size and running time of every kind of expression', () => {
   const list = Array.from({ length: 10_000 }, () => 'x');
   const long = 'x'.repeat(100_000);
   const repeated = (text: string): string => Array(500).fill(text).join(' || ');

@@ -83,7 +83,7 @@ for (const [template, expected] of table) {
   });
 }
 
-test('what cannot be evaluated says which variable', async () => {
+test('an evaluation error names the variable', async () => {
   assert.match(
     (await failure(() => evaluateEnv({ X: "${{ fromJSON('{') }}" }, context), 'MODULE_SPAWN'))
       .message,
@@ -228,14 +228,14 @@ const evil = [
 ];
 
 for (const value of evil) {
-  test(`a parameter arrives as it is: ${JSON.stringify(value)}`, async () => {
+  test(`passes a parameter unchanged: ${JSON.stringify(value)}`, async () => {
     const yaml =
       'params: { x: {}, other: { default: o } }\nmodules:\n  a:\n    run: |\n      printf "%s|" "${{ params.x }}" "${{ format(\'<{0}>\', params.x) }}"\n';
     assert.equal(await shell(yaml, { x: value }), `${value}|<${value}>|`);
   });
 }
 
-test('any parameter arrives as it is [both]', async () => {
+test('passes any parameter unchanged [both]', async () => {
   const yaml = 'params: { x: {} }\nmodules:\n  a: { run: \'printf "%s" "${{ params.x }}"\' }\n';
   const text = fc
     .string({ unit: 'grapheme', maxLength: 40 })

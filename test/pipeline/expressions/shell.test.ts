@@ -40,7 +40,7 @@ async function printed(
   return Object.fromEntries(said) as Record<string, string>;
 }
 
-test('what reads the command, and where it starts', { skip: lacks('bash') }, async (t) => {
+test("sets a command's shell and working directory", { skip: lacks('bash') }, async (t) => {
   const said = await printed(
     t,
     `
@@ -59,7 +59,7 @@ modules:
   });
 });
 
-test('variables of files are text, and env has the last word', async (t) => {
+test('env file values are literal text, and `env` overrides them', async (t) => {
   const said = await printed(
     t,
     `
@@ -77,13 +77,13 @@ modules:
   assert.deepEqual(said, { a: 'x ${{ params.y }} $HOME|first|own', b: 'x ${{ params.y }} $HOME' });
 });
 
-test('text that came over the network names no files', async () => {
+test('a pipeline received over the network cannot refer to files', async () => {
   const text = 'env-file: .env\nmodules: { a: { run: x } }';
   const { message } = await failure(loadPipeline({ text, directory: null }), 'PIPELINE_INVALID');
   assert.match(message, /`env-file` refers to a file, but the pipeline was submitted as text/);
 });
 
-test('only some modules, with what they need', async (t) => {
+test('selects some modules together with their dependencies', async (t) => {
   const folder = await folderWith(t, {
     'a.yaml': `
 modules:

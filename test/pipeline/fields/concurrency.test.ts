@@ -21,7 +21,7 @@ async function of(
   return (await compileRun(await loadPipeline({ text: HEAD + written }), params)).concurrency;
 }
 
-test('a name, or a map, with expressions over parameters', async () => {
+test('a concurrency group is a name or a map, with expressions over parameters', async () => {
   const plain = { group: 'deploy', cancelInProgress: false, queue: 'single' };
   assert.deepEqual(await of('deploy'), plain);
   assert.deepEqual(await of('{ group: deploy, queue: max }'), { ...plain, queue: 'max' });
@@ -34,13 +34,13 @@ test('a name, or a map, with expressions over parameters', async () => {
   assert.deepEqual(await of(written, { target: 'live' }), { ...plain, group: 'site-live-3.10' });
 });
 
-test('a name with the id of the run is a group of one, as where GitHub has no branch to name', async () => {
+test('a group name that contains the run ID is unique to the run', async () => {
   const written = 'ci-${{ params.target || run.id }}';
   assert.equal((await of(written))?.group, 'ci-test');
   assert.equal(await of(written, { target: '' }), undefined);
 });
 
-test('what the parameters make of it may be no group', async () => {
+test('handles parameters that evaluate to an invalid group', async () => {
   const refused = { code: 'PARAM_INVALID' };
   await assert.rejects(of('${{ params.target }}', { target: ' ' }), refused);
   await assert.rejects(of('${{ params.target }}', { target: 'x'.repeat(201) }), refused);
@@ -53,7 +53,7 @@ test('what the parameters make of it may be no group', async () => {
   assert.equal((await of(both, { target: 'false' }))?.queue, 'max');
 });
 
-test('the model as a document says the same', async () => {
+test('concurrency settings round-trip through a document', async () => {
   const pipeline = await loadPipeline({ text: `${HEAD}{ group: "\${{ params.target }}" }` });
   const again = await loadPipeline({ text: JSON.stringify(pipelineToJson(pipeline)) });
   assert.deepEqual(again.concurrency, pipeline.concurrency);

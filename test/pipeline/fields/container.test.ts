@@ -25,7 +25,7 @@ const whole = {
   run: 'true',
 };
 
-test('containers compile to words, require an engine, and print back', async () => {
+test('containers compile to arguments, require an engine, and round-trip through printing', async () => {
   const { modules } = await compile(whole);
   const { container, serviceContainers, requires, secrets } = modules[0]!;
   assert.deepEqual(container?.options.slice(0, -1), [

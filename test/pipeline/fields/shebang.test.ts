@@ -12,7 +12,7 @@ import { interpreterOf } from '../../../src/pipeline/fields/module/action/sheban
 import { obeyingShellLine } from '../../../src/pipeline/fields/module/action/shell-line.ts';
 import { folderWith, load } from '../helpers.ts';
 
-test('the program that is named', () => {
+test('parses the interpreter of a shebang line', () => {
   const names = [
     'echo 1',
     '#!/bin/bash -x\necho',
@@ -39,7 +39,7 @@ test('the program that is named', () => {
   ]);
 });
 
-test('it reads the command, quotes and signs of the shell included', async (t) => {
+test('the interpreter receives the command with its quotes and shell metacharacters', async (t) => {
   const folder = await folderWith(t, { 'work/in.txt': 'here' });
   const run = `\ufeff
 #!/usr/bin/env node

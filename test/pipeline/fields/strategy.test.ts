@@ -26,7 +26,7 @@ async function itemsOf(
   return source.written ?? source.values;
 }
 
-test('include adds to combinations whose own values it leaves, and is one itself where there is none', async () => {
+test('include extends compatible combinations, or else adds a new one', async () => {
   // This is the example from GitHub's documentation.
   const items = await itemsOf({
     fruit: ['apple', 'pear'],
@@ -49,7 +49,7 @@ test('include adds to combinations whose own values it leaves, and is one itself
   ]);
 });
 
-test('exclude takes away what has all of its values; lists may be made of parameters', async () => {
+test('exclude removes combinations that match all its values, and lists can come from parameters', async () => {
   const matrix = {
     os: ['linux', 'darwin'],
     node: '${{ fromJSON(params.list) }}',
@@ -64,7 +64,7 @@ test('exclude takes away what has all of its values; lists may be made of parame
   await failure(itemsOf({ ...tooMany, b: tooMany.a }), 'PIPELINE_INVALID');
 });
 
-test('expressions see the values, and so does requires', async () => {
+test('expressions and `requires` can read matrix values', async () => {
   const { modules } = await compileRun(
     await load(`
 modules:
@@ -90,7 +90,7 @@ modules:
   );
 });
 
-test('a list that a module leaves is gone over as it is', async () => {
+test("iterates over a module's list output unchanged", async () => {
   const { modules } = await compileRun(
     await load(`
 modules:
@@ -109,7 +109,7 @@ modules:
   assert.deepEqual(modules[1].env, { SKEIN_EXPR_1: '${{ item }}' });
 });
 
-test('a combination is named in the order of its matrix, also when it has been in the log', async () => {
+test("a combination's name keeps the matrix key order after a round trip through the log", async () => {
   const matrix = { python: ['3.10'], database: ['sqlite'], include: [{ x: 'more' }] };
   const pipeline = { modules: { test: { strategy: { matrix }, run: 'echo' } } };
   const { modules } = decodeSpec(
@@ -120,7 +120,7 @@ test('a combination is named in the order of its matrix, also when it has been i
   assert.equal(moduleTitle(cell.module(cell.submit(modules), 1)), 'test (3.10, sqlite, more)');
 });
 
-test('a whole matrix may be a parameter, or what a module leaves', async () => {
+test("a whole matrix can come from a parameter or a module's output", async () => {
   const whole =
     '{"python": [3.10, 3.13], "db": ["a", "b"], "exclude": [{"python": 3.13, "db": "a"}]}';
   const items = await itemsOf('${{ fromJSON(params.list) }}', { list: whole });
@@ -152,7 +152,7 @@ test('a whole matrix may be a parameter, or what a module leaves', async () => {
   assert.match(made('db=a')[0]!, /not JSON/);
 });
 
-test('a file can be looked at without the parameter that its matrix and its `requires` are made of', async () => {
+test('a pipeline can be inspected without the parameter that its matrix and `requires` use', async () => {
   const pipeline = await load(`
 params: { systems: {} }
 modules:

@@ -67,7 +67,7 @@ test('a reusable pipeline passes outputs to `with`, but no secrets', async (t) =
   await assert.rejects(compile('secret.yaml'), /`with` cannot read `secrets.TOKEN`/);
 });
 
-test('what a worker cannot honour is refused, each with one message', async () => {
+test('rejects each setting that a worker cannot support with one message', async () => {
   const refused = 'run: x|call: f|effectful: true|mutex: m|hedge: true|cache: true|grace: 1s';
   const more = 'checkpoint: c|container: alpine|sandbox: true|secrets: S|env: { A: b }|shell: sh';
   const cases: [string, RegExp][] = [

@@ -91,7 +91,7 @@ async function bed(t: TestContext): Promise<Bed> {
   };
 }
 
-test('a file has its name, its size and the name of its content; modules take it as an input', async (t) => {
+test('a file parameter has a name, size and CID, and can be a module input', async (t) => {
   const { compile, folder, place, tree } = await bed(t);
   const film = path.join(folder, 'film.mkv');
   chmodSync(film, 0o600);
@@ -146,7 +146,7 @@ for (const [given, paths] of trees) {
   });
 }
 
-test('a blob that was put before is named by its CID, with a name of its own if it needs one', async (t) => {
+test('refers to an uploaded blob by CID, with an optional file name', async (t) => {
   const { compile, folder, place, tree } = await bed(t);
   const [{ cid, size }] = (await place.putFiles([path.join(folder, 'film.mkv')])) as [
     Awaited<ReturnType<BlobPlace['putFiles']>>[0],
@@ -280,7 +280,7 @@ for (const [param, given, says, arrange] of bad) {
   });
 }
 
-test('modes, times, links and empty folders come along', async (t) => {
+test('preserves permissions, timestamps, symlinks and empty directories', async (t) => {
   const { compile, folder, tree, all } = await bed(t);
   const at = (where: string): string => path.join(folder, 'src', where);
   mkdirSync(at('uploads'), { mode: 0o700 });
@@ -319,7 +319,7 @@ test('modes, times, links and empty folders come along', async (t) => {
   );
 });
 
-test('a link that is named is followed, and so is one that leads out of its folder', async (t) => {
+test('follows a symlink that is named explicitly or points outside its directory', async (t) => {
   const { compile, folder, tree } = await bed(t);
   symlinkSync('film.mkv', path.join(folder, 'link'));
   assert.equal(filesOfParam((await compile({ src: 'link' })).params, 'src')?.name, 'link');
@@ -334,7 +334,7 @@ test('a link that is named is followed, and so is one that leads out of its fold
   }
 });
 
-test('the same files made again are another list of times, and the same list of files', async (t) => {
+test('recreating the same files changes the timestamp list but not the file list', async (t) => {
   const { compile, folder } = await bed(t);
   const ref = async (): Promise<FilesRef> =>
     filesOfParam((await compile({ all: 'src' })).params, 'all')!;
@@ -362,7 +362,7 @@ test('names with spaces, wildcards, line breaks and unicode', async (t) => {
   );
 });
 
-test('all parameters are looked at before anything is sent', async (t) => {
+test('validates all parameters before uploading anything', async (t) => {
   const { compile, place } = await bed(t);
   let sent = 0;
   const counting: BlobPlace = {
@@ -380,7 +380,7 @@ test('all parameters are looked at before anything is sent', async (t) => {
   assert.equal(sent, 0);
 });
 
-test('a file that is written to meanwhile is refused', async (t) => {
+test('rejects a file that is modified during upload', async (t) => {
   const { compile, folder, place } = await bed(t);
   const writing: BlobPlace = {
     putFiles: async (files) => {
@@ -400,7 +400,7 @@ test('a file that is written to meanwhile is refused', async (t) => {
   );
 });
 
-test('without a folder paths mean nothing: a node reads none of its own files for a text that was sent to it', async (t) => {
+test('a node never reads its local files for a pipeline submitted as text', async (t) => {
   const { folder, place } = await bed(t);
   const text = await loadPipeline({ text: pipeline, directory: null });
   const refused = async (given: Record<string, Json>): Promise<string> =>
@@ -416,7 +416,7 @@ test('without a folder paths mean nothing: a node reads none of its own files fo
 });
 
 test(
-  'a file that may not be read',
+  'reports an unreadable file',
   { skip: process.getuid?.() === 0 ? 'root may read everything' : false },
   async (t) => {
     const { compile, folder } = await bed(t);
@@ -428,7 +428,7 @@ test(
   },
 );
 
-test('a function for the modules gets what is known of the files', async (t) => {
+test('a `modules` function receives file metadata', async (t) => {
   const { folder, place } = await bed(t);
   const file = path.join(folder, 'p.ts');
   const builder = path.resolve(import.meta.dirname, '../../../src/pipeline/builder.ts');
@@ -457,13 +457,13 @@ export default definePipeline({
   );
 });
 
-test('written out as a document it loads again as it was', async () => {
+test('file parameters round-trip through a document', async () => {
   const once = await load(pipeline);
   const again = await load(JSON.stringify(pipelineToJson(once)), 'p.json');
   assert.deepEqual([again.params, again.modules], [once.params, once.modules]);
 });
 
-test('~/ is the home folder where no shell has read it, unless a folder has that name', async (t) => {
+test('expands ~/ to the home directory unless a directory has that name', async (t) => {
   const { folder, compile, tree } = await bed(t);
   const { HOME } = process.env;
   t.after(() => {

@@ -92,7 +92,7 @@ const project = {
 const upperCase = process.platform === 'darwin' ? [] : ['UPPER.O'];
 const sourceFiles = ['.gitignore', ...upperCase, 'build.sh', 'src/a.c', 'src/deep/.gitignore'];
 
-test('a folder comes along without what its ignore files leave out, .git and .env', async (t) => {
+test('the source excludes ignored files, .git and .env', async (t) => {
   const { folder, along } = await bed(t, project);
   const all = [...sourceFiles, 'src/deep/b.c', 'src/deep/keep.o', 'sub/y'];
   assert.deepEqual(await along('.'), all);
@@ -140,7 +140,7 @@ test('ignore files are read as git reads them [full]', { skip: lacks('git') }, a
   assert.deepEqual(await along('.'), expected.filter((file) => file !== 'p.yaml').toSorted());
 });
 
-test('paths, patterns and folders above; what is named comes along all the same [full]', async (t) => {
+test('selects paths, patterns and parent directories, and named paths override ignore rules [full]', async (t) => {
   const { along } = await bed(t, project);
   for (const [source, files] of [
     ['src', ['src/a.c', 'src/deep/.gitignore', 'src/deep/b.c', 'src/deep/keep.o']],
@@ -159,7 +159,7 @@ test('paths, patterns and folders above; what is named comes along all the same 
   assert.ok((await along('..', 'ci/p.yaml')).includes('build.sh'));
 });
 
-test('a run carries them as files that came with it, and only nodes that know them execute it', async (t) => {
+test('source files are submitted with the run, and require a node that supports them', async (t) => {
   const { compile } = await bed(t, project);
   const spec = await compile(
     '.',
@@ -186,7 +186,7 @@ test('a run carries them as files that came with it, and only nodes that know th
   assert.deepEqual(declaredParams(spec.params), {});
 });
 
-test('links, modes, times and empty folders come along; a link out of the folder does not', async (t) => {
+test('preserves symlinks, permissions, timestamps and empty directories, but omits external symlinks', async (t) => {
   const { folder, trees, compile, along } = await bed(t, {
     'in/a': 'a',
     'in/b': 'b',
@@ -218,7 +218,7 @@ test('links, modes, times and empty folders come along; a link out of the folder
   assert.match(error.message, /add files that no module needs to \.skeinignore/);
 });
 
-test('sockets stay away, unreadable files are named', async (t) => {
+test('skips sockets and reports unreadable files', async (t) => {
   const { folder, along } = await bed(t, { a: 'a', secret: 's' });
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(path.join(folder, 'socket'), resolve));
@@ -230,7 +230,7 @@ test('sockets stay away, unreadable files are named', async (t) => {
   assert.match(message, /`source` includes `secret`, which cannot be read: permission denied/);
 });
 
-test('what cannot be found is said, and what most of the files are', async (t) => {
+test('reports missing paths, and where most of the files come from', async (t) => {
   const { along, compile } = await bed(t, project);
   for (const [source, says] of [
     ['gone', /`source` refers to `gone`, which does not exist in /],
@@ -257,7 +257,7 @@ test('what cannot be found is said, and what most of the files are', async (t) =
   assert.equal(largestDirectory([...many('a', 1), ...many('c', 1)]), '');
 });
 
-test('a command that begins with a file that stays away is refused, with the line to add [full]', async (t) => {
+test('rejects a command that starts with an excluded file, and suggests the line to add [full]', async (t) => {
   const { compile } = await bed(t, { ...project, 'train.py': '', 'notes.txt': '' });
   const says = async (source: string, module: string): Promise<string> =>
     (await failure(compile(source, `modules: { a: { ${module} } }`), 'PIPELINE_INVALID')).message;
@@ -293,7 +293,7 @@ const commands: readonly (readonly [string, readonly string[]])[] = [
 ];
 
 for (const [command, files] of commands)
-  test(`what a command reads first: ${JSON.stringify(command)}`, () =>
+  test(`detects the first file that a command reads: ${JSON.stringify(command)}`, () =>
     assert.deepEqual(filesReadFirst(command), files));
 
 test("a module's own patterns select its files, and other files do not change it [full]", async (t) => {

@@ -14,7 +14,7 @@ function findsRepository(cwd: string, env: Readonly<Record<string, string>>): bo
   return spawnSync('git', ['rev-parse', '--git-dir'], options).status === 0;
 }
 
-test('the repository around a node is out of reach [full]', { skip }, async (t) => {
+test('git cannot discover a repository that encloses the node [full]', { skip }, async (t) => {
   const parent = await home(t);
   const top = checkout(parent, 'top', { 'tmp/a': '' });
   const before = process.env['TMPDIR'];

@@ -26,7 +26,7 @@ async function compiled(
   return compileRun(await loadPipeline({ text, directory }), {}, options);
 }
 
-test('the facts are those that git reports [full]', { skip }, async (t) => {
+test('the git context matches what git reports [full]', { skip }, async (t) => {
   const parent = await home(t);
   assert.equal(await readGitFacts(parent), undefined);
   const top = checkout(parent, 'top', { 'ci/a': '' });

@@ -87,7 +87,7 @@ for (const [given, message] of bad) {
   });
 }
 
-test('all problems at once', async () => {
+test('reports all parameter problems at once', async () => {
   const error = await failure(
     () => resolveParams(pipeline, { crf: 'x', nope: 1 }),
     'PARAM_INVALID',
@@ -96,7 +96,7 @@ test('all problems at once', async () => {
   assert.equal((error.data['problems'] as object[]).length, 3);
 });
 
-test('names of objects are no parameters', async () => {
+test('Object.prototype properties are not parameters', async () => {
   for (const name of ['__proto__', 'constructor', 'toString']) {
     const given = JSON.parse(`{"src":"s","${name}":"x"}`) as Record<string, Json>;
     assert.match(
@@ -111,7 +111,7 @@ for (const text of [
   'export version=3.10\r\nid=7\r\n',
   'version:3.10',
 ])
-  test(`a file of parameters that is no YAML gets the line to write: ${JSON.stringify(text)}`, () =>
+  test(`suggests the correct line for a parameter file that is not YAML: ${JSON.stringify(text)}`, () =>
     assert.throws(() => readParamsText(text, 'p.env'), {
       code: 'PARAM_INVALID',
       message: /\n {2}write `version: 3\.10`, with a colon and a space$/,

@@ -19,7 +19,7 @@ const spec = await compileRun(
   ),
 );
 
-test('plan', () => {
+test('prints a plan', () => {
   assert.equal(
     formatPlan(spec, { workers: { workers: 2, slots: 1 } }),
     [
@@ -36,7 +36,7 @@ test('plan', () => {
   );
 });
 
-test('plan of many modules is cut, unless all are asked for', async () => {
+test('truncates a long plan unless all modules are requested', async () => {
   const names = Array.from({ length: 20 }, (_, index) => `m${index}`);
   const wide = await compileRun(
     await load(
@@ -52,7 +52,7 @@ test('plan of many modules is cut, unless all are asked for', async () => {
   );
 });
 
-test('plan of modules that fit on no worker', () => {
+test('a plan shows modules that fit no worker', () => {
   const greedy = {
     ...spec,
     modules: spec.modules.map((module, i) =>
@@ -77,7 +77,7 @@ test('plan of modules that fit on no worker', () => {
   );
 });
 
-test('plan of a run with a barrier, a width and keys', async () => {
+test('a plan shows a barrier, max-parallel and concurrency keys', async () => {
   const plan = formatPlan(
     await compileRun(
       await load(
@@ -93,7 +93,7 @@ test('plan of a run with a barrier, a width and keys', async () => {
   ]);
 });
 
-test('plan as data', () => {
+test('returns a plan as structured data', () => {
   const plan = planData(spec, { workers: 1, slots: 1, memory: 1024 });
   assert.deepEqual(
     { ...plan, schedule: undefined },
@@ -134,28 +134,28 @@ test('plan as data', () => {
   assert.equal(planData(spec)['schedule'], null);
 });
 
-test('graph as Mermaid', () => {
+test('prints a graph as Mermaid', () => {
   assert.equal(
     formatGraph(spec, 'mermaid'),
     'flowchart TD\n  m0["lint"]\n  m1["#64;app/test"]\n  m2["build"]\n  m3{{"ship"}}\n  m0 --> m2\n  m1 --> m3\n  m2 --> m3',
   );
 });
 
-test('graph as Graphviz', () => {
+test('prints a graph as Graphviz', () => {
   assert.equal(
     formatGraph(spec, 'dot'),
     'digraph "web \\"shop\\"" {\n  rankdir=TB;\n  node [shape=box];\n  "lint";\n  "@app/test";\n  "build";\n  "ship" [shape=hexagon];\n  "lint" -> "build";\n  "@app/test" -> "ship";\n  "build" -> "ship";\n}',
   );
 });
 
-test('graph as text', () => {
+test('prints a graph as text', () => {
   assert.equal(
     formatGraph(spec, 'text'),
     'web "shop"\n  lint\n  @app/test\n    build  ← lint\n      ship  ← @app/test, build',
   );
 });
 
-test('graph as JSON', () => {
+test('prints a graph as JSON', () => {
   const { name, modules } = JSON.parse(formatGraph(spec, 'json')) as {
     name: string;
     modules: object[];
@@ -171,7 +171,7 @@ test('graph as JSON', () => {
   });
 });
 
-test('durations and sizes', () => {
+test('formats durations and sizes', () => {
   const durations = {
     '500ms': 500,
     '10s': 10_000,
@@ -211,7 +211,7 @@ test('durations and sizes', () => {
   ]);
 });
 
-test('suggestions', () => {
+test('suggests similar names', () => {
   const names = ['needs', 'name', 'timeout', 'dependsOn', 'run'];
   for (const [found, expected] of Object.entries({
     neds: 'needs',

@@ -43,7 +43,7 @@ const project = {
 };
 const wholePackage = 'pkg/__init__.py pkg/sub/__init__.py pkg/sub/z.py pkg/x.py pkg/y.py';
 
-test('a bundle has the neighbours that the file imports, and no others', async () => {
+test('a bundle contains exactly the local modules that the file imports', async () => {
   const cases: readonly (readonly [code: string, bundled: string])[] = [
     ['import os, numpy as np', ''],
     ['import os, a as c', 'a.py b.py'],
@@ -75,7 +75,7 @@ test('a file that imports from its package is bundled as a part of it', async ()
   assert.equal(script.source, '{"entry":"steps.py","files":{"steps.py":"import y","y.py":""}}');
 });
 
-test('the hash changes with an imported neighbour, and with no other file', async () => {
+test('the bundle hash depends only on imported files', async () => {
   const hash = async (changed: Files): Promise<string> =>
     (await bundle({ 'steps.py': 'import a', ...project, ...changed })).hash;
   assert.notEqual(await hash({ 'b.py': 'import a # changed' }), await hash({}));

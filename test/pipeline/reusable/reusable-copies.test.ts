@@ -43,7 +43,7 @@ const needsOf = ({ modules }: RunSpec): string[] =>
 const called = ({ modules }: RunSpec, name: string): RunSpec['modules'][number] =>
   modules.find((module) => module.name === name)!;
 
-test('of a matrix each combination has its modules, and no more are under way than it allows', async (t) => {
+test('each matrix combination gets its own modules, limited by max-parallel', async (t) => {
   const spec = await compiled(
     t,
     `  ship:
@@ -85,7 +85,7 @@ test('of a matrix each combination has its modules, and no more are under way th
   );
 });
 
-test('a list of parameters counts as it is given, also within another part', async (t) => {
+test('expands a list parameter as given, also in a nested reusable pipeline', async (t) => {
   const modules = `  all: { uses: ./all.yaml, with: { zones: "\${{ params.where }}" } }\n`;
   const files = {
     'all.yaml': `
@@ -112,7 +112,7 @@ modules: { ship: { uses: ./ship.yaml, foreach: "\${{ fromJSON(params.zones) }}",
   assert.match((await failure(wrong, 'PIPELINE_INVALID')).message, /not JSON: eu/);
 });
 
-test('of an empty list one module stands for the part, so that what comes after it still waits for what comes before', async (t) => {
+test('an empty list leaves a placeholder module that preserves dependency order', async (t) => {
   const modules = `  build: { run: make }
   lint: { run: lint }
   check: { needs: build, after: lint, uses: ./ship.yaml, foreach: "\${{ fromJSON(params.zones) }}", with: { zone: "\${{ item }}" }, if: "item != 'us'" }
@@ -151,7 +151,7 @@ test('of an empty list one module stands for the part, so that what comes after 
   ]);
 });
 
-test('one copy, or all of them, can be wanted alone', async (t) => {
+test('one copy of a reusable pipeline, or all of them, can be selected', async (t) => {
   const modules = `  ship: { uses: ./ship.yaml, foreach: [eu, us], with: { zone: "\${{ item }}" } }\n  other: { run: x }\n`;
   const all = await compiled(t, modules, { only: ['ship'] });
   assert.equal(all.modules.length, 4);
@@ -159,7 +159,7 @@ test('one copy, or all of them, can be wanted alone', async (t) => {
   assert.deepEqual(needsOf(one), ['ship (us)/push < ', 'ship (us)/undo < ship (us)/push']);
 });
 
-test('what came of it can be written as a file again', async (t) => {
+test('expanded copies can be printed as a pipeline file', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': `modules:
   ship: { uses: ./ship.yaml, foreach: [eu, us], max-parallel: 1, with: { zone: "\${{ item }}" } }
@@ -172,7 +172,7 @@ test('what came of it can be written as a file again', async (t) => {
   assert.deepEqual(pipelineToJson(again), JSON.parse(text));
 });
 
-test('whatever the items are, each copy has a name of its own that can be read again', async (t) => {
+test('each copy gets a unique, parseable name for any items', async (t) => {
   const items = [
     '../web',
     '../api',
@@ -219,7 +219,7 @@ modules:
   assert.deepEqual(pipelineToJson(again), JSON.parse(text));
 });
 
-test('what is not known when the run is submitted, or does not fit, is refused with what to do', async (t) => {
+test('rejects lists that are invalid or unknown at submission, with a hint', async (t) => {
   const said = async (modules: string): Promise<string> => {
     const error = await failure(compiled(t, modules), 'PIPELINE_INVALID');
     const problems = error.data['problems'] as { message: string; hint: string }[];
@@ -244,7 +244,7 @@ test('what is not known when the run is submitted, or does not fit, is refused w
   );
 });
 
-test('how many copies have ended is one word, also where an expression could not name them all', async (t) => {
+test('many copies have one combined result, even if an expression could not list them all', async (t) => {
   const zones = JSON.stringify(Array.from({ length: 300 }, (_, at) => `zone-${at}`));
   const spec = await compiled(
     t,

@@ -63,7 +63,7 @@ modules:
     inputs: { F: "\${{ needs.build.outputs.packed }}" }
 `;
 
-test('its modules stand in place of the one that names it, with values for its parameters', async (t) => {
+test("a reusable pipeline's modules replace the calling module, with its parameters applied", async (t) => {
   const pipeline = await loaded(t, main);
   assert.deepEqual(
     pipeline.modules.map(({ name, needs }) => `${name} < ${needs.join(' ')}`),
@@ -97,7 +97,7 @@ test('its modules stand in place of the one that names it, with values for its p
   assert.deepEqual(called(pipeline, 'use').env, { TOP: '1' });
 });
 
-test('what cleans up in a part does so for that part, and not when the part was left out', async (t) => {
+test("a reusable pipeline's clean-up is scoped to it, and is skipped with it", async (t) => {
   const { modules } = await loaded(
     t,
     `modules:
@@ -113,7 +113,7 @@ test('what cleans up in a part does so for that part, and not when the part was 
   assert.match(conditions.get('b/tell') ?? '', /needs\['b\/pack'\]\.result == 'success'/);
 });
 
-test('what items of a part require may depend on its parameters', async (t) => {
+test('item requirements in a reusable pipeline can depend on its parameters', async (t) => {
   const pipeline = await loaded(
     t,
     'modules: { a: { uses: ./steps/each.yaml, with: { zone: attic } } }',
@@ -136,7 +136,7 @@ modules:
   );
 });
 
-test('a part may use parts, and a function beside it is found', async (t) => {
+test('reusable pipelines can be nested, and resolve functions relative to their file', async (t) => {
   const pipeline = await loaded(
     t,
     `modules: { all: { uses: ./steps/all.yaml }, last: { needs: all, run: "echo \${{ needs.all.outputs.n }}" } }`,
@@ -161,7 +161,7 @@ modules: { count: { uses: ./count.ts } }`,
   });
 });
 
-test('what it is put together to can be written as a file again', async (t) => {
+test('an expanded pipeline can be printed as a pipeline file', async (t) => {
   const { pipelineToJson } = await import('../../../src/pipeline/print/to-json.ts');
   const pipeline = await loaded(t, main);
   const again = await loadPipeline({
@@ -171,7 +171,7 @@ test('what it is put together to can be written as a file again', async (t) => {
   assert.deepEqual(pipelineToJson(again), pipelineToJson(pipeline));
 });
 
-test('what is wrong between a pipeline and its parts is told at its place', async (t) => {
+test('reports the location of errors between a pipeline and its reusable pipelines', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': `modules:
   a: { uses: ./part.yaml, with: { levle: 1, count: 20 }, retry: 3 }
@@ -204,7 +204,7 @@ modules: { x: { run: x } }`,
   assert.match(await said('round.yaml'), /cycle: round\.yaml → back\.yaml → round\.yaml/);
 });
 
-test('a parameter that is not given has its text, also in a condition', async (t) => {
+test('an omitted parameter keeps its text value, also in a condition', async (t) => {
   const pipeline = await loaded(t, 'modules: { p: { uses: ./part.yaml } }', {
     'part.yaml': `params: { branch: { default: master }, size: { type: integer, default: 3 } }
 modules:
@@ -219,7 +219,7 @@ modules:
   );
 });
 
-test('a slip in the name of a part is answered with the file that is there', async (t) => {
+test('suggests the existing file for a misspelt reusable pipeline', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': 'modules: { a: { uses: ./ci/build.yml } }',
     'ci/build.yaml': 'modules: { a: { run: x } }',

@@ -29,7 +29,7 @@ const savings: readonly (readonly [string, Uint8Array])[] = [
 ];
 
 for (const [name, bytes] of savings)
-  test(`saved with ${name}`, async (t) => {
+  test(`decodes a file saved with ${name}`, async (t) => {
     const folder = await folderWith(t, {});
     const file = path.join(folder, 'p.yaml');
     await writeFile(file, bytes);
@@ -37,7 +37,7 @@ for (const [name, bytes] of savings)
     assert.deepEqual(module?.action, { type: 'run', command: 'echo café\necho 2\n' });
   });
 
-test('old code pages are refused with the line, the byte and what it may have been', () => {
+test('rejects legacy code pages with the line, the byte and a likely character', () => {
   assert.deepEqual(decodeText(Buffer.from('a: ü\nplace: caf\u00e9 au lait\n', 'latin1')), {
     fault: 'is not UTF-8 text (line 1 has the byte 0xFC, perhaps in "a: ü"); save it as UTF-8',
   });
@@ -47,7 +47,7 @@ test('old code pages are refused with the line, the byte and what it may have be
   assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 97]))), /not valid UTF-16/);
 });
 
-test('code in an old code page is refused, in UTF-16 a pipeline is read', async (t) => {
+test('rejects code in a legacy code page, and reads a UTF-16 pipeline', async (t) => {
   const code = 'export default () => "café";\n';
   const script =
     'import { definePipeline } from "skein";\nexport default definePipeline({ modules: { a: { run: "echo café" } } });\n';
@@ -74,7 +74,7 @@ test('code in an old code page is refused, in UTF-16 a pipeline is read', async 
   assert.deepEqual(module?.action, { type: 'run', command: 'echo café' });
 });
 
-test('comments in JSON are left out, whatever else YAML would make of them', async () => {
+test('strips JSON comments instead of parsing them as YAML', async () => {
   const { modules } = await load(
     `// what it is for
     { "modules": { /* "b": {}, */ "a": {
@@ -89,7 +89,7 @@ test('comments in JSON are left out, whatever else YAML would make of them', asy
   assert.deepEqual(flow.modules[0]?.foreach?.source, { type: 'list', values: ['//host/a', 'b'] });
 });
 
-test('line ends of Windows in JSON do not reach the shell, those between its quotes do', async () => {
+test('CRLF line endings in JSON reach the shell only from inside strings', async () => {
   const command = async (run: string): Promise<unknown> =>
     (await load(JSON.stringify({ modules: { a: { run } } }), 'p.json')).modules[0]?.action;
   assert.deepEqual(await command("set -e\r\necho 'a\r\nb'\r\n"), {

@@ -5,7 +5,7 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import { file, Lab, MIB } from './blob-lab.ts';
 
 for (const harm of ['written to', 'taken out of the store'] as const) {
-  test(`a file that somebody has ${harm} is fetched anew before it is used`, () => {
+  test(`refetches a file that was ${harm} before using it`, () => {
     const lab = new Lab(harm, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
     const one = file(5 * MIB);
@@ -20,7 +20,7 @@ for (const harm of ['written to', 'taken out of the store'] as const) {
   });
 }
 
-test('a pinned file that was damaged comes back, and stays pinned', () => {
+test('a damaged pinned file is refetched and stays pinned', () => {
   const lab = new Lab('pinned', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(5 * MIB);
@@ -36,7 +36,7 @@ test('a pinned file that was damaged comes back, and stays pinned', () => {
   assert.equal(b.runtime?.blobs.get(one.cid)?.pinned, true);
 });
 
-test('nobody is told that a file is whole while it is compared, nor after a kill in the middle of that [full]', () => {
+test('a file is not reported intact during verification, or after a crash during it [full]', () => {
   for (const gapMs of [0, 0.2, 0.4, 1, 3, 6, 9, 20]) {
     for (const kill of [false, true]) {
       const lab = new Lab(`compared ${gapMs} ${kill}`, 2);
@@ -61,7 +61,7 @@ test('nobody is told that a file is whole while it is compared, nor after a kill
   }
 });
 
-test('what is written while a file is compared, and behind what was read, is given to nobody [full]', () => {
+test('never serves data that was overwritten during verification [full]', () => {
   const lab = new Lab('behind', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(6 * MIB);
@@ -86,7 +86,7 @@ test('what is written while a file is compared, and behind what was read, is giv
   }
 });
 
-test('who writes to a file again and again keeps others from it, and does not keep them waiting [full]', () => {
+test('a repeatedly modified file is unavailable, but does not block readers [full]', () => {
   const lab = new Lab('again and again', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const one = file(6 * MIB);
@@ -108,7 +108,7 @@ test('who writes to a file again and again keeps others from it, and does not ke
   assert.match(fetch.error?.message ?? '', /keeps changing during verification/);
 });
 
-test('a list is read as it was compared, whatever happens to its file at that moment', () => {
+test('reads a list as it was verified, despite concurrent changes to its file', () => {
   const lab = new Lab('list', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const one = file(6 * MIB);
@@ -127,7 +127,7 @@ test('a list is read as it was compared, whatever happens to its file at that mo
   }
 });
 
-test('what comes once more while the file before it is compared stays [full]', () => {
+test('keeps a blob that is stored again while its old file is being verified [full]', () => {
   for (const gapMs of [0, 3, 6, 8, 9, 10, 11, 12, 13, 14, 15, 16, 20]) {
     const lab = new Lab(`once more ${gapMs}`, 1);
     const [a] = lab.cluster.nodes as [SimNode];

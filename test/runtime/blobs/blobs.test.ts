@@ -12,7 +12,7 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import { file, Lab, MIB, sha256 } from './blob-lab.ts';
 
 for (const size of [0, 1, BLOB_CHUNK_BYTES - 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 9 * MIB]) {
-  test(`a file of ${size} bytes comes whole from another node`, () => {
+  test(`fetches a file of ${size} bytes intact from another node`, () => {
     const lab = new Lab(`size ${size}`, 3);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
     const one = file(size);
@@ -24,7 +24,7 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES - 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYT
   });
 }
 
-test('four nodes that fetch at once give each other what they have: the origin sends less than twice the file [full]', () => {
+test('four concurrent fetchers share chunks, so the origin sends the file less than twice [full]', () => {
   const lab = new Lab('swarm', 5);
   const [origin, ...others] = lab.cluster.nodes as [SimNode, ...SimNode[]];
   const one = file(64 * MIB);
@@ -38,7 +38,7 @@ test('four nodes that fetch at once give each other what they have: the origin s
   );
 });
 
-test('after a kill of the receiver only what is missing is sent again [full]', () => {
+test('a restarted receiver fetches only the missing chunks [full]', () => {
   const lab = new Lab('receiver', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(40 * MIB);
@@ -59,7 +59,7 @@ test('after a kill of the receiver only what is missing is sent again [full]', (
   );
 });
 
-test('when a holder dies in the middle another one goes on', () => {
+test('a fetch fails over when its source dies', () => {
   const lab = new Lab('holder', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(32 * MIB);
@@ -73,7 +73,7 @@ test('when a holder dies in the middle another one goes on', () => {
   lab.assertWhole(c, one);
 });
 
-test('after a cut and a heal the fetch goes on by itself', () => {
+test('a fetch resumes after a partition heals', () => {
   const lab = new Lab('cut', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(32 * MIB);
@@ -92,7 +92,7 @@ test('after a cut and a heal the fetch goes on by itself', () => {
   );
 });
 
-test('a chunk that rotted at one holder is fetched elsewhere, and that holder throws its copy away', () => {
+test('fetches a corrupt chunk from another node, and the source discards its copy', () => {
   const lab = new Lab('rot', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(12 * MIB);
@@ -108,7 +108,7 @@ test('a chunk that rotted at one holder is fetched elsewhere, and that holder th
   assert.ok(b.blobs.whole.has(one.cid));
 });
 
-test('what nobody has whole is never given out: the fetch fails, and says what is here', () => {
+test('a fetch fails and reports its progress if no node has an intact copy', () => {
   const lab = new Lab('only rot', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(12 * MIB);
@@ -121,7 +121,7 @@ test('what nobody has whole is never given out: the fetch fails, and says what i
   assert.equal(b.blobs.whole.size, 0);
 });
 
-test('nobody has it', () => {
+test('a fetch fails if no node has the blob', () => {
   const lab = new Lab('nobody', 3);
   const fetch = lab.fetch(lab.leader, file(7).cid);
   lab.run(FIND_TIMEOUT_MS - 500);
@@ -147,7 +147,7 @@ test('a full disk ends the fetch with a clear error and leaves nothing half done
   lab.assertWhole(b, one);
 });
 
-test('whatever breaks on the way, what arrives is right [full]', () => {
+test('fetched content is correct under random faults [full]', () => {
   for (let seed = 0; seed < 12; seed++) {
     const lab = new Lab(`broken ${seed}`, 4);
     const random = lab.cluster.random.fork('trouble');
@@ -179,7 +179,7 @@ test('whatever breaks on the way, what arrives is right [full]', () => {
   }
 });
 
-test('one node that is wrong about the size of a small file does not keep the others from giving it', () => {
+test('a node that reports a wrong size does not block fetching from others', () => {
   const lab = new Lab('wrong size', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(5000);
@@ -194,7 +194,7 @@ test('one node that is wrong about the size of a small file does not keep the ot
   lab.assertWhole(c, one);
 });
 
-test('a node that says it has everything and gives nothing does not keep a fetch going for ever', () => {
+test('a fetch does not hang on a node that advertises blobs but never sends them', () => {
   const lab = new Lab('liar', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(9 * MIB);
@@ -207,7 +207,7 @@ test('a node that says it has everything and gives nothing does not keep a fetch
   assert.ok(isSkeinError(fetch.error, 'BLOB_NOT_FOUND'), String(fetch.error));
 });
 
-test('a word to keep the files of a list that is none harms nobody', () => {
+test('a replication request for an invalid file list is harmless', () => {
   const lab = new Lab('no list', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(5000);
@@ -227,7 +227,7 @@ test('a word to keep the files of a list that is none harms nobody', () => {
   assert.ok(b.runtime !== undefined);
 });
 
-test('what is no list of files is not read as a whole', () => {
+test('does not fully read a blob that is not a file list', () => {
   const lab = new Lab('large list', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const cid = cidOf('manifest', sha256(new Uint8Array(1)));
@@ -241,7 +241,7 @@ test('what is no list of files is not read as a whole', () => {
   assert.ok(isSkeinError(error, 'BLOB_INVALID'), String(error));
 });
 
-test('what is being removed is no part of what is fetched again', () => {
+test('a new fetch does not reuse data that is being removed', () => {
   const lab = new Lab('removed', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(12 * MIB);
@@ -260,7 +260,7 @@ test('what is being removed is no part of what is fetched again', () => {
   lab.assertWhole(b, one);
 });
 
-test('an answer that nobody waits for any more is not sent to its end', () => {
+test('stops sending an abandoned response', () => {
   const lab = new Lab('stop', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(4 * MIB);
@@ -272,7 +272,7 @@ test('an answer that nobody waits for any more is not sent to its end', () => {
   assert.ok(lab.sent(a) < 3 * MIB, `${lab.sent(a)} bytes were sent`);
 });
 
-test('what nobody waits for leaves the line to what somebody waits for, and goes on [full]', () => {
+test('a background fetch yields bandwidth to an urgent one, then resumes [full]', () => {
   const lab = new Lab('urgent', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   // Use different sizes, or the files would be the same blob.
@@ -302,7 +302,7 @@ test('what nobody waits for leaves the line to what somebody waits for, and goes
   lab.until('the copies', () => kept.every((one) => b.blobs.whole.has(one.cid)), 60_000, 10);
 });
 
-test('a blob that is waited for does not stand behind a thousand that are not', () => {
+test('an urgent blob does not queue behind a thousand background fetches', () => {
   const lab = new Lab('queue', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   // No node has these blobs, so each occupies a fetch slot until it times out.
@@ -323,7 +323,7 @@ test('a blob that is waited for does not stand behind a thousand that are not', 
   assert.equal(fetch.error, undefined);
 });
 
-test('after a power cut a small blob that was not synced is not believed, and one that was promised is there', () => {
+test('after a power failure, an unsynced small blob is distrusted and an acknowledged one survives', () => {
   for (const durable of [false, true]) {
     const lab = new Lab(`power ${durable}`, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
@@ -353,7 +353,7 @@ test('after a power cut a small blob that was not synced is not believed, and on
   }
 });
 
-test('two that have lost the same small file do not hope for each other for ever [full]', () => {
+test('two nodes that lost the same small file do not wait for each other forever [full]', () => {
   for (const gapMs of [1, 2, 3, 5, 10, 50, 200]) {
     const lab = new Lab(`hope ${gapMs}`, 3);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

@@ -117,7 +117,7 @@ const leaves = (...inputs: ModuleFiles['inputs']): { readonly files: ModuleFiles
 });
 const SHORT = { kind: 'ok', durationMs: 50 } as const;
 
-test('a node that is asked for a copy fetches it, says so when it is there, and says it again', () => {
+test('a node fetches a requested replica, confirms it, and repeats the confirmation', () => {
   const lab = new Lab('keep', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file('one');
@@ -128,7 +128,7 @@ test('a node that is asked for a copy fetches it, says so when it is there, and 
   assert.equal(lab.end(lab.ask(c, c, one)), 'whole', 'also of itself');
 });
 
-test('a list is kept when all that it lists is', () => {
+test('a list counts as replicated once all its files are', () => {
   const lab = new Lab('tree', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const files = Array.from({ length: 50 }, (_, at) => file(`file ${at}`));
@@ -140,7 +140,7 @@ test('a list is kept when all that it lists is', () => {
   for (const { cid } of files) assert.ok(b.blobs.whole.has(cid));
 });
 
-test('no room, nobody who has it, nobody who answers', () => {
+test('replication handles a full disk, a missing blob and an unresponsive node', () => {
   const lab = new Lab('no', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file('one');
@@ -157,7 +157,7 @@ test('no room, nobody who has it, nobody who answers', () => {
   assert.equal(lab.end(lab.ask(a, b, one), 1000), 'silent', 'not connected');
 });
 
-test('a holder that is asked to look finds out that its copy is gone or has rotted, and gets another one', () => {
+test('a verification request detects a missing or corrupt replica and refetches it', () => {
   const lab = new Lab('check', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const [gone, rotten] = [file('gone'), file('rotten')];
@@ -172,7 +172,7 @@ test('a holder that is asked to look finds out that its copy is gone or has rott
   assert.equal(lab.end(lab.ask(c, b, gone, { check: true })), 'missing');
 });
 
-test('a holder that is asked to look is not answered for by another question about the same file', () => {
+test('a verification request is not satisfied by another request for the same file', () => {
   for (const gapMs of [0, 0.3, 1]) {
     const lab = new Lab(`both ${gapMs}`, 3);
     const [, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
@@ -187,7 +187,7 @@ test('a holder that is asked to look is not answered for by another question abo
   }
 });
 
-test('a holder that is named is asked, and nobody else hears of it', () => {
+test('fetches from a named holder without querying other nodes', () => {
   const lab = new Lab('hint', 5);
   const [a, b, ...others] = lab.cluster.nodes as [SimNode, SimNode, ...SimNode[]];
   const one = file('one');
@@ -213,7 +213,7 @@ test('a holder that is named is asked, and nobody else hears of it', () => {
   assert.ok(asked > 0);
 });
 
-test('what a run gives is on two nodes when its module has succeeded, and the log knows them', () => {
+test('final artifacts have two recorded replicas when their module succeeds', () => {
   const lab = new Lab('two', 3);
   lab.submit(modulesOf(6, SHORT, leaves()));
   lab.until('the end', () => lab.lastRun?.phase === 'succeeded', 20_000);
@@ -225,7 +225,7 @@ test('what a run gives is on two nodes when its module has succeeded, and the lo
   assert.equal(lab.cluster.checkers.copies.sentBack, 0, 'the worker knows how many it needs');
 });
 
-test('while files are copied their node executes the next module, and people are told', async () => {
+test('a node runs the next module while files replicate, and reports the replication', async () => {
   const lab = new Lab('next', 3, 1);
   const { leader } = lab;
   const [one, other] = lab.others(leader);
@@ -272,7 +272,7 @@ test('while files are copied their node executes the next module, and people are
   );
 });
 
-test('with one node one copy is enough, and a full disk elsewhere holds nothing up', () => {
+test("one replica suffices on a single node, and another node's full disk blocks nothing", () => {
   const alone = new Lab('alone', 1);
   alone.submit(modulesOf(2, SHORT, leaves()));
   alone.until('the end', () => alone.lastRun?.phase === 'succeeded', 10_000);
@@ -288,7 +288,7 @@ test('with one node one copy is enough, and a full disk elsewhere holds nothing 
   assert.deepEqual(full.lastRun.modules[0]!.holders, [full.leader.id]);
 });
 
-test('of all else a second copy follows, and when its node goes a third one', () => {
+test('intermediate artifacts replicate in the background, and again after a node is lost', () => {
   const lab = new Lab('second', 4);
   const [a, b, c] = modulesOf(3, SHORT);
   lab.submit([
@@ -313,7 +313,7 @@ test('of all else a second copy follows, and when its node goes a third one', ()
   assert.equal(lab.lastRun.modules[0]!.generation, 1);
 });
 
-test('a node that leaves hands over what only it has, also of a run that has ended', () => {
+test('a leaving node transfers its sole replicas, including those of finished runs', () => {
   const lab = new Lab('leave', 3);
   lab.submit(modulesOf(1, SHORT, leaves()));
   lab.until('the end', () => lab.lastRun?.phase === 'succeeded', 20_000);
@@ -339,7 +339,7 @@ test('a node that leaves hands over what only it has, also of a run that has end
   assert.ok(lab.lastRun.modules[0]!.holders.includes(third.id));
 });
 
-test('who leaves at once and finds nobody with room goes all the same, and says what went with it', () => {
+test('a node leaves even if no peer has disk space, and reports the files that are lost', () => {
   const lab = new Lab('leave now', 3);
   lab.submit(modulesOf(1, SHORT, leaves()));
   lab.until('the end', () => lab.lastRun?.phase === 'succeeded', 20_000);
@@ -370,7 +370,7 @@ test('who leaves at once and finds nobody with room goes all the same, and says 
   );
 });
 
-test('what all holders have lost though they live is made again as soon as they have looked', () => {
+test('rebuilds an artifact as soon as all its online holders confirm the loss', () => {
   const lab = new Lab('all lost', 3);
   const [source, slow, taker] = modulesOf(3, SHORT);
   const files: ModuleFiles = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
@@ -390,7 +390,7 @@ test('what all holders have lost though they live is made again as soon as they 
   );
 });
 
-test('what takes files of a node that is away is not handed to and fro meanwhile: it goes on with the node, or the files are made again [full]', () => {
+test('a module whose inputs are on an offline node waits for its return or a rebuild without being requeued repeatedly [full]', () => {
   for (const comesBack of [true, false]) {
     const lab = new Lab(`awayb ${comesBack}`, 7);
     const [source, slow, taker] = modulesOf(3, SHORT);
@@ -455,7 +455,7 @@ function evict(lab: Lab, nodes: readonly SimNode[]): void {
   lab.until('that they are gone', () => left === 0);
 }
 
-test('a result is taken from the cache while somebody has its files; when nobody has them any more it is made again before the run ends [full]', () => {
+test('reuses a cached result while its artifacts exist, and otherwise rebuilds it before the run ends [full]', () => {
   const lab = new Lab('evicted', 3);
   const [only] = modulesOf(1, SHORT, { cache: true, ...leaves() });
   const [, slow] = modulesOf(2, { kind: 'ok', durationMs: 3 * FIND_TIMEOUT_MS }, leaves());
@@ -502,7 +502,7 @@ test('a result is taken from the cache while somebody has its files; when nobody
 });
 
 for (const what of ['the leader', 'all who had them'] as const) {
-  test(`${what} may go while a run waits to hear of files that it took from the cache`, () => {
+  test(`${what} can be lost while a run waits for confirmation of cached artifacts`, () => {
     const lab = new Lab(what, 5);
     const [only] = modulesOf(1, SHORT, { cache: true, ...leaves() });
     lab.submit([only!]);
@@ -537,7 +537,7 @@ for (const what of ['the leader', 'all who had them'] as const) {
   });
 }
 
-test('what a run takes over from one that failed is made again when nobody has its files any more [full]', () => {
+test('rebuilds a result reused from a failed run if its artifacts are lost [full]', () => {
   const lab = new Lab('taken over', 3);
   const [source, second] = modulesOf(2, SHORT);
   lab.submit([

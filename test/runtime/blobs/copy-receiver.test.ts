@@ -67,7 +67,7 @@ class Bench {
 
 const keep = { type: 'keep', cid, tree: false, check: false, urgent: false, holders: [] } as const;
 
-test('a copy that is made in the background is hurried when somebody waits for it', () => {
+test('prioritises a background replication once a caller waits for it', () => {
   const bench = new Bench();
   bench.keeper.receive(leader, keep);
   bench.keeper.receive(worker, { ...keep, urgent: true, holders: [worker] });
@@ -85,7 +85,7 @@ test('a copy that is made in the background is hurried when somebody waits for i
   assert.deepEqual(bench.answers(), [`${worker} coming`, `${leader} whole`, `${worker} whole`]);
 });
 
-test('who wants it read is answered when it was read, and who does not is not kept waiting for that', () => {
+test('only requests that ask for verification wait for it', () => {
   const bench = new Bench();
   bench.isHere = true;
   bench.keeper.receive(leader, keep);
@@ -98,7 +98,7 @@ test('who wants it read is answered when it was read, and who does not is not ke
   assert.deepEqual(bench.answers(), [`${leader} whole, read`]);
 });
 
-test('a list without its files is no answer to who wants those, too', () => {
+test('a list without its files does not satisfy a request for both', () => {
   const bench = new Bench();
   const file = cidOf('raw', new Uint8Array(32).fill(1));
   bench.list = [file];
@@ -114,7 +114,7 @@ test('a list without its files is no answer to who wants those, too', () => {
   assert.deepEqual(bench.answers(), [`${worker} whole, list`]);
 });
 
-test('of a long list that is hurried no more is wished for at a time than of any other', () => {
+test('prioritising a long list does not raise its fetch concurrency', () => {
   const bench = new Bench();
   bench.list = Array.from({ length: 3 * FETCHES_QUEUED_AT_ONCE }, (_, i) =>
     cidOf('raw', createHash('sha256').update(String(i)).digest()),
@@ -139,7 +139,7 @@ test('of a long list that is hurried no more is wished for at a time than of any
   assert.deepEqual(bench.answers().slice(-2), [`${leader} whole, list`, `${worker} whole, list`]);
 });
 
-test('what is kept for others counts as needed until the log can know of it', () => {
+test('a new replica is protected until the log can record it', () => {
   const bench = new Bench();
   const unrecorded = (): readonly unknown[] => [...bench.keeper.unrecorded()];
   bench.keeper.receive(leader, keep);

@@ -24,7 +24,7 @@ const standing = fc.record({
 /** The age of the responding cell. */
 const cellAge = fc.oneof(fc.nat({ max: 6 * RECENT_MS }), fc.constant(2 * LEFTOVERS_KEPT_MS));
 
-test('any blobs, any lack of room', () => {
+test('eviction is correct for any blobs and any space shortage', () => {
   fc.assert(
     fc.property(
       fc.array(standing, { maxLength: 12 }),
@@ -104,7 +104,7 @@ test('any blobs, any lack of room', () => {
   );
 });
 
-test('what was used a moment ago stays, however short the time for which files are kept', () => {
+test('keeps a just-used blob however short the retention period', () => {
   const used = (agoMs: number): BlobUsage => ({
     blob: { cid: String(agoMs) as Cid, size: 1, usedAt: NOW - agoMs, pinned: false },
     need: undefined,
@@ -124,7 +124,7 @@ test('what was used a moment ago stays, however short the time for which files a
   );
 });
 
-test('what the modules of a removed run left need not wait for its time', () => {
+test('artifacts of a removed run are collected before the retention period ends', () => {
   const left = (agoMs: number, removed: boolean): BlobUsage => ({
     blob: { cid: `${agoMs} ${removed}` as Cid, size: 1, usedAt: NOW - agoMs, pinned: false },
     need: { live: false, finishedAt: 0, tree: false, ...(removed ? { removed } : {}) },
@@ -139,7 +139,7 @@ test('what the modules of a removed run left need not wait for its time', () => 
   );
 });
 
-test('on a machine whose clock is ahead nothing is older than the cell says; for room it goes all the same', () => {
+test('a fast clock does not expire blobs early, but they can still be evicted for space', () => {
   const week = 7 * 86_400_000;
   const standing: BlobUsage = {
     blob: { cid: 'one' as Cid, size: 5, usedAt: NOW - 8 * 86_400_000, pinned: false },
@@ -160,7 +160,7 @@ test('on a machine whose clock is ahead nothing is older than the cell says; for
   assert.deepEqual(chosen(2 * 86_400_000, 5), ['quota']);
 });
 
-test('for want of room caches go before all others, however lately they were used', () => {
+test('evicts caches before other blobs, however recently they were used', () => {
   const one = (cid: string, age: number, isCache: boolean): BlobUsage => ({
     blob: { cid: cid as Cid, size: 10, usedAt: NOW - age * RECENT_MS, pinned: false },
     need: undefined,

@@ -15,7 +15,7 @@ import { file, Lab, MIB } from './blob-lab.ts';
 
 const MONTH_MS = 30 * 86_400_000;
 
-test('a full disk takes a blob after all when others can go [full]', () => {
+test('a full disk accepts a blob after evicting others [full]', () => {
   const lab = new Lab('squeeze', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);
@@ -32,7 +32,7 @@ test('a full disk takes a blob after all when others can go [full]', () => {
   lab.assertWhole(b, one);
 });
 
-test('a blob that is beyond the room is refused before any of it is sent, and nothing is removed in vain [full]', () => {
+test('rejects a blob that cannot fit before transferring or evicting anything [full]', () => {
   const lab = new Lab('room', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);
@@ -116,7 +116,7 @@ test('a node that cannot ask which blobs are needed removes none [full]', () => 
   assert.ok(b.blobs.whole.has(old.cid));
 });
 
-test('what has expired goes by itself, also on a node without a log, and half a blob that nobody fetches [full]', () => {
+test('collects expired blobs and abandoned partial blobs, also on a node without a log [full]', () => {
   const lab = new Lab('expired', 3, { blobRetentionMs: SWEEP_EVERY_MS / 2 });
   const [a] = lab.cluster.nodes as [SimNode];
   const [worker] = lab.cluster.nodes.filter((node) => node.runtime?.replica === undefined);
@@ -134,7 +134,7 @@ test('what has expired goes by itself, also on a node without a log, and half a 
   assert.equal(holder.blobs.parts.size, 0);
 });
 
-test('files stay where a clock is a month ahead, from its start or since it was set [full]', () => {
+test('keeps files on a node whose clock starts or jumps a month ahead [full]', () => {
   const lab = new Lab('ahead', 3);
   const nodes = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(5000);
@@ -152,7 +152,7 @@ test('files stay where a clock is a month ahead, from its start or since it was 
   for (const node of nodes) assert.ok(node.blobs.whole.has(one.cid), node.name);
 });
 
-test('an hour of work on full disks: what a live run needs stays, though nobody uses it; what has ended makes room [full]', () => {
+test('over an hour on full disks, keeps the files of live runs and evicts those of finished runs [full]', () => {
   const lab = new Lab('hour', 3, { blobRetentionMs: 2 * SWEEP_EVERY_MS });
   const leaves = (...inputs: ModuleFiles['inputs']): { readonly files: ModuleFiles } => ({
     files: { inputs, outputs: [{ name: 'o', pattern: 'o' }] },

@@ -29,7 +29,7 @@ function clockOf({ now }: CellState): NeedsClock {
   return { now, ageOf: (finishedAt) => now - finishedAt, leaptMs: 0 };
 }
 
-test('live, then ended, then retired', () => {
+test("tracks a blob's status as its run is live, finished and retired", () => {
   const cell = new TestCell();
   const source = module('a', [], {
     files: {
@@ -87,7 +87,7 @@ test('live, then ended, then retired', () => {
   });
 });
 
-test('what the modules of a removed run left is nobody’s, unless another run has it, too', () => {
+test('artifacts of a removed run are unreferenced unless another run shares them', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const outputs = ['o', 'p'].map((name) => ({ name, pattern: name }));
@@ -134,7 +134,7 @@ function slowNeeds(state: CellState): Map<Cid, Need> {
   return needs;
 }
 
-test('after every command of random logs the answer is what looking through everything gives', () => {
+test('the reference index matches a full scan after every command of random logs', () => {
   let needed = 0;
   fc.assert(
     fc.property(steps(60), (list) => {
@@ -160,7 +160,7 @@ test('after every command of random logs the answer is what looking through ever
   assert.ok(needed > 100);
 });
 
-test('a question about a cell with many runs looks at those that changed', () => {
+test('a query rescans only the runs that changed', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const looked: number[] = [];
@@ -181,7 +181,7 @@ test('a question about a cell with many runs looks at those that changed', () =>
   assert.deepEqual(lookedAt(), new Set([1]));
 });
 
-test('files of a run that is younger than the log says stay as long as the run', () => {
+test('files of a run that is newer than its log timestamp are kept as long as the run', () => {
   const cell = new TestCell();
   const files: Outcome['files'] = {
     o: { kind: 'file', cid: file, name: 'o', size: 1, count: 1 },
@@ -200,7 +200,7 @@ test('files of a run that is younger than the log says stay as long as the run',
   assert.deepEqual(read.needs, [[file, { live: false, finishedAt: now - 5000, tree: false }]]);
 });
 
-test('a question that is none', () => {
+test('rejects a malformed query', () => {
   const { state } = new TestCell();
   for (const argument of [
     null,

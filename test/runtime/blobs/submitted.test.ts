@@ -77,7 +77,7 @@ const fileRef = (cid: Cid): FilesRef => ({
   count: 1,
 });
 
-test('a run is accepted where its file is not: the node gets it first, and modules have it wherever they are', () => {
+test('a node fetches a missing submitted file before accepting the run, and all modules can read it', () => {
   const lab = new Lab('elsewhere', 4);
   const [origin, other] = lab.others(lab.leader) as [SimNode, SimNode];
   const cid = lab.put(origin, bytes);
@@ -88,7 +88,7 @@ test('a run is accepted where its file is not: the node gets it first, and modul
   lab.until('the run to end', () => lab.succeeded(), 20_000);
 });
 
-test('two nodes more keep the files of a run, so that those on which they were put may go', () => {
+test('submitted files replicate to two more nodes, and survive the loss of the uploading nodes', () => {
   const lab = new Lab('copies', 5);
   const [origin] = lab.others(lab.leader) as [SimNode];
   const inside = lab.put(origin, bytes);
@@ -116,7 +116,7 @@ test('two nodes more keep the files of a run, so that those on which they were p
   );
 });
 
-test('what nobody has is refused in words that name the parameter, and so is a size that is not true', () => {
+test('rejects a missing blob or a wrong size, and names the parameter', () => {
   const lab = new Lab('nobody');
   const node = lab.leader;
   const gone = lab.ask(node, {
@@ -142,7 +142,7 @@ test('what nobody has is refused in words that name the parameter, and so is a s
   assert.ok(isSkeinError(noTree.error, 'BLOB_INVALID'));
 });
 
-test('the inputs hash is that of the content', () => {
+test('the inputs hash depends on file content', () => {
   const lab = new Lab('hash');
   const node = lab.leader;
   const asked = lab.ask(node, { ...fileRef(lab.put(node, bytes)) });
@@ -170,7 +170,7 @@ const calling = (cid: Cid, size?: number): RunSpec => ({
   bundles: code(cid, size),
 });
 
-test('a bundle that is a blob: whoever accepts the run has it first, every node that executes a function fetches it once, two keep it', () => {
+test('a bundle blob is fetched before acceptance and once per executing node, and has two replicas', () => {
   const lab = new Lab('bundle', 4);
   const [origin, other] = lab.others(lab.leader) as [SimNode, SimNode];
   const cid = lab.put(origin, bytes);
@@ -183,7 +183,7 @@ test('a bundle that is a blob: whoever accepts the run has it first, every node 
   assert.equal(lab.cluster.ledger.ended.finished, 6, 'none had to be handed back');
 });
 
-test('the machine on which it was put goes before anybody has claimed: a node that never saw it executes the functions', () => {
+test("another node runs the functions if the bundle's uploading node is lost before any claim", () => {
   const lab = new Lab('bundle-gone', 4);
   const [origin] = lab.others(lab.leader) as [SimNode];
   const cid = lab.put(origin, bytes);
@@ -193,7 +193,7 @@ test('the machine on which it was put goes before anybody has claimed: a node th
   lab.until('the run to end', () => lab.succeeded(), 30_000);
 });
 
-test('a bundle that nobody has, or that is not as long as it is said to be, is refused by the name of its file', () => {
+test('rejects a missing or wrong-sized bundle, and names its file', () => {
   const lab = new Lab('bundle-nobody');
   const gone = lab.submitAt(
     lab.leader,
@@ -209,7 +209,7 @@ test('a bundle that nobody has, or that is not as long as it is said to be, is r
   assert.match(wrong.error.message, /^the bundle of steps\.ts: the declared size is 5 bytes/);
 });
 
-test('all copies are lost while it runs: the module waits for it, and goes on when it is put again', () => {
+test('a module waits if all replicas are lost, and continues after a new upload', () => {
   const lab = new Lab('bundle-lost');
   const cid = lab.put(lab.leader, bytes);
   const spec = calling(cid);

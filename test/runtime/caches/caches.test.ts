@@ -41,14 +41,14 @@ for (const [what, keys, there, found] of choices)
     assert.equal(chosen === undefined ? '' : chosen.cache.key + (chosen.hit ? '!' : ''), found);
   });
 
-test('the own copy is taken where there is one, and all that have it can be asked', () => {
+test('prefers the local copy of a cache, and lists all its holders', () => {
   const all = [seen('k', 5), seen('k', 5, { node: self })];
   const chosen = chooseCache(['k'], all, self);
   assert.equal(chosen?.cache.node, self);
   assert.deepEqual(chosen?.holders, ['b', self]);
 });
 
-test('a key that was removed is gone until it is kept again', () => {
+test('a removed key stays absent until it is saved again', () => {
   const all = [seen('old', 9), seen('new', 2), seen('other', 9)];
   const removed = ['old', 'new'].map((key) => ({ key, ageMs: 5 }));
   assert.deepEqual(
@@ -130,7 +130,7 @@ function caching(seed: string): { lab: Caching; nodes: [SimNode, SimNode, SimNod
   return { lab, nodes: lab.cluster.nodes as [SimNode, SimNode, SimNode] };
 }
 
-test('it is found on other nodes, after a restart too, and not when its node is dead', () => {
+test('finds a cache on another node, even after a restart, unless that node is dead', () => {
   const {
     lab,
     nodes: [a, b, c],
@@ -146,7 +146,7 @@ test('it is found on other nodes, after a restart too, and not when its node is 
   assert.equal(lab.find(c, 'npm-1'), `npm-1 on ${a.name}`);
 });
 
-test('what is removed while a node is away does not come back with it', () => {
+test('a cache removed while a node is offline does not return with the node', () => {
   const {
     lab,
     nodes: [a, b, c],
@@ -166,7 +166,7 @@ test('what is removed while a node is away does not come back with it', () => {
   assert.equal(lab.find(b, 'k'), `k on ${c.name}`);
 });
 
-test('a node that hangs is not waited for longer than a second, and one whose file is gone has nothing', () => {
+test('waits at most a second for a hung node, and treats a missing file as a miss', () => {
   const {
     lab,
     nodes: [a, b, c],
@@ -190,7 +190,7 @@ class Finding extends Caches {
   }
 }
 
-test('one that is larger than all may be together is used and not kept, and no other goes for it', () => {
+test('uses a cache larger than the quota without keeping it or evicting others', () => {
   const {
     lab,
     nodes: [node],

@@ -121,7 +121,7 @@ class Fixture {
   }
 }
 
-test('nodes of the first version are told of a used key by a code that they know', () => {
+test('reports a reused key to first-release nodes with an error code they support', () => {
   assert.deepEqual(
     [replyAt(0, keyUsed), replyAt(1, keyUsed), replyAt(0, answerOk)].map(
       (reply) => reply?.type === 'error' && reply.code,
@@ -130,7 +130,7 @@ test('nodes of the first version are told of a used key by a code that they know
   );
 });
 
-test('a write goes to the leader, on to the next one, and is answered once by one that was asked', () => {
+test('a write follows leader changes, and accepts one reply from a node it was sent to', () => {
   const fixture = new Fixture();
   fixture.submit();
   const [first] = fixture.take('forward');
@@ -149,7 +149,7 @@ test('a write goes to the leader, on to the next one, and is answered once by on
   assert.deepEqual(fixture.done, [answerOk]);
 });
 
-test('an unanswered write is sent again; when its time is up its outcome is unknown', () => {
+test('resends an unanswered write, and reports an unknown outcome on timeout', () => {
   const fixture = new Fixture();
   fixture.submit();
   fixture.fake.pass(2200);
@@ -256,7 +256,7 @@ test('a slow answer outlasts the timeout of its read, and newer reads that overt
   assert.deepEqual(fixture.done, [Number('1'.repeat(20))]);
 });
 
-test('a leader without a connection is not taken for an old version: it is waited for', () => {
+test('waits for a disconnected leader instead of assuming an old version', () => {
   const fixture = new Fixture();
   fixture.fake.connected.delete(one);
   const condition = { text: 'always()', under: 15, open: false };
@@ -277,7 +277,7 @@ test('a leader without a connection is not taken for an old version: it is waite
   );
 });
 
-test('on the leader itself a refusal is told, and a lost office means to ask again', () => {
+test('on the leader, a rejection is returned and lost leadership causes a retry', () => {
   const fixture = new Fixture();
   fixture.node = nodeId('self');
   const replies: (Reply | undefined)[] = [
@@ -308,7 +308,7 @@ const sixLarge = Array.from({ length: 6 }, (_, index) =>
   module(`m${index}`, [], { action: { type: 'run', command: String(index).repeat(60_000) } }),
 );
 
-test('a submit over the limit of an entry becomes parts', () => {
+test('splits a submit that exceeds the entry size limit', () => {
   const fixture = new Fixture();
   const large = spec(sixLarge);
   const commands: Command[] = [];
@@ -343,7 +343,7 @@ test('a submit over the limit of an entry becomes parts', () => {
   );
 });
 
-test('what a later version appended to a large submit does not come into the log', () => {
+test('strips fields from later versions from a large submit before logging it', () => {
   const fixture = new Fixture();
   fixture.fake.levels.set(two, LEVEL + 1);
   const large = spec(sixLarge);
@@ -380,7 +380,7 @@ test('what a later version appended to a large submit does not come into the log
   assert.ok(Buffer.concat(parts).equals(bytes));
 });
 
-test('a large submit is looked through in many turns while not all members know this version', () => {
+test('scans a large submit incrementally in a mixed-version cluster', () => {
   const fixture = new Fixture();
   const commands: Command[] = [];
   fixture.leader = {
@@ -404,7 +404,7 @@ test('a large submit is looked through in many turns while not all members know 
   assert.equal(fixture.take('forward')[0]?.to, two);
 });
 
-test('a log of level 0 is told nothing of submitted files that its members do not know', () => {
+test('a level 0 log omits submitted files that its members do not support', () => {
   const fixture = new Fixture();
   const commands: Command[] = [];
   fixture.leader = {
@@ -433,7 +433,7 @@ test('a log of level 0 is told nothing of submitted files that its members do no
   assert.deepEqual(command.spec.params, { key: file, note: 'x' });
 });
 
-test('what cannot be read is refused, not thrown', () => {
+test('rejects an undecodable request without throwing', () => {
   const fixture = new Fixture();
   fixture.leader = {
     stamp: () => 1,
@@ -455,7 +455,7 @@ test('what cannot be read is refused, not thrown', () => {
   );
 });
 
-test('a read: slices of two nodes do not mix, and an answer that is not JSON is none', () => {
+test('a read never mixes slices from two nodes, and discards invalid JSON', () => {
   const fixture = new Fixture();
   fixture.read();
   const [asked] = fixture.take('read');
@@ -477,7 +477,7 @@ test('a read: slices of two nodes do not mix, and an answer that is not JSON is 
   assert.deepEqual(fixture.done, [[1, 2]]);
 });
 
-test('an answer from before what was shown already is none: asked again, also of itself', () => {
+test('retries a read that is older than an earlier response, even locally', () => {
   const fixture = new Fixture();
   fixture.floor.raise(cellName, 10);
   fixture.index = 9;
@@ -502,7 +502,7 @@ test('an answer from before what was shown already is none: asked again, also of
   assert.deepEqual(fixture.done, [[1], [2]]);
 });
 
-test('what was shown of one cell says nothing about another', () => {
+test('read monotonicity is tracked per cell', () => {
   const floor = new ReadFloor();
   const other = 'other' as CellId;
   floor.raise(cellName, 10);
@@ -512,7 +512,7 @@ test('what was shown of one cell says nothing about another', () => {
   assert.deepEqual([floor.of(cellName), floor.of(other)], [0, 3]);
 });
 
-test('the leader answers a read in slices, or says that it is none', () => {
+test('a node answers a read in slices, or replies that it is not the leader', () => {
   const fixture = new Fixture();
   fixture.answer = 'x'.repeat(1.5 * SLICE_BYTES);
   fixture.gateway.desk.asked(one, {
@@ -546,7 +546,7 @@ test('the leader answers a read in slices, or says that it is none', () => {
   );
 });
 
-test('a read that takes long is asked again and answered once', () => {
+test('a slow read is resent and answered once', () => {
   const fixture = new Fixture();
   fixture.fake.holdsMessages = true;
   fixture.answer = 'x'.repeat(2.5 * SLICE_BYTES);
@@ -569,7 +569,7 @@ test('a read that takes long is asked again and answered once', () => {
   assert.equal(fixture.take('readReply').length, 2, 'the first answer may be lost');
 });
 
-test('a node that stops fails what is under way and what comes after', () => {
+test('a stopping node fails pending and later requests', () => {
   const fixture = new Fixture();
   fixture.submit();
   fixture.gateway.stop();
@@ -577,7 +577,7 @@ test('a node that stops fails what is under way and what comes after', () => {
   assert.deepEqual(fixture.done, ['NODE_STOPPING', 'NODE_STOPPING']);
 });
 
-test('queries: answers as JSON; what a peer may get wrong is refused', () => {
+test('queries return JSON and reject malformed peer input', () => {
   const cell = new TestCell();
   cell.open('a');
   const run = cell.submit([module('one')]);

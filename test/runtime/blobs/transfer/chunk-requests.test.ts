@@ -53,7 +53,7 @@ class Fixture {
   }
 }
 
-test('over a slow line answers wait for each other', () => {
+test('responses queue behind each other on a slow link', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('second');
@@ -66,7 +66,7 @@ test('over a slow line answers wait for each other', () => {
   assert.deepEqual(one.ends, ['first stalled', 'second stalled']);
 });
 
-test('a question that was lost is asked again, however busy its holder is', () => {
+test('retries a lost request however busy the source is', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('lost');
@@ -77,7 +77,7 @@ test('a question that was lost is asked again, however busy its holder is', () =
   assert.deepEqual(one.ends, ['lost stalled']);
 });
 
-test('an answer that is longer than what was asked for, or that never gets longer, is none', () => {
+test('rejects a response that is too long or makes no progress', () => {
   const one = new Fixture();
   one.ask('long');
   one.piece(0, 0, 50, 101);
@@ -88,7 +88,7 @@ test('an answer that is longer than what was asked for, or that never gets longe
   assert.deepEqual(one.ends, ['long invalid', 'empty invalid', 'right came']);
 });
 
-test('who gives a large file is not the one who has the small ones', () => {
+test('does not assume that the source of a large file has the small ones', () => {
   const one = new Fixture();
   one.ask('small');
   one.piece(0, 0, 100);

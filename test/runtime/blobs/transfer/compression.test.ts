@@ -70,7 +70,7 @@ function way(
   return { ms: lab.cluster.kernel.now - began, bytes, compressed };
 }
 
-test('over a slow line what can be compressed takes less of it, and less time', () => {
+test('compression saves bytes and time on a slow link', () => {
   const one = file(12 * MIB);
   const plain = way('plain', one, [false, true]);
   assert.ok(plain.bytes >= one.bytes.byteLength);
@@ -80,7 +80,7 @@ test('over a slow line what can be compressed takes less of it, and less time', 
   assert.ok(ms < 0.35 * plain.ms, `${ms} ms instead of ${plain.ms}`);
 });
 
-test('what cannot be compressed costs nothing over a slow line', () => {
+test('incompressible data adds no overhead on a slow link', () => {
   const one = fileOf(randomBytes(12 * MIB));
   const plain = way('plain', one, [false, true]);
   const { ms, bytes, compressed } = way('in vain', one);
@@ -88,7 +88,7 @@ test('what cannot be compressed costs nothing over a slow line', () => {
   assert.ok(ms < 1.01 * plain.ms, `${ms} ms instead of ${plain.ms}`);
 });
 
-test('a large file that cannot be compressed is not tried again and again [full]', (t) => {
+test('stops trying to compress a large incompressible file [full]', (t) => {
   const tries = t.mock.method(SimCompressor.prototype, 'compress').mock;
   way('in vain for long', fileOf(randomBytes(96 * MIB)), [true, true], {
     network: { bytesPerMs: 50_000 },
@@ -97,7 +97,7 @@ test('a large file that cannot be compressed is not tried again and again [full]
   assert.ok(tries.callCount() >= 8 && tries.callCount() <= 16, `${tries.callCount()} tries`);
 });
 
-test('of a file that can be compressed in part, that part is', () => {
+test('compresses the compressible part of a mixed file', () => {
   const bytes = new Uint8Array(16 * MIB);
   for (let at = 0; at < bytes.byteLength; at += 2 * BLOB_CHUNK_BYTES)
     bytes.set(randomBytes(BLOB_CHUNK_BYTES), at);
@@ -105,7 +105,7 @@ test('of a file that can be compressed in part, that part is', () => {
   assert.ok(sent > 8 * MIB && sent < 10 * MIB, `${sent} bytes`);
 });
 
-test('beside other work, where it takes longer than the line would, the line never waits for it [full]', () => {
+test('never stalls the link when compression is slower than sending [full]', () => {
   const one = file(12 * MIB);
   const plain = way('plain', one, [false, true]);
   for (const slowness of [10, 30, 100, 1000]) {
@@ -122,14 +122,14 @@ test('beside other work, where it takes longer than the line would, the line nev
   }
 });
 
-test('over a fast line nothing is compressed', () => {
+test('does not compress on a fast link', () => {
   const { compressed } = way('fast', file(12 * MIB), [true, true], {
     network: { bytesPerMs: 1_000_000 },
   });
   assert.equal(compressed, 0);
 });
 
-test('with a node that cannot files come as they are, whichever of the two it is [full]', () => {
+test('sends files uncompressed if either node lacks compression [full]', () => {
   const one = file(9 * MIB);
   for (const can of [
     [false, true],
@@ -156,7 +156,7 @@ const hostile: Readonly<Record<string, (piece: Piece & { rawBytes: number }) => 
 };
 
 for (const [what, change] of Object.entries(hostile)) {
-  test(`a node that sends ${what} is asked no more, and what arrives is right`, () => {
+  test(`stops using a node that sends ${what}, and still fetches the right content`, () => {
     const lab = new Lab(`hostile ${what}`, 3, SLOW);
     const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
     const one = file(9 * MIB);
@@ -217,7 +217,7 @@ function serverOf(
   return { fake, server, pieces };
 }
 
-test('a limit is one of the line: what is compressed comes sooner', () => {
+test('the rate limit applies to compressed bytes', () => {
   const zeros = new Uint8Array(4 * MIB);
   const tookMs = (zstd: boolean): number => {
     const { fake, server, pieces } = serverOf(
@@ -238,7 +238,7 @@ test('a limit is one of the line: what is compressed comes sooner', () => {
   assert.ok(ms < 100, `${ms} ms`);
 });
 
-test('pieces of an answer leave in their order, however long each takes to be compressed, and are what they were [full]', () => {
+test('sends pieces intact and in order, however long each takes to compress [full]', () => {
   fc.assert(
     fc.property(
       fc.nat(),
@@ -300,7 +300,7 @@ test('pieces of an answer leave in their order, however long each takes to be co
   );
 });
 
-test('in virtual time: runs come back as they were', () => {
+test('the simulated compressor round-trips runs of bytes', () => {
   const compressor = new SimCompressor(new FakeContext().process);
   fc.assert(
     fc.property(

@@ -45,7 +45,7 @@ class Wanted implements Pick<Blobs, 'fetch'> {
   }
 }
 
-test('all of them, each once, never more than so many at a time', () => {
+test('fetches every blob once with bounded concurrency', () => {
   const wanted = new Wanted();
   const ended: unknown[] = [];
   let bytes = 0;
@@ -64,7 +64,7 @@ test('all of them, each once, never more than so many at a time', () => {
   );
 });
 
-test('100,000 that are here already are gone over without a stack of as many calls', () => {
+test('skips 100,000 local blobs without overflowing the stack', () => {
   const wanted = new Wanted();
   for (const cid of names(100_000)) wanted.here.add(cid);
   let ended = 0;
@@ -72,13 +72,13 @@ test('100,000 that are here already are gone over without a stack of as many cal
   assert.deepEqual([ended, wanted.asked], [1, 100_000]);
 });
 
-test('none at all', () => {
+test('handles an empty list', () => {
   let ended = 0;
   fetchAll(new Wanted(), [], {}, () => ended++);
   assert.equal(ended, 1);
 });
 
-test('the first that cannot be had ends it: its name is told, the others are given up, newest first', () => {
+test('reports the first failed blob and cancels the others, newest first', () => {
   const wanted = new Wanted();
   const ended: unknown[] = [];
   fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, (error, cid) =>
@@ -96,7 +96,7 @@ test('the first that cannot be had ends it: its name is told, the others are giv
   assert.equal(wanted.asked, FETCHES_QUEUED_AT_ONCE, 'nothing is wished for after it');
 });
 
-test('given up: nobody is told, nothing is wished for', () => {
+test('cancelling drops all requests without calling back', () => {
   const wanted = new Wanted();
   const giveUp = fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, () =>
     assert.fail('nobody wants to hear'),

@@ -23,7 +23,7 @@ function carried(kibPerMs: number, aheadKib: number, lookEveryMs: number): LinkR
   return line;
 }
 
-test('while more stands in the queue than it takes between two looks, what it takes is known', () => {
+test('measures the link rate while the queue stays non-empty between samples', () => {
   for (const kibPerMs of [1, 10, 100]) {
     const bytesPerMs = carried(kibPerMs, 1024, 5).bytesPerMs(1000);
     assert.ok(
@@ -33,12 +33,12 @@ test('while more stands in the queue than it takes between two looks, what it ta
   }
 });
 
-test('a line that runs empty before anybody looks is not taken for a slow one', () => {
+test('does not mistake a link that drains between samples for a slow one', () => {
   assert.equal(carried(1000, 1024, 5).bytesPerMs(1000), Infinity);
   assert.equal(carried(10, 256, 100).bytesPerMs(1000), Infinity);
 });
 
-test('what is asked for now and then says nothing, though it stands there when the next one comes', () => {
+test('occasional requests give no rate estimate, even if they overlap', () => {
   const line = new LinkRate();
   for (let now = 0; now < 10_000; now += 200) {
     line.look(0, now);
@@ -48,7 +48,7 @@ test('what is asked for now and then says nothing, though it stands there when t
   assert.equal(line.bytesPerMs(10_000), Infinity);
 });
 
-test('what is known is forgotten when nothing has confirmed it for a while', () => {
+test('an estimate expires without new samples', () => {
   const line = carried(1, 1024, 5);
   assert.ok(line.bytesPerMs(1000 + LINK_RATE_TTL_MS / 2) < Infinity);
   assert.equal(line.bytesPerMs(1000 + LINK_RATE_TTL_MS), Infinity);

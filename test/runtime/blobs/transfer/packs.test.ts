@@ -66,7 +66,7 @@ class PackLab extends Lab {
   }
 }
 
-test('small files come in packs, a tenth of the questions', () => {
+test('fetches small files in packs with a tenth of the requests', () => {
   const lab = new PackLab('packs');
   lab.assertAll(lab.fetchAll(), 20_000);
   // The first blobs are fetched individually, until a source is known.
@@ -74,7 +74,7 @@ test('small files come in packs, a tenth of the questions', () => {
   assert.ok((lab.said.get('want') ?? 0) < COUNT / 4, JSON.stringify([...lab.said]));
 });
 
-test('what is not there, too large or damaged comes from others, or alone', () => {
+test('fetches missing, oversized or damaged pack entries individually or from other nodes', () => {
   const lab = new PackLab('gaps', [0, 1], (i) => (i % 50 === 7 ? 200_000 + i : 1000 + i));
   const [a] = lab.cluster.nodes as [SimNode];
   for (const [i, { cid }] of lab.files.entries()) {
@@ -90,7 +90,7 @@ test('what is not there, too large or damaged comes from others, or alone', () =
   );
 });
 
-test('the holder dies in the middle, another one goes on', () => {
+test('a pack fetch fails over when its source dies', () => {
   const lab = new PackLab('dies', [0, 1]);
   const [a] = lab.cluster.nodes as [SimNode];
   const fetches = lab.fetchAll();
@@ -99,7 +99,7 @@ test('the holder dies in the middle, another one goes on', () => {
   lab.assertAll(fetches, 60_000);
 });
 
-test('a node that gives no pack gives its files one by one, and is asked for packs again later', () => {
+test('falls back to single files if a node sends no pack, and retries packs later', () => {
   const lab = new PackLab('silent', [0]);
   const { blobs } = lab.cluster.nodes[0]!.runtime!;
   const receive = blobs.receive.bind(blobs);
@@ -118,7 +118,7 @@ test('a node that gives no pack gives its files one by one, and is asked for pac
   assert.ok(lab.said.get('wantPack')! > asked);
 });
 
-test('a node that is said to have what it has not is not asked for one pack after the other', () => {
+test('stops requesting packs from a node that lacks the files', () => {
   const lab = new PackLab('hearsay', [0], undefined, 3000);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   let came = 0;
@@ -131,7 +131,7 @@ test('a node that is said to have what it has not is not asked for one pack afte
   assert.ok(lab.said.get('want')! < lab.files.length / 3, JSON.stringify([...lab.said]));
 });
 
-test('what somebody waits for does not wait for packs of what nobody waits for', () => {
+test('an urgent fetch does not wait for background packs', () => {
   const lab = new PackLab('urgent');
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const { blobs } = a.runtime!;
@@ -162,7 +162,7 @@ test('what somebody waits for does not wait for packs of what nobody waits for',
   lab.until('what is waited for', () => came === waited.length, RESPONSE_STALL_MS / 2);
 });
 
-test('whoever asks for many packs or manifests has one of them in memory', () => {
+test('holds only one pack or manifest in memory per requester', () => {
   const asker = nodeId('asker');
   const sent: Extract<BlobMessage, { type: 'piece' }>[] = [];
   const fake = new FakeContext();
@@ -204,7 +204,7 @@ test('whoever asks for many packs or manifests has one of them in memory', () =>
   assert.ok(loaded <= 2, `${loaded} manifests`);
 });
 
-test('what is taken back is not stored, and what is wished for again comes', () => {
+test('does not store a cancelled blob, and fetches it if it is requested again', () => {
   const lab = new PackLab('back');
   const { blobs } = lab.wanter.runtime!;
   const takeBack = new Map<Cid, () => void>();

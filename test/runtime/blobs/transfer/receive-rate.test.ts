@@ -51,7 +51,7 @@ class Fixture {
   }
 }
 
-test('nothing is known until a sample is whole; pauses between answers do not count', () => {
+test('has no estimate before a full sample, and ignores idle time between responses', () => {
   const one = new Fixture();
   one.answer(one.ask(half), half, 100);
   assert.equal(one.rate, 0);
@@ -60,7 +60,7 @@ test('nothing is known until a sample is whole; pauses between answers do not co
   assert.equal(one.rate, RATE_SAMPLE_BYTES / 0.4);
 });
 
-test('answers side by side take the time of both once', () => {
+test('counts the time of overlapping responses once', () => {
   const one = new Fixture();
   const [first, second] = [one.ask(half), one.ask(half)];
   one.answer(first, half, 200);
@@ -68,14 +68,14 @@ test('answers side by side take the time of both once', () => {
   assert.equal(one.rate, RATE_SAMPLE_BYTES / 0.4);
 });
 
-test('later samples move it by a part', () => {
+test('later samples adjust the estimate gradually', () => {
   const one = new Fixture();
   one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 1_000);
   one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 500);
   assert.equal(one.rate, Math.round(RATE_SAMPLE_BYTES * 1.3));
 });
 
-test('short answers say nothing, and those that are given up end', () => {
+test('ignores short responses, and stops timing abandoned ones', () => {
   const one = new Fixture();
   for (let n = 0; n < 100; n++)
     one.answer(one.ask(RATE_RESPONSE_BYTES_MIN - 1), RATE_RESPONSE_BYTES_MIN - 1, 1_000);
@@ -87,7 +87,7 @@ test('short answers say nothing, and those that are given up end', () => {
   assert.equal(one.rate, RATE_SAMPLE_BYTES * 10);
 });
 
-test('to the planner nodes on one network are as fast', () => {
+test('the planner treats nodes on the same network as equally fast', () => {
   assert.deepEqual(
     [0, 1, 118_000_000, 112_000_000, 60_000_000].map(coarse),
     [0, 1, 117_440_512, 117_440_512, 58_720_256],

@@ -16,7 +16,7 @@ const words = (event: Told): string =>
     ? [event.type, event.change, ...event.nodes, event.note].join(' ').trim()
     : `${event.type} ${event.phase}`;
 
-test('one order for all that happens, and runs alone for those who asked for runs', () => {
+test('delivers all events in one order, and only run events to run subscribers', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const push = (): void => feed.push(cell.index, cell.events, cell.state);
@@ -60,7 +60,7 @@ test('one order for all that happens, and runs alone for those who asked for run
   assert.deepEqual(again, all.slice(4));
 });
 
-test('who comes too late for single events is told how things are', () => {
+test('a subscriber that missed events receives the current state', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   cell.open('a');

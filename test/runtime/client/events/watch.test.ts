@@ -50,7 +50,7 @@ const phases = (events: readonly RunEvent[]): string[] =>
 const rising = (events: readonly RunEvent[]): boolean =>
   events.every(({ sequence }, at) => at === 0 || sequence >= events[at - 1]!.sequence);
 
-test('feed: a pause and its end, as they happen and as the present state', () => {
+test('feed: reports pause and resume, both live and as current state', () => {
   const followed = new Followed();
   const run = followed.submit();
   const pause = (on: boolean, reason = ''): void => {
@@ -94,7 +94,7 @@ test('feed: the end topic of a run has its final event, live, from history and f
   assert.deepEqual(phases(watch()), ['run succeeded']);
 });
 
-test('feed: a second copy and the end of one of two', () => {
+test('feed: reports a hedge and the end of one of its executions', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const [a, b] = [cell.open('a'), cell.open('b')];
@@ -138,7 +138,7 @@ test('feed: a second copy and the end of one of two', () => {
   );
 });
 
-test('feed: the past from any point, then what happens; another run is not told', () => {
+test('feed: replays history from any point, then streams live events for that run only', () => {
   const followed = new Followed();
   const run = followed.submit();
   const other = followed.submit();
@@ -164,7 +164,7 @@ test('feed: the past from any point, then what happens; another run is not told'
   assert.equal(heard.length, 4);
 });
 
-test('feed: what a snapshot replaced is told as the present state, also the end of a run', () => {
+test('feed: reports compacted events as current state, including the end of a run', () => {
   const followed = new Followed();
   const run = followed.submit();
   const heard: RunEvent[] = [];
@@ -185,7 +185,7 @@ test('feed: what a snapshot replaced is told as the present state, also the end 
   assert.equal(heard.length, known, 'told once');
 });
 
-test('feed: a node that is behind tells nobody again what another node told', () => {
+test('feed: a lagging node does not repeat events that another node delivered', () => {
   const followed = new Followed();
   const run = followed.submit();
   const heard: RunEvent[] = [];
@@ -264,7 +264,7 @@ function passBoth(made: Pair, ms: number): void {
   }
 }
 
-test('from a node without a log: all of it, in order', () => {
+test('a node without a log delivers all events in order', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -303,7 +303,7 @@ test('events wait for a slow link, and renewals meanwhile repeat none of them', 
   assert.equal(heard.length, count + 1);
 });
 
-test('what was lost with a connection that closed is told again', () => {
+test('resends events lost with a closed connection', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -315,7 +315,7 @@ test('what was lost with a connection that closed is told again', () => {
   assert.deepEqual(phases(heard).slice(-2), ['module succeeded', 'run succeeded']);
 });
 
-test('what was lost without anybody noticing is told again with a later renewal', () => {
+test('resends silently lost events on a later renewal', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -330,7 +330,7 @@ test('what was lost without anybody noticing is told again with a later renewal'
   ]);
 });
 
-test('a node that lost its log says so, and is asked again', () => {
+test('resubscribes when a node reports that it lost its log', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -342,7 +342,7 @@ test('a node that lost its log says so, and is asked again', () => {
   assert.deepEqual(phases(heard).slice(-2), ['module succeeded', 'run succeeded']);
 });
 
-test('events count only from the node that was asked, and none after the end', () => {
+test('accepts events only from the subscribed node, and none after the end', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard: RunEvent[] = [];
@@ -363,7 +363,7 @@ test('events count only from the node that was asked, and none after the end', (
   assert.equal(heard.length, 0, 'it was ended before its turn');
 });
 
-test('a subscription that nobody renews ends on the server', () => {
+test('a subscription expires on the server unless it is renewed', () => {
   const made = pair();
   const run = made.followed.submit();
   follow(made, run);
@@ -373,7 +373,7 @@ test('a subscription that nobody renews ends on the server', () => {
   assert.deepEqual(made.server.takeWork(), []);
 });
 
-test('feed: what ends thousands of modules is told in turns, and all who follow get the same lists', () => {
+test('feed: delivers thousands of completions in batches shared by all subscribers', () => {
   const turns: (() => void)[] = [];
   const feed = new EventFeed({ later: (turn) => turns.push(turn), stepsPerTurn: 20_000 });
   const cell = new TestCell();
