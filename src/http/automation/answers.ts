@@ -1,6 +1,5 @@
 /** Routes that approve or reject a module, and that send an event to a run. */
 import * as z from 'zod';
-import { SkeinError } from '../../errors.ts';
 import {
   ANSWER_VALUE_LENGTH_MAX,
   ANSWER_VALUES_MAX,
@@ -12,6 +11,7 @@ import type { Call } from '../server/route.ts';
 import { warningShape } from '../views/common.ts';
 import { operation } from '../server/operation.ts';
 import type { View } from '../../api/view.ts';
+import { notImplemented } from '../server/problem.ts';
 
 const value = z.string().max(ANSWER_VALUE_LENGTH_MAX);
 const commentBodySchema = z.strictObject({ comment: value.optional() }).optional();
@@ -81,7 +81,6 @@ function send(
   name: string,
   values: Readonly<Record<string, string>>,
 ): Promise<View<typeof answerSchema>> {
-  if (api.answer === undefined)
-    throw new SkeinError('REQUEST_INVALID', 'This node does not take answers', { status: 501 });
+  if (api.answer === undefined) throw notImplemented('This node does not take answers');
   return api.answer(params.run, { verb, name, values, by: callerOf(request).actor.name }, write);
 }

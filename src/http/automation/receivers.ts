@@ -11,17 +11,12 @@ import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { NodeApi, NotificationsApi, ReceiverView } from '../../runtime/api.ts';
 import { callerOf } from '../auth/guard.ts';
 import { checked, required } from '../server/problem.ts';
-import { count, time, timeText, warningShape } from '../views/common.ts';
+import { count, nameSchema, time, warningShape } from '../views/common.ts';
 import { operation } from '../server/operation.ts';
+import { type View, declaredFields } from '../../api/view.ts';
 
 const DEFAULT_EVENTS: readonly EventName[] = eventNames.filter((name) => name !== 'success');
 
-const nameSchema = z
-  .string()
-  .regex(
-    /^[A-Za-z0-9][\w.-]{0,62}$/,
-    'must be 1 to 63 letters, digits, dots, dashes or underscores, and start with a letter or digit',
-  );
 const pipelineSchema = z.string().min(1).max(NAME_LENGTH_MAX);
 
 const addBodySchema = z
@@ -59,25 +54,23 @@ const receiverShape = {
     .meta({ description: 'Null unless the latest delivery failed' }),
 };
 
+const receiverSchema = z.strictObject(receiverShape);
 const listSchema = z
-  .strictObject({ count, receivers: z.array(z.strictObject(receiverShape)) })
+  .strictObject({ count, receivers: z.array(receiverSchema) })
   .meta({ id: 'ReceiverList' });
 export type ReceiverListJson = z.infer<typeof listSchema>;
 
 const addedSchema = z
   .strictObject({ ...receiverShape, ...warningShape })
   .meta({ id: 'ReceiverAdded' });
-export type ReceiverAddedJson = z.infer<typeof addedSchema>;
 
 const testedSchema = z
   .strictObject({ name: z.string(), delivered: z.boolean(), error: z.string().nullable() })
   .meta({ id: 'ReceiverTested' });
-export type ReceiverTestedJson = z.infer<typeof testedSchema>;
 
 const removedSchema = z
   .strictObject({ name: z.string(), ...warningShape })
   .meta({ id: 'ReceiverRemoved' });
-export type ReceiverRemovedJson = z.infer<typeof removedSchema>;
 
 export const receiverOperations = [
   operation('GET /api/v1/receivers', {
@@ -142,22 +135,16 @@ function notificationsOf({ notifications }: NodeApi): NotificationsApi {
   return required(notifications, 'This server sends no notifications');
 }
 
-function presentReceiver(view: ReceiverView): ReceiverListJson['receivers'][number] {
-  const { name, id, address, format, on, pipeline, by, createdAt, pending, problem } = view;
-  return {
-    name,
-    id,
-    address,
-    format,
-    on: [...on],
+function presentReceiver({
+  pipeline,
+  by,
+  problem,
+  ...receiver
+}: ReceiverView): View<typeof receiverSchema> {
+  return declaredFields(receiverSchema, {
+    ...receiver,
     pipeline: pipeline === '' ? null : pipeline,
-    createdAt: timeText(createdAt),
     createdBy: by,
-    pending,
-    problem: problem && {
-      state: problem.state,
-      error: problem.error,
-      since: timeText(problem.since),
-    },
-  };
+    problem: problem && declaredFields(receiverShape.problem.unwrap(), problem),
+  });
 }

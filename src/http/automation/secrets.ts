@@ -8,10 +8,11 @@ import type { SecretVersion } from '../../runtime/secrets/list-secrets.ts';
 import { triggersBySecret, triggersUsing } from '../../io/automation/secret-users.ts';
 import { checkSecretName, checkSecretValue } from '../../io/key/secret-checks.ts';
 import { callerOf } from '../auth/guard.ts';
-import { count, time, timeText, warningShape } from '../views/common.ts';
+import { count, time, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
 import { operation } from '../server/operation.ts';
 import { required } from '../server/problem.ts';
+import type { View } from '../../api/view.ts';
 
 const NO_SECRETS = 'This server has no secrets';
 
@@ -65,7 +66,6 @@ const changedSchema = z
     ...warningShape,
   })
   .meta({ id: 'SecretChanged' });
-export type SecretChangedJson = z.infer<typeof changedSchema>;
 
 export const secretOperations = [
   operation('GET /api/v1/secrets', {
@@ -121,7 +121,7 @@ export const secretOperations = [
   }),
 ];
 
-function changed(api: NodeApi, name: string): SecretChangedJson {
+function changed(api: NodeApi, name: string): View<typeof changedSchema> {
   const describe = (nodes: string): string =>
     `The change has not reached ${nodes}. An unreachable node may use the previous value until it rejoins the cluster.`;
   return { name, ...unreachableWarning(api, describe) };
@@ -130,14 +130,14 @@ function changed(api: NodeApi, name: string): SecretChangedJson {
 async function presentSecrets(
   store: ClusterSecrets,
   { triggers }: NodeApi,
-): Promise<SecretListJson> {
+): Promise<View<typeof secretListSchema>> {
   const all = await store.list();
   const users =
     triggers && all.length > 0
       ? await triggersBySecret(triggers, { consistency: 'local' })
       : undefined;
   const byName = Map.groupBy(all, ({ name }) => name);
-  const secrets = all.map((secret): SecretListJson['secrets'][number] => {
+  const secrets = all.map((secret): View<typeof secretListSchema>['secrets'][number] => {
     const { name, id, keyId: key, conflicts } = secret;
     const usable = conflicts.length === 0 ? 'ok' : 'conflict';
     const state =
@@ -156,9 +156,6 @@ async function presentSecrets(
   return { count: secrets.length, secrets };
 }
 
-function present({
-  at,
-  by,
-}: SecretVersion): SecretListJson['secrets'][number]['conflicts'][number] {
-  return { updatedAt: timeText(at), updatedBy: by };
+function present({ at, by }: SecretVersion): { updatedAt: number; updatedBy: string } {
+  return { updatedAt: at, updatedBy: by };
 }

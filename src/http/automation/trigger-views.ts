@@ -6,6 +6,7 @@ import { CATCH_UP_DEFAULT_MS } from '../../records/automation/trigger-limits.ts'
 import { skipReasons } from '../../records/automation/trigger.ts';
 import type { TriggerOccasion, TriggerSummary, TriggerView } from '../../runtime/api.ts';
 import { count, time, timeText, values, warningShape } from '../views/common.ts';
+import { presenter, declaredFields } from '../../api/view.ts';
 
 /** The number of upcoming times that the view of one trigger shows. */
 const NEXT_TIMES = 5;
@@ -58,8 +59,11 @@ const summaryShape = {
     .meta({ description: 'The state of `on.files`' }),
 };
 
+const summarySchema = z.strictObject(summaryShape);
+const formatSummary = presenter(summarySchema);
+
 export const triggerListSchema = z
-  .strictObject({ count, triggers: z.array(z.strictObject(summaryShape)) })
+  .strictObject({ count, triggers: z.array(summarySchema) })
   .meta({ id: 'TriggerList' });
 export type TriggerListJson = z.infer<typeof triggerListSchema>;
 export type TriggerSummaryJson = TriggerListJson['triggers'][number];
@@ -82,28 +86,19 @@ export const triggerSchema = z
 export type TriggerJson = z.infer<typeof triggerSchema>;
 
 export function presentTriggerSummary(
-  { name, id, version, createdAt, by, on, paused, last, watch, ...more }: TriggerSummary,
+  { by, on, last, ...trigger }: TriggerSummary,
   now: number,
   nextCount = 1,
 ): TriggerSummaryJson {
-  const next = paused === null ? nextTimes(on.schedule, now, nextCount) : [];
-  return {
-    name,
-    id,
-    version,
-    createdAt: timeText(createdAt),
+  const next = trigger.paused === null ? nextTimes(on.schedule, now, nextCount) : [];
+  const view = declaredFields(summarySchema, {
+    ...trigger,
     updatedBy: by,
-    on: { ...on, schedule: [...on.schedule], catchUpMs: on.catchUpMs || CATCH_UP_DEFAULT_MS },
-    paused: paused && { ...paused, at: timeText(paused.at) },
+    on: { ...on, catchUpMs: on.catchUpMs || CATCH_UP_DEFAULT_MS },
     next: next.map((at) => timeText(at)!),
     last: last && presentOccasion(last),
-    liveRuns: [...more.liveRuns],
-    conflicts: [...more.conflicts],
-    sameName: [...more.sameName],
-    ...(watch && {
-      watch: { ...watch, watchers: [...watch.watchers], problems: [...watch.problems] },
-    }),
-  };
+  });
+  return formatSummary(view);
 }
 
 export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {

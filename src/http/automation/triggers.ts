@@ -105,14 +105,12 @@ const readQuerySchema = z.strictObject({
 const removedSchema = z
   .strictObject({ name: z.string(), ...warningShape })
   .meta({ id: 'TriggerRemoved' });
-export type TriggerRemovedJson = z.infer<typeof removedSchema>;
 
 const pipelineSchema = z
   .strictObject({
     text: z.string().nullable().meta({ description: 'Null if the file was not stored' }),
   })
   .meta({ id: 'TriggerPipeline' });
-export type TriggerPipelineJson = z.infer<typeof pipelineSchema>;
 
 const reading = { role: 'viewer', query: readQuerySchema } as const;
 const writing = { role: 'runner', isWrite: true, answer: triggerSchema } as const;

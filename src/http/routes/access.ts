@@ -9,16 +9,10 @@ import { digestOf, newClusterToken } from '../../io/key/cluster-token.ts';
 import { callerOf } from '../auth/guard.ts';
 import { PAGE_LIMIT_DEFAULT } from '../limits.ts';
 import { checked, required } from '../server/problem.ts';
-import { count, time, timeText, warningShape } from '../views/common.ts';
+import { count, nameSchema, time, warningShape } from '../views/common.ts';
 import { unreachableWarning } from '../views/unreachable-warning.ts';
 import { operation } from '../server/operation.ts';
-
-const nameSchema = z
-  .string()
-  .regex(
-    /^[A-Za-z0-9][\w.-]{0,62}$/,
-    'must be 1 to 63 letters, digits, dots, dashes or underscores, and start with a letter or digit',
-  );
+import { type View, declaredFields } from '../../api/view.ts';
 
 const tokenShape = {
   name: z.string(),
@@ -28,8 +22,9 @@ const tokenShape = {
   createdBy: z.string(),
 };
 
+const tokenSchema = z.strictObject(tokenShape);
 const tokenListSchema = z
-  .strictObject({ count, tokens: z.array(z.strictObject(tokenShape)) })
+  .strictObject({ count, tokens: z.array(tokenSchema) })
   .meta({ id: 'TokenList' });
 export type TokenListJson = z.infer<typeof tokenListSchema>;
 
@@ -63,7 +58,6 @@ const revokeQuerySchema = z.strictObject({
 const revokedSchema = z
   .strictObject({ name: z.string(), ...warningShape })
   .meta({ id: 'TokenRevoked' });
-export type TokenRevokedJson = z.infer<typeof revokedSchema>;
 
 const filterText = z.string().min(1).max(AUDIT_TEXT_LENGTH_MAX).exactOptional();
 
@@ -147,23 +141,17 @@ export const accessOperations = [
     answer: auditSchema,
     handle: async ({ clusterAccess }, { query: { since, ...filter } }) => {
       const from = since === undefined ? {} : { since: Date.parse(since) };
-      const entries = (await accessOf(clusterAccess).audit({ ...filter, ...from })).map(
-        ({ at, by: { name, address, node }, action, target }) => ({
-          at: timeText(at),
-          by: name,
-          action,
-          target,
-          address,
-          node,
-        }),
+      const changes = await accessOf(clusterAccess).audit({ ...filter, ...from });
+      const entries = changes.map(({ by, ...change }) =>
+        declaredFields(auditSchema.shape.entries.element, { ...change, ...by, by: by.name }),
       );
       return { count: entries.length, entries };
     },
   }),
 ];
 
-function presentToken({ name, id, role, createdAt, by }: Token): TokenListJson['tokens'][number] {
-  return { name, id, role, createdAt: timeText(createdAt), createdBy: by };
+function presentToken({ name, id, role, createdAt, by }: Token): View<typeof tokenSchema> {
+  return { name, id, role, createdAt, createdBy: by };
 }
 
 function describeUnrevoked(nodes: string): string {

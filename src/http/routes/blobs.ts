@@ -43,7 +43,9 @@ export const blobOperations = [
       return {
         count: list.length,
         bytes: list.reduce((sum, { size }) => sum + size, 0),
-        blobs: list.map((blob) => view.presentBlob(blob, words?.get(blob.cid) ?? null)),
+        blobs: list.map((blob) =>
+          declaredFields(view.blobSchema, { ...blob, standing: words?.get(blob.cid) ?? null }),
+        ),
       };
     },
   }),
@@ -54,7 +56,9 @@ export const blobOperations = [
     answer: view.blobSweepSchema,
     handle: async ({ blobs }, { body }) => {
       const { dryRun = false } = body ?? {};
-      return view.presentSweep(await blobs.gc(dryRun), dryRun);
+      const { removed, bytes, parts } = await blobs.gc(dryRun);
+      const victims = removed.map(({ blob: { cid, size }, why }) => ({ cid, size, why }));
+      return { dryRun, count: removed.length, bytes, parts, blobs: victims };
     },
   }),
   operation('POST /api/v1/blobs', {
@@ -172,7 +176,7 @@ export const blobOperations = [
       const list = await blobs.files(params.cid, signal);
       if (details === undefined) return { count: list.length, files: list };
       const { files, folders } = await blobs.tree(list, details, signal);
-      return { count: files.length, files: [...files], folders: [...folders] };
+      return { count: files.length, files, folders };
     },
   }),
   operation('DELETE /api/v1/blobs/{cid}', {

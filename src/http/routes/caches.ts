@@ -3,8 +3,9 @@ import * as z from 'zod';
 import { CACHE_KEY_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import { CACHE_KEYS_PER_MESSAGE_MAX } from '../../protocol/limits.ts';
 import type { CacheView } from '../../runtime/api.ts';
-import { count, time, timeText } from '../views/common.ts';
+import { count, time } from '../views/common.ts';
 import { operation } from '../server/operation.ts';
+import type { View } from '../../api/view.ts';
 
 const cacheListSchema = z
   .strictObject({
@@ -52,14 +53,6 @@ export const cacheOperations = [
   }),
 ];
 
-function presentCaches(caches: readonly CacheView[]): CacheListJson {
-  return {
-    count: caches.length,
-    bytes: caches.reduce((sum, { size }) => sum + size, 0),
-    caches: caches.map(({ keptAt, nodes, ...cache }) => ({
-      ...cache,
-      keptAt: timeText(keptAt),
-      nodes: [...nodes],
-    })),
-  };
+function presentCaches(caches: readonly CacheView[]): View<typeof cacheListSchema> {
+  return { count: caches.length, bytes: caches.reduce((sum, { size }) => sum + size, 0), caches };
 }

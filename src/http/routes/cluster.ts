@@ -5,6 +5,7 @@ import { vouchBodySchema } from '../server/schemas.ts';
 import * as view from '../views/cluster.ts';
 import { warningShape } from '../views/common.ts';
 import { operation, alias } from '../server/operation.ts';
+import { notImplemented } from '../server/problem.ts';
 
 const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeDrained' });
 
@@ -43,21 +44,19 @@ export const clusterOperations = [
     summary: 'List the modules running on a node',
     role: 'viewer',
     answer: view.nodeWorkSchema,
-    handle: async ({ api }, { params: { node } }) =>
-      view.presentNodeWork(await api.nodeWork(findNode(api.nodes(), node).nodeId)),
+    handle: ({ api }, { params: { node } }) => api.nodeWork(findNode(api.nodes(), node).nodeId),
   }),
   operation('GET /api/v1/activity', {
     summary: 'Show the executions and leaders of the last ten minutes',
     role: 'viewer',
     answer: view.activitySchema,
-    handle: async ({ api }) => view.presentActivity(await api.activity()),
+    handle: ({ api }) => api.activity(),
   }),
   operation('GET /api/v1/nodes/{node}/history', {
     summary: "Show a node's resource usage over the last ten minutes",
     role: 'viewer',
     answer: view.nodeHistorySchema,
-    handle: ({ api }, { params: { node } }) =>
-      view.presentHistory(api.nodeHistory(findNode(api.nodes(), node).nodeId)),
+    handle: ({ api }, { params: { node } }) => api.nodeHistory(findNode(api.nodes(), node).nodeId),
   }),
   operation('GET /api/v1/nodes/{node}/loss', {
     summary: 'Predict the impact of losing a node',
@@ -101,9 +100,7 @@ export const clusterOperations = [
     answer: view.statusSchema,
     handle: async ({ api, httpUrl }, { params: { node }, write }) => {
       if (api.removeNode === undefined)
-        throw new SkeinError('REQUEST_INVALID', 'this node does not support removing nodes', {
-          status: 501,
-        });
+        throw notImplemented('this node does not support removing nodes');
       await api.removeNode(node, write);
       return view.presentStatus(api.status(), httpUrl());
     },
@@ -116,9 +113,7 @@ export const clusterOperations = [
     answer: view.wakeSchema,
     handle: async ({ api }, { params: { node } }) => {
       if (api.wakeNode === undefined)
-        throw new SkeinError('REQUEST_INVALID', 'this node does not support waking nodes', {
-          status: 501,
-        });
+        throw notImplemented('this node does not support waking nodes');
       return { sentBy: await api.wakeNode(node) };
     },
   }),

@@ -3,12 +3,11 @@ import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { isSkeinError } from '../../errors.ts';
 import type { LogEvent, LogOptions, LogPosition } from '../../runtime/api.ts';
 import { isFinalPhase } from '../../runtime/client/views/phase.ts';
 import { abortOf } from '../server/abort-signal.ts';
-import { openEventStream, type EventStream } from '../streams/event-stream.ts';
-import { SSE_STREAMS_MAX } from '../limits.ts';
+import { addEventStream, type EventStream } from '../streams/event-stream.ts';
 import { outlineOf } from './log-outline.ts';
 import { findInLog } from './log-search.ts';
 import { LineStamper } from '../streams/line-stamper.ts';
@@ -294,23 +293,13 @@ function stream(
   streams: Set<EventStream>,
   rest: Begun<ServerSentEvent>,
 ): void {
-  if (streams.size >= SSE_STREAMS_MAX) {
+  let events: EventStream;
+  try {
+    events = addEventStream(streams, reply, () => void rest.return());
+  } catch (error) {
     void rest.return();
-    throw new SkeinError(
-      'LIMIT_EXCEEDED',
-      `This node already has the maximum of ${SSE_STREAMS_MAX} open event streams`,
-    );
+    throw error;
   }
-  reply.hijack();
-  const events = openEventStream({
-    response: reply.raw,
-    totalUnsentBytes: () => [...streams].reduce((sum, other) => sum + other.unsentBytes(), 0),
-    onClose: () => {
-      streams.delete(events);
-      void rest.return();
-    },
-  });
-  streams.add(events);
   void (async () => {
     for await (const { name, data, id } of rest) {
       events.send(name, data, id);

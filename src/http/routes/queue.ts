@@ -1,14 +1,11 @@
 /** Routes to inspect, pause and resume the cluster's queue. */
-import {
-  presentQueue,
-  presentQueueExplanation,
-  presentQueuePaused,
-  queueExplanationSchema,
-  queuePausedSchema,
-  queueSchema,
-} from '../views/queue.ts';
+import { queueExplanationSchema, queuePausedSchema, queueSchema } from '../views/queue.ts';
 import { reasonBodySchema, runQuerySchema } from '../server/schemas.ts';
 import { operation } from '../server/operation.ts';
+import { declaredFields, withLast } from '../../api/view.ts';
+
+/** Leaders of earlier versions do not send these fields. */
+const older = { waitingRunsCount: 0, waitingRuns: [] };
 
 export const queueOperations = [
   operation('GET /api/v1/queue', {
@@ -19,14 +16,17 @@ export const queueOperations = [
     query: runQuerySchema,
     answer: queueSchema,
     handle: async ({ api }, { query: { consistency = 'strong' } }) =>
-      presentQueue(await api.queue({ consistency })),
+      declaredFields(queueSchema, { ...older, ...(await api.queue({ consistency })) }),
   }),
   operation('GET /api/v1/queue/explain', {
     summary: 'Explain why ready modules are not running',
     role: 'viewer',
     description: 'Covers the oldest 100 runs and groups their modules by reason.',
     answer: queueExplanationSchema,
-    handle: async ({ api }) => presentQueueExplanation(await api.explainQueue()),
+    handle: async ({ api }) => {
+      const { groups, ...counts } = await api.explainQueue();
+      return { ...counts, groups: groups.map((group) => withLast(group, 'reasons')) };
+    },
   }),
   operation('POST /api/v1/queue:pause', {
     summary: 'Pause scheduling in the whole cluster',
@@ -36,13 +36,17 @@ export const queueOperations = [
     body: reasonBodySchema,
     answer: queuePausedSchema,
     handle: async ({ api }, { body, write }) =>
-      presentQueuePaused(await api.pauseQueue(body?.reason, write)),
+      declaredFields(queuePausedSchema, {
+        ...older,
+        ...(await api.pauseQueue(body?.reason, write)),
+      }),
   }),
   operation('POST /api/v1/queue:resume', {
     summary: 'Resume scheduling',
     role: 'admin',
     isWrite: true,
     answer: queuePausedSchema,
-    handle: async ({ api }, { write }) => presentQueuePaused(await api.resumeQueue(write)),
+    handle: async ({ api }, { write }) =>
+      declaredFields(queuePausedSchema, { ...older, ...(await api.resumeQueue(write)) }),
   }),
 ];

@@ -7,7 +7,7 @@ import type { NodeApi, ReadOptions, SubmitAnswer } from '../../runtime/api.ts';
 import { sendLarge } from '../server/large-json.ts';
 import * as queue from '../views/queue.ts';
 import { callerOf } from '../auth/guard.ts';
-import { presentRunList, runListSchema, type RunListJson } from '../views/run-lists.ts';
+import { runListSchema } from '../views/run-lists.ts';
 import {
   allEventsQuerySchema,
   reasonBodySchema,
@@ -27,6 +27,8 @@ import { readSubmission } from '../../io/submissions/read.ts';
 import { rerunSubmission } from './run-origin.ts';
 import { plainParamsOf } from '../server/json-body.ts';
 import { operation } from '../server/operation.ts';
+import { type View, declaredFields, withLast } from '../../api/view.ts';
+import { notImplemented } from '../server/problem.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
@@ -79,7 +81,7 @@ export const runOperations = [
     body: reasonBodySchema,
     answer: queue.runPausedSchema,
     handle: async ({ api }, { params: { run }, body, write }) =>
-      queue.presentRunPaused(await api.pause(run, body?.reason, write)),
+      declaredFields(queue.runPausedSchema, await api.pause(run, body?.reason, write)),
   }),
   operation('POST /api/v1/runs/{run}:resume', {
     summary: 'Resume a paused run',
@@ -87,7 +89,7 @@ export const runOperations = [
     isWrite: true,
     answer: queue.runPausedSchema,
     handle: async ({ api }, { params: { run }, write }) =>
-      queue.presentRunPaused(await api.resume(run, write)),
+      declaredFields(queue.runPausedSchema, await api.resume(run, write)),
   }),
   operation('POST /api/v1/runs/{run}:rerun', {
     summary: 'Rerun a finished run as a new run',
@@ -143,10 +145,7 @@ export const runOperations = [
     query: valuesQuerySchema,
     answer: runResultsSchema,
     handle: async ({ api }, { params: { run }, query, reply }) => {
-      if (api.results === undefined)
-        throw new SkeinError('REQUEST_INVALID', 'This node does not provide results', {
-          status: 501,
-        });
+      if (api.results === undefined) throw notImplemented('This node does not provide results');
       return sendLarge(reply, await api.results(run, readOptions(query)));
     },
   }),
@@ -164,8 +163,10 @@ export const runOperations = [
     description:
       "Includes retries, executions lost with their node, and hedged executions. The execution that determines the module's result is retained, along with the last eight others. Times use the cluster's clock.",
     answer: runView.moduleExecutionsSchema,
-    handle: async ({ api }, { params: { run, module } }) =>
-      runView.presentExecutions(await api.executions(run, module)),
+    handle: async ({ api }, { params: { run, module } }) => {
+      const { executions, ...names } = await api.executions(run, module);
+      return { ...names, count: executions.length, executions };
+    },
   }),
   operation('GET /api/v1/runs/{run}/modules', {
     summary: 'List the modules of a run',
@@ -179,15 +180,25 @@ export const runOperations = [
     summary: 'Explain why the ready modules of a run are not running',
     role: 'viewer',
     answer: queue.runExplanationSchema,
-    handle: async ({ api }, { params: { run } }) =>
-      queue.presentRunExplanation(await api.explainRun(run)),
+    handle: async ({ api }, { params: { run } }) => {
+      const found = await api.explainRun(run);
+      return { ...found, groups: found.groups.map((group) => withLast(group, 'titles')) };
+    },
   }),
   operation('GET /api/v1/runs/{run}/progress', {
     summary: 'Show the progress and estimated remaining time of a run',
     role: 'viewer',
     answer: eventView.runProgressSchema,
-    handle: async ({ api }, { params: { run } }) =>
-      eventView.presentProgress(await api.progress(run)),
+    handle: async ({ api }, { params: { run } }) => {
+      const { modules, ...progress } = await api.progress(run);
+      // Older nodes send no times.
+      const timed = modules.map((one) => ({
+        ...one,
+        filesAt: one.filesAt ?? 0,
+        beganAt: one.beganAt ?? 0,
+      }));
+      return { ...progress, modules: timed };
+    },
   }),
   operation('GET /api/v1/runs/{run}/modules/{module}/explain', {
     summary: 'Explain why a module is not running, node by node',
@@ -231,7 +242,7 @@ function readOptions(query: z.output<typeof valuesQuerySchema>): ReadOptions {
 async function listRuns(
   api: NodeApi,
   query: z.infer<typeof runsQuerySchema>,
-): Promise<RunListJson> {
+): Promise<View<typeof runListSchema>> {
   const { limit, cursor, phase, status, name, find, trigger, since, group, consistency } = query;
   const byName = group === 'name';
   if (byName && cursor !== undefined)
@@ -239,7 +250,7 @@ async function listRuns(
       'REQUEST_INVALID',
       'group cannot be combined with cursor: groups are returned in one page, up to limit',
     );
-  const found = await api.runList({
+  const { count, phases, runs, next, groupsCount, groups } = await api.runList({
     limit,
     byName,
     ...(cursor !== undefined && { after: cursor as RunId }),
@@ -251,7 +262,13 @@ async function listRuns(
     ...(since !== undefined && { submittedMin: Date.parse(since) }),
     ...(consistency !== undefined && { consistency }),
   });
-  return presentRunList(found, byName);
+  return {
+    count,
+    phases,
+    runs: runs.map((run) => declaredFields(runView.runSummarySchema, run)),
+    nextCursor: next === '' ? null : next,
+    ...(byName && { groupsCount, groups }),
+  };
 }
 
 export function accepted(reply: FastifyReply, answer: SubmitAnswer): runView.AcceptedJson {

@@ -27,7 +27,6 @@ const viewerSchema = z
     role: z.enum(['viewer', 'runner', 'worker', 'admin']),
   })
   .meta({ id: 'Viewer' });
-export type ViewerJson = z.infer<typeof viewerSchema>;
 
 export const sessionOperations = [
   operation('POST /api/v1/session', {

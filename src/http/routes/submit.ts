@@ -12,9 +12,9 @@ import { callerOf } from '../auth/guard.ts';
 import { accepted } from './runs.ts';
 import { checkBodySchema, compileTriggerBodySchema, submitBodySchema } from '../server/schemas.ts';
 import { acceptedSchema } from '../views/runs.ts';
-import { SkeinError } from '../../errors.ts';
 import { dryRunSchema } from '../views/dry-run.ts';
 import { operation } from '../server/operation.ts';
+import { notImplemented } from '../server/problem.ts';
 
 export const submitOperations = [
   operation('POST /api/v1/runs', {
@@ -54,9 +54,7 @@ export const submitOperations = [
     handle: (services, { request }) =>
       services.submissions.read(request, async (bytes) => {
         if (services.api.dryRun === undefined)
-          throw new SkeinError('REQUEST_INVALID', 'This node does not provide dry runs', {
-            status: 501,
-          });
+          throw notImplemented('This node does not provide dry runs');
         const { name, modules } = await services.api.dryRun(await readSubmission(bytes, services));
         return { name, modules: [...modules] };
       }),

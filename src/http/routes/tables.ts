@@ -9,9 +9,10 @@ import { publicTableNames, tables } from '../../records/tables.ts';
 import type { RowView } from '../../runtime/api.ts';
 import { valueSchema } from '../../runtime/client/table-requests.ts';
 import { runQuerySchema } from '../server/schemas.ts';
-import { count, json, time, timeText, warningShape } from '../views/common.ts';
+import { count, json, time, warningShape } from '../views/common.ts';
 import { operation } from '../server/operation.ts';
 import type { Services } from '../server/services.ts';
+import type { View } from '../../api/view.ts';
 
 const tableListSchema = z
   .strictObject({
@@ -109,23 +110,16 @@ export const tableOperations = [
     description:
       'In a table of kind `flag`, an existing key keeps its first value. An unknown table, or an unknown node in `drains`, is 404. An invalid key or value is 400.',
     body: rowBodySchema,
-    handle: async ({ api }, { params: { table, key }, query, body, write }) => {
-      const rows = await api.putRow!(table, key, body.value, {
-        ...query,
-        ...write,
-      });
-      return presentRows(rows);
-    },
+    handle: async ({ api }, { params: { table, key }, query, body, write }) =>
+      presentRows(await api.putRow!(table, key, body.value, { ...query, ...write })),
   }),
   operation('DELETE /api/v1/tables/{table}/{key}', {
     ...writing,
     summary: 'Delete the rows of a key',
     role: 'admin',
     description: 'Also succeeds if the key has no rows.',
-    handle: async ({ api }, { params: { table, key }, query, write }) => {
-      const rows = await api.deleteRows!(table, key, { ...query, ...write });
-      return presentRows(rows);
-    },
+    handle: async ({ api }, { params: { table, key }, query, write }) =>
+      presentRows(await api.deleteRows!(table, key, { ...query, ...write })),
   }),
 ];
 
@@ -133,13 +127,6 @@ function hasTables({ api }: Services): boolean {
   return 'listRows' in api && 'getRows' in api && 'putRow' in api && 'deleteRows' in api;
 }
 
-function presentRows(rows: readonly RowView[]): z.infer<typeof rowListSchema> {
-  return {
-    count: rows.length,
-    rows: rows.map((row) => ({
-      ...row,
-      createdAt: timeText(row.createdAt),
-      conflicts: [...row.conflicts],
-    })),
-  };
+function presentRows(rows: readonly RowView[]): View<typeof rowListSchema> {
+  return { count: rows.length, rows };
 }

@@ -37,6 +37,7 @@ import {
   PAGE_LIMIT_MAX,
   RERUN_MODULES_MAX,
 } from '../limits.ts';
+import { runPhase, status } from '../views/runs.ts';
 import { bundleHashOf } from '../../records/actions.ts';
 import { stepsAction } from '../../records/steps.ts';
 import { workerAction } from '../../records/http-workers.ts';
@@ -220,7 +221,7 @@ const noCacheSchema = z
   .meta({ description: 'Execute cached modules too, and replace their cached results' });
 
 /** A submission that consists only of the text of a pipeline file. */
-export const pipelineBodySchema = z
+const pipelineBodySchema = z
   .strictObject({
     pipeline: z.string().min(1).max(pipeline.PIPELINE_FILE_BYTES_MAX).meta({
       description:
@@ -425,7 +426,7 @@ export const runsQuerySchema = z.strictObject({
     .max(NAME_LENGTH_MAX)
     .optional()
     .meta({ description: '`nextCursor` of the previous page' }),
-  phase: z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']).optional(),
+  phase: runPhase.optional(),
   name: z
     .string()
     .min(1)
@@ -446,7 +447,7 @@ export const runsQuerySchema = z.strictObject({
   group: z.literal('name').optional().meta({
     description: 'Return `groups`, one per pipeline with its newest runs, instead of `runs`',
   }),
-  status: z.enum(['pending', 'running', 'completed', 'failed']).optional(),
+  status: status.optional(),
   consistency: consistencySchema,
 });
 export const runQuerySchema = z.strictObject({
@@ -537,12 +538,9 @@ export const logHitsQuerySchema = z.strictObject({
 export const logOutlineQuerySchema = z.strictObject({
   after: logPositionSchema.optional().meta({ description: 'Start at this log position' }),
 });
-export const eventsQuerySchema = z.strictObject({
-  after: z.coerce
-    .number()
-    .int()
-    .min(0)
-    .max(Number.MAX_SAFE_INTEGER)
+export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
+const eventsQuerySchema = z.strictObject({
+  after: sequenceSchema
     .optional()
     .meta({ description: 'Resume after this event ID; the same as `Last-Event-ID`' }),
 });
@@ -560,7 +558,6 @@ export const runEventsQuerySchema = eventsQuerySchema.extend({
 export const readyQuerySchema = z.looseObject({
   verbose: z.string().optional().meta({ description: 'List the individual checks' }),
 });
-export const sequenceSchema = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 /**
  * An idempotency key. The IETF draft for this header requires surrounding quotes. Here they are
  * optional and are not part of the key.

@@ -1,10 +1,13 @@
 /** A stream of server-sent events to one client, with a bounded buffer. */
 import type { ServerResponse } from 'node:http';
+import type { FastifyReply } from 'fastify';
+import { SkeinError } from '../../errors.ts';
 import { paced } from '../../io/pace.ts';
 import {
   SSE_BUFFER_BYTES_MAX,
   SSE_HEARTBEAT_MS,
   SSE_RETRY_MS,
+  SSE_STREAMS_MAX,
   SSE_TOTAL_BYTES_MAX,
 } from '../limits.ts';
 
@@ -53,6 +56,33 @@ export function openEventStream(init: EventStreamInit): EventStream {
     'x-content-type-options': 'nosniff',
   });
   return new EventStream(init);
+}
+
+/**
+ * Answers a request with a stream, which stays in `streams` until it closes.
+ * @throws SkeinError LIMIT_EXCEEDED
+ */
+export function addEventStream(
+  streams: Set<EventStream>,
+  reply: FastifyReply,
+  onClose: () => void,
+): EventStream {
+  if (streams.size >= SSE_STREAMS_MAX)
+    throw new SkeinError(
+      'LIMIT_EXCEEDED',
+      `This node already has the maximum of ${SSE_STREAMS_MAX} open event streams`,
+    );
+  reply.hijack();
+  const stream = openEventStream({
+    response: reply.raw,
+    totalUnsentBytes: () => [...streams].reduce((sum, other) => sum + other.unsentBytes(), 0),
+    onClose: () => {
+      streams.delete(stream);
+      onClose();
+    },
+  });
+  streams.add(stream);
+  return stream;
 }
 
 export class EventStream {

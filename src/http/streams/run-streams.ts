@@ -4,14 +4,14 @@
  * disconnected, and can resume from the ID of its last event.
  */
 import type { FastifyReply } from 'fastify';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { isSkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { isFinalPhase } from '../../runtime/client/views/phase.ts';
-import { openEventStream, type EventStream } from './event-stream.ts';
+import { addEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
 import { textWithValues } from './event-values.ts';
 import { jsonChunks } from '../server/large-json.ts';
-import { SSE_BUFFER_BYTES_MAX, SSE_STREAMS_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
+import { SSE_BUFFER_BYTES_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
 import { presentSummary, lazyRunJson } from '../views/runs.ts';
 import type { StatusBroadcaster } from './cluster-status.ts';
 
@@ -56,8 +56,6 @@ export class RunStreams {
     final: 'run' | 'summary' = 'run',
     valuesOf?: string,
   ): void {
-    this.#refuseMore();
-    reply.hijack();
     const { stream, backlog } = this.#open(reply, () => unwatch());
     const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events));
     this.#begin(stream, backlog, unwatch, runId, final, valuesOf);
@@ -68,8 +66,6 @@ export class RunStreams {
    * @throws SkeinError LIMIT_EXCEEDED
    */
   followAll(reply: FastifyReply, after: number | undefined, valuesOf?: string): void {
-    this.#refuseMore();
-    reply.hijack();
     const { stream, backlog } = this.#open(reply, () => {
       unwatch();
       endStanding();
@@ -79,30 +75,15 @@ export class RunStreams {
     this.#begin(stream, backlog, unwatch, '', 'summary', valuesOf);
   }
 
-  #refuseMore(): void {
-    if (this.#streams.size >= SSE_STREAMS_MAX)
-      throw new SkeinError(
-        'LIMIT_EXCEEDED',
-        `This node already has the maximum of ${SSE_STREAMS_MAX} open event streams`,
-      );
-  }
-
   #open(
     reply: FastifyReply,
     closed: () => void,
   ): { readonly stream: EventStream; readonly backlog: Backlog } {
     const backlog = new Backlog(this.#texts, () => stream.cut());
-    const stream: EventStream = openEventStream({
-      response: reply.raw,
-      totalUnsentBytes: () =>
-        [...this.#streams].reduce((sum, other) => sum + other.unsentBytes(), 0),
-      onClose: () => {
-        this.#streams.delete(stream);
-        closed();
-        backlog.end();
-      },
+    const stream: EventStream = addEventStream(this.#streams, reply, () => {
+      closed();
+      backlog.end();
     });
-    this.#streams.add(stream);
     return { stream, backlog };
   }
 

@@ -1,13 +1,11 @@
 /** Response schemas for blobs. */
 import * as z from 'zod';
-import type { SweepReport } from '../../runtime/blobs/housekeeper.ts';
-import type { StoredBlob } from '../../ports/blobs.ts';
-import { count, marks, time, timeText } from './common.ts';
+import { count, marks, time } from './common.ts';
 
 const standing = z.enum(['pinned', 'live', 'kept', 'expired']).nullable().meta({
   description: 'Why the blob is retained; null if not requested or if the cluster did not respond',
 });
-const blob = z.strictObject({
+export const blobSchema = z.strictObject({
   cid: z.string(),
   size: count,
   usedAt: time,
@@ -15,7 +13,7 @@ const blob = z.strictObject({
   standing,
 });
 export const blobListSchema = z
-  .strictObject({ count, bytes: count, blobs: z.array(blob) })
+  .strictObject({ count, bytes: count, blobs: z.array(blobSchema) })
   .meta({ id: 'BlobList', description: 'Least recently used first' });
 export const blobPinnedSchema = z
   .strictObject({ cid: z.string(), pinned: z.boolean() })
@@ -69,31 +67,7 @@ export const blobVerifiedSchema = z
   .meta({ id: 'BlobVerified' });
 
 export type BlobListJson = z.infer<typeof blobListSchema>;
-export type BlobPinnedJson = z.infer<typeof blobPinnedSchema>;
 export type BlobSweepJson = z.infer<typeof blobSweepSchema>;
 export type BlobProgressJson = z.infer<typeof blobProgressSchema>;
 export type BlobStoredJson = z.infer<typeof blobStoredSchema>;
-export type BlobMissingJson = Readonly<z.infer<typeof blobMissingSchema>>;
-export type BlobPackJson = z.infer<typeof blobPackSchema>;
 export type BlobFilesJson = z.infer<typeof blobFilesSchema>;
-export type BlobVerifiedJson = z.infer<typeof blobVerifiedSchema>;
-
-export function presentBlob(
-  { cid, size, usedAt, pinned }: StoredBlob,
-  word: BlobListJson['blobs'][number]['standing'],
-): BlobListJson['blobs'][number] {
-  return { cid, size, usedAt: timeText(usedAt), pinned, standing: word };
-}
-
-export function presentSweep(
-  { removed, bytes, parts }: SweepReport,
-  dryRun: boolean,
-): BlobSweepJson {
-  return {
-    dryRun,
-    count: removed.length,
-    bytes,
-    parts,
-    blobs: removed.map(({ blob: { cid, size }, why }) => ({ cid, size, why })),
-  };
-}

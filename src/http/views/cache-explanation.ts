@@ -1,7 +1,7 @@
 /** The JSON form of why a module did or did not reuse a cached result. */
 import * as z from 'zod';
 import { cachePartKinds } from '../../core/cell/cache/parts.ts';
-import { cacheVerdicts, type CacheExplanation } from '../../core/plan/explain/cache.ts';
+import { cacheVerdicts } from '../../core/plan/explain/cache.ts';
 import { count } from './common.ts';
 
 const changeSchema = z.strictObject({
@@ -29,16 +29,3 @@ export const cacheExplanationSchema = z
     id: 'CacheExplanation',
     description: 'Why the module did or did not reuse a cached result',
   });
-
-export function presentCacheExplanation({
-  changes,
-  ...cache
-}: CacheExplanation): z.infer<typeof cacheExplanationSchema> {
-  return {
-    ...cache,
-    changes: changes.map(({ trees: _trees, files, ...change }) => ({
-      ...change,
-      ...(files && { files: [...files] }),
-    })),
-  };
-}

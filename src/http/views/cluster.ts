@@ -3,15 +3,10 @@ import * as z from 'zod';
 import { healthCodes } from '../../core/text/health.ts';
 import { type Capabilities, nodeCapabilities } from '../../records/capabilities.ts';
 import { schemaOf } from '../../records/json-schema.ts';
-import type {
-  Activity,
-  ClusterStatus,
-  NodeHistory,
-  NodeLoss,
-  NodeView,
-  NodeWork,
-} from '../../runtime/api.ts';
-import { count, itemTitle, json, pauseSchema, presentPause, time, timeText } from './common.ts';
+import type { ClusterStatus, NodeLoss, NodeView } from '../../runtime/api.ts';
+import { count, itemTitle, json, pauseSchema, time } from './common.ts';
+import { executionState } from './runs.ts';
+import { type View, presenter, declaredFields, withLast } from '../../api/view.ts';
 
 const trouble = {
   code: z.string().meta({ description: 'Code of the node condition, such as `disk-full`' }),
@@ -81,7 +76,6 @@ export const wakeSchema = z
     sentBy: z.string().meta({ description: 'Name of the node that sends the packet' }),
   })
   .meta({ id: 'NodeWake' });
-export type WakeJson = z.infer<typeof wakeSchema>;
 export const nodeListSchema = z
   .strictObject({ count, nodes: z.array(nodeViewSchema) })
   .meta({ id: 'NodeList' });
@@ -131,7 +125,7 @@ export const activitySchema = z
         run: z.string(),
         name: z.string(),
         module: z.string(),
-        state: z.enum(['running', 'succeeded', 'failed', 'lost', 'returned', 'stopped']),
+        state: executionState,
         ...span,
       }),
     ),
@@ -337,10 +331,8 @@ export const healthSchema = z
   .looseObject({ status: z.enum(['healthy', 'unhealthy']) })
   .meta({ id: 'Health' });
 
-export type JoinJson = z.infer<typeof joinSchema>;
 export type NodeLossJson = z.infer<typeof nodeLossSchema>;
 export type NodeJson = z.infer<typeof nodeViewSchema>;
-export type NodeHistoryJson = z.infer<typeof nodeHistorySchema>;
 export type NodeWorkJson = z.infer<typeof nodeWorkSchema>;
 export type NodeListJson = z.infer<typeof nodeListSchema>;
 export type StatusJson = z.infer<typeof statusSchema>;
@@ -353,93 +345,34 @@ export interface NodeChangesJson {
   readonly complete?: true;
 }
 
-export function presentNode({ troubles, onlineSince, ...node }: NodeView): NodeJson {
-  return {
-    ...node,
-    ...(onlineSince !== undefined && { onlineSince: timeText(onlineSince) }),
-    ...(troubles && { troubles: [...troubles] }),
-    addresses: [...node.addresses],
-  };
+const formatNode = presenter(nodeViewSchema);
+const formatStatus = presenter(statusSchema);
+
+export function presentNode(node: NodeView): NodeJson {
+  return formatNode(withLast(node, 'onlineSince', 'troubles'));
 }
 
 export type ActivityJson = z.infer<typeof activitySchema>;
 
-export function presentActivity(activity: Activity): ActivityJson {
-  const { bars, busy, led } = activity;
-  const spanned = <T extends { readonly from: number; readonly to: number }>(
-    one: T,
-  ): Omit<T, 'from' | 'to'> & { from: string | null; to: string | null } => ({
-    ...one,
-    from: timeText(one.from),
-    to: timeText(one.to),
-  });
-  return {
-    ...activity,
-    since: timeText(activity.since),
-    now: timeText(activity.now),
-    bars: bars.map(spanned),
-    busy: busy.map((one) => ({ ...one, at: timeText(one.at) })),
-    led: led.map(spanned),
-  };
-}
-
-export function presentHistory(history: NodeHistory): NodeHistoryJson {
-  const { stepMs, load, slotsUsed, memoryUsed, diskFree } = history;
-  return {
-    stepMs,
-    load: [...load],
-    slotsUsed: [...slotsUsed],
-    memoryUsed: [...memoryUsed],
-    diskFree: [...diskFree],
-  };
-}
-
-export function presentNodeWork({ count: total, modules }: NodeWork): NodeWorkJson {
-  return {
-    count: total,
-    modules: modules.map((module) => ({ ...module, startedAt: timeText(module.startedAt) })),
-  };
-}
-
-export function presentLoss({ successors, summary, ...loss }: NodeLoss): NodeLossJson {
-  const present = ({ count: amount, modules, bytes }: NodeLoss['gone']): NodeLossJson['gone'] => ({
-    count: amount,
-    modules: [...modules],
-    bytes,
-  });
-  return {
-    ...loss,
-    successors: [...successors],
-    summary: [...summary],
-    restarted: present(loss.restarted),
-    effectful: present(loss.effectful),
-    remade: present(loss.remade),
-    failing: present(loss.failing),
-    gone: present(loss.gone),
-    stranded: present(loss.stranded),
-  };
+export function presentLoss(loss: NodeLoss): View<typeof nodeLossSchema> {
+  const view = { ...withLast(loss, 'successors', 'summary') };
+  for (const key of ['restarted', 'effectful', 'remade', 'failing', 'gone', 'stranded'] as const)
+    view[key] = declaredFields(affected, loss[key]);
+  return view;
 }
 
 /** @param httpUrl The URL of this node's HTTP server, or '' if it listens only on its socket. */
 export function presentStatus(
-  { health, troubles, asOf, apart, merges, undelivered, ...cluster }: ClusterStatus,
+  { asOf, undelivered, ...cluster }: ClusterStatus,
   httpUrl: string,
 ): StatusJson {
-  return {
+  const view = {
     ...cluster,
-    ...(health && {
-      health: { ...health, details: [...health.details], offline: [...health.offline] },
-    }),
     ...(asOf !== undefined && { asOf: new Date(asOf).toISOString() }),
-    ...(troubles && { troubles: [...troubles] }),
-    ...(apart && { apart: { ...apart, nodes: [...apart.nodes] } }),
-    ...(merges && { merges: [...merges] }),
     ...(undelivered && {
       undelivered: undelivered.map((one) => ({ ...one, since: new Date(one.since).toISOString() })),
     }),
-    voters: [...cluster.voters],
-    standbys: [...cluster.standbys],
-    queuePaused: presentPause(cluster.queuePaused),
-    httpUrl,
   };
+  const ordered = withLast(view, 'health', 'asOf', 'troubles', 'apart', 'merges', 'undelivered');
+  return formatStatus({ ...ordered, httpUrl });
 }

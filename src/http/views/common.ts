@@ -6,7 +6,6 @@
 import * as z from 'zod';
 import { time, timeText } from '../../api/view.ts';
 import type { Json } from '../../records/json.ts';
-import type { Pause } from '../../core/cell/state/state.ts';
 
 export { time, timeText };
 
@@ -16,6 +15,13 @@ export const json = z.custom<Json>(() => true).meta({ description: 'Any JSON val
 export const itemTitle = z.string().exactOptional().meta({
   description: 'Display name of a `foreach` item, also accepted in place of its name',
 });
+/** The name of a token or a receiver. */
+export const nameSchema = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9][\w.-]{0,62}$/,
+    'must be 1 to 63 letters, digits, dots, dashes or underscores, and start with a letter or digit',
+  );
 export const values = z.record(z.string(), json);
 
 export const pauseSchema = z
@@ -49,12 +55,6 @@ export const problemSchema = z
   .meta({ id: 'Problem', description: 'An error response (RFC 9457)' });
 
 export type ProblemJson = z.infer<typeof problemSchema>;
-
-export function presentPause(
-  pause: Pause | null,
-): { readonly reason: string; readonly at: string | null } | null {
-  return pause === null ? null : { reason: pause.reason, at: timeText(pause.at) };
-}
 
 /** The `if` and `continueOnError` of a module, present only if they are set. */
 export const conditionFieldsShape = {

@@ -1,10 +1,9 @@
 /** Response schemas for the events, progress and logs of a run. */
 import { stepResults } from '../../core/lib/log-index.ts';
 import * as z from 'zod';
-import type { ClusterEvent, RunEvent, RunProgress } from '../../runtime/api.ts';
+import type { ClusterEvent, RunEvent } from '../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
-import { modulePhase, runPhase } from './runs.ts';
-import { waitKinds } from '../../records/automation/wait.ts';
+import { modulePhase, runPhase, waitsFor } from './runs.ts';
 
 export const runEventSchema = z
   .strictObject({
@@ -22,10 +21,7 @@ export const runEventSchema = z
     durationMs: z.number(),
     note: z.string(),
     printed: z.boolean(),
-    waitsFor: z
-      .enum(waitKinds)
-      .exactOptional()
-      .meta({ description: 'Set while the wait of a `wait` module is open' }),
+    waitsFor,
     items: count.nullable().meta({
       description:
         'Number of items that the module has expanded into: NAME[0], NAME[1], …, all ready to run',
@@ -167,20 +163,8 @@ export const logHitsSchema = z
 export type ClusterEventJson = z.infer<typeof clusterEventSchema>;
 export type RunEventJson = z.infer<typeof runEventSchema>;
 export type RunProgressJson = z.infer<typeof runProgressSchema>;
-export type LogOutlineJson = z.infer<typeof logOutlineSchema>;
 export type LogHitsJson = z.infer<typeof logHitsSchema>;
 export type LogEventJson = z.infer<typeof logEventSchema>;
-
-export function presentProgress({ modules, ...run }: RunProgress): RunProgressJson {
-  return {
-    ...run,
-    modules: modules.map((module) => ({
-      ...module,
-      filesAt: timeText(module.filesAt ?? 0),
-      beganAt: timeText(module.beganAt ?? 0),
-    })),
-  };
-}
 
 export function presentEvent(event: RunEvent): RunEventJson {
   return { ...event, at: timeText(event.at) };

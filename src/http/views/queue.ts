@@ -1,32 +1,10 @@
 /** Response schemas for the queue and for explanations of why modules are not running. */
 import * as z from 'zod';
-import type { Pause } from '../../core/cell/state/state.ts';
-import type { Explanation } from '../../core/plan/explain/explain.ts';
-import type {
-  ModuleExplanation,
-  Paused,
-  QueueExplanation,
-  QueueView,
-  RunExplanation,
-  RunSummary,
-} from '../../runtime/api.ts';
-import {
-  modulePhase,
-  presentSummary,
-  runPhase,
-  type RunSummaryJson,
-  runSummaryShape,
-} from './runs.ts';
-import {
-  count,
-  itemTitle,
-  pauseSchema,
-  presentPause,
-  time,
-  timeText,
-  warningShape,
-} from './common.ts';
-import { cacheExplanationSchema, presentCacheExplanation } from './cache-explanation.ts';
+import type { ModuleExplanation } from '../../runtime/api.ts';
+import { modulePhase, runPhase, runSummaryShape } from './runs.ts';
+import { count, itemTitle, pauseSchema, time, warningShape } from './common.ts';
+import { cacheExplanationSchema } from './cache-explanation.ts';
+import { type View, withLast } from '../../api/view.ts';
 
 const reasonCodes = [
   'needs',
@@ -291,125 +269,15 @@ export const runPausedSchema = z
 
 export type QueueExplanationJson = z.infer<typeof queueExplanationSchema>;
 export type QueueJson = z.infer<typeof queueSchema>;
-export type QueuePausedJson = z.infer<typeof queuePausedSchema>;
-export type RunPausedJson = z.infer<typeof runPausedSchema>;
 export type ModuleExplanationJson = z.infer<typeof moduleExplanationSchema>;
 export type RunExplanationJson = z.infer<typeof runExplanationSchema>;
 
-type NewInQueue = 'waitingRuns' | 'waitingRunsCount';
-
-export function presentQueue(
-  queue: Omit<QueueView, NewInQueue> & Partial<Pick<QueueView, NewInQueue>>,
-): QueueJson {
-  const {
-    paused,
-    runs,
-    pausedRunsCount,
-    pausedRuns,
-    // Leaders of earlier versions do not send these fields.
-    waitingRunsCount = 0,
-    waitingRuns = [],
-    modules,
-    priorities,
-    oldest,
-    slots,
-    limitsCount,
-    limits,
-  } = queue;
-  return {
-    paused: presentPause(paused),
-    runs,
-    pausedRunsCount,
-    pausedRuns: pausedRuns.map(
-      ({
-        runId,
-        shortId,
-        name,
-        paused: of,
-      }: {
-        runId: string;
-        shortId: string;
-        name: string;
-        paused: Pause;
-      }) => ({ runId, shortId, name, paused: presentPause(of) }),
-    ),
-    waitingRunsCount,
-    waitingRuns: waitingRuns.map(({ wait, ...run }) => ({
-      ...run,
-      ...(wait && {
-        wait: { ...wait, elapsesAt: timeText(wait.elapsesAt), expiresAt: timeText(wait.expiresAt) },
-      }),
-    })),
-    modules,
-    priorities: [...priorities],
-    oldest: oldest === null ? null : { ...oldest, since: timeText(oldest.since) },
-    slots,
-    limitsCount,
-    limits: limits.map((limit) => ({
-      ...limit,
-      holders: limit.holders.map(({ since, ...holder }) => ({
-        ...holder,
-        ...(since !== undefined && { since: timeText(since) }),
-      })),
-    })),
-  };
-}
-
-export function presentQueueExplanation({
-  groups,
-  ...counts
-}: QueueExplanation): QueueExplanationJson {
-  return {
-    ...counts,
-    groups: groups.map(({ reasons, ...group }) => ({
-      ...group,
-      ...(reasons && { reasons: [...reasons] }),
-      runs: group.runs.map(({ titles: called, ...run }) => ({
-        ...run,
-        modules: [...run.modules],
-        ...(called === undefined ? {} : { titles: [...called] }),
-      })),
-    })),
-  };
-}
-
-export function presentQueuePaused(queue: Paused<QueueView>): QueuePausedJson {
-  return { ...presentQueue(queue), changed: queue.changed };
-}
-
-export function presentRunPaused(run: Paused<RunSummary>): RunSummaryJson & { changed: boolean } {
-  return { ...presentSummary(run), changed: run.changed };
-}
-
-export function presentModuleExplanation(whole: ModuleExplanation): ModuleExplanationJson {
+/** Drops the fields that only nodes use. */
+export function presentModuleExplanation(
+  whole: ModuleExplanation,
+): View<typeof moduleExplanationSchema> {
   const { cache, isUnopenedWait: _, ...explanation } = whole;
-  return {
-    ...explanation,
-    ...presentExplained(explanation),
-    ...(cache && { cache: presentCacheExplanation(cache) }),
-  };
-}
-
-export function presentRunExplanation(explanation: RunExplanation): RunExplanationJson {
-  return {
-    ...explanation,
-    groups: explanation.groups.map(({ titles, ...group }) => ({
-      ...group,
-      modules: [...group.modules],
-      ...(titles === undefined ? {} : { titles: [...titles] }),
-      ...presentExplained(group),
-    })),
-  };
-}
-
-function presentExplained({
-  reasons,
-  nodes,
-  placement,
-}: Explanation): Pick<ModuleExplanationJson, 'reasons' | 'nodes' | 'placement'> {
-  return {
-    reasons: [...reasons],
-    nodes: [...nodes],
-    placement: placement === null ? null : { ...placement, nodes: [...placement.nodes] },
-  };
+  if (cache === undefined) return explanation;
+  const changes = cache.changes.map(({ trees: _trees, ...change }) => withLast(change, 'files'));
+  return { ...explanation, cache: withLast({ ...cache, changes }, 'changes') };
 }

@@ -1,8 +1,7 @@
 /** Response schemas for lists of runs. */
 import * as z from 'zod';
-import type { RunGroup, RunList } from '../../runtime/api.ts';
-import { presentSummary, runPhase, runSummarySchema } from './runs.ts';
-import { count, time, timeText } from './common.ts';
+import { runPhase, runSummarySchema } from './runs.ts';
+import { count, time } from './common.ts';
 
 const groupSchema = z.strictObject({
   name: z.string(),
@@ -44,28 +43,3 @@ export const runListSchema = z
 
 export type RunListJson = z.infer<typeof runListSchema>;
 export type RunGroupJson = z.infer<typeof groupSchema>;
-
-export function presentRunList(
-  { count: total, phases, runs, next, groupsCount, groups }: RunList,
-  byName: boolean,
-): RunListJson {
-  return {
-    count: total,
-    phases,
-    runs: runs.map(presentSummary),
-    nextCursor: next === '' ? null : next,
-    ...(byName && { groupsCount, groups: groups.map(presentGroup) }),
-  };
-}
-
-function presentGroup({ runs, ...group }: RunGroup): RunGroupJson {
-  return {
-    ...group,
-    runs: runs.map((run) => ({
-      ...run,
-      submittedAt: timeText(run.submittedAt),
-      startedAt: timeText(run.startedAt),
-      finishedAt: timeText(run.finishedAt),
-    })),
-  };
-}

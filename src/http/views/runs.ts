@@ -2,26 +2,20 @@
 import * as z from 'zod';
 import { passthroughSchemas } from '../../records/json-schema.ts';
 import { MappedList } from '../../core/lib/json-pieces.ts';
-import type {
-  ModuleExecutions,
-  ModuleView,
-  RunSummary,
-  RunTable,
-  RunView,
-} from '../../runtime/api.ts';
+import type { ModuleView, RunSummary, RunTable, RunView } from '../../runtime/api.ts';
 import {
   count,
   marks,
   pauseSchema,
-  presentPause,
   conditionFieldsShape,
   time,
   timeText,
   values,
 } from './common.ts';
 import { waitKinds } from '../../records/automation/wait.ts';
+import { presenter, declaredFields } from '../../api/view.ts';
 
-const status = z.enum(['pending', 'running', 'completed', 'failed']);
+export const status = z.enum(['pending', 'running', 'completed', 'failed']);
 export const runPhase = z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']);
 export const modulePhase = z.enum([
   'waiting',
@@ -158,6 +152,11 @@ export const valuesUnavailable = z.literal(true).exactOptional().meta({
   description: 'Set if `values` is empty because no reachable node has them',
 });
 
+export const waitsFor = z
+  .enum(waitKinds)
+  .exactOptional()
+  .meta({ description: 'Set while the wait of a `wait` module is open' });
+
 const moduleView = z.strictObject({
   name: z.string(),
   item: z
@@ -212,10 +211,7 @@ const moduleView = z.strictObject({
     .meta({ description: 'The second execution of a hedged module, running alongside the first' }),
   ...passthroughSchemas,
   ...conditionFieldsShape,
-  waitsFor: z
-    .enum(waitKinds)
-    .exactOptional()
-    .meta({ description: 'Set while the wait of a `wait` module is open' }),
+  waitsFor,
 });
 
 const policy = z.strictObject({
@@ -258,7 +254,14 @@ export const moduleListSchema = z
   .meta({ id: 'ModuleList' });
 const column = <T extends z.ZodType>(cell: T): z.ZodArray<T> => z.array(cell);
 const position = z.int().min(-1);
-const executionState = z.enum(['running', 'succeeded', 'failed', 'lost', 'returned', 'stopped']);
+export const executionState = z.enum([
+  'running',
+  'succeeded',
+  'failed',
+  'lost',
+  'returned',
+  'stopped',
+]);
 export const runTableSchema = z
   .strictObject({
     sequence: count.meta({
@@ -409,58 +412,15 @@ export const acceptedSchema = z
 export type RunSummaryJson = z.infer<typeof runSummarySchema>;
 export type RunJson = z.infer<typeof runViewSchema>;
 export type RunTableJson = z.infer<typeof runTableSchema>;
-export type ModuleListJson = z.infer<typeof moduleListSchema>;
+type ModuleListJson = z.infer<typeof moduleListSchema>;
 export type ModuleJson = RunJson['moduleList'][number];
 export type ModuleExecutionsJson = z.infer<typeof moduleExecutionsSchema>;
 export type AcceptedJson = z.infer<typeof acceptedSchema>;
 
+const formatSummary = presenter(runSummarySchema);
+
 export function presentSummary(run: RunSummary): RunSummaryJson {
-  const {
-    runId,
-    shortId,
-    name,
-    phase,
-    status: word,
-    submittedAt,
-    startedAt,
-    finishedAt,
-    modules,
-    reason,
-    priority,
-    paused,
-    rerunOf,
-    startedBy,
-    concurrency,
-    git,
-  } = run;
-  return {
-    runId,
-    shortId,
-    name,
-    phase,
-    status: word,
-    submittedAt: timeText(submittedAt),
-    startedAt: timeText(startedAt),
-    finishedAt: timeText(finishedAt),
-    modules,
-    reason,
-    priority,
-    paused: presentPause(paused),
-    rerunOf,
-    ...(startedBy !== undefined && { startedBy }),
-    ...(run.trigger && { trigger: { ...run.trigger, time: timeText(run.trigger.time) } }),
-    ...(run.paramSummary !== undefined && { paramSummary: run.paramSummary }),
-    ...(run.failure && { failure: { ...run.failure } }),
-    ...(run.approvals && {
-      approvals: run.approvals.map((approval) => ({
-        ...approval,
-        since: timeText(approval.since),
-        expiresAt: timeText(approval.expiresAt),
-      })),
-    }),
-    ...(concurrency === undefined ? {} : { concurrency: { ...concurrency } }),
-    ...(git && { git: { ...git } }),
-  };
+  return formatSummary(declaredFields(runSummarySchema, run));
 }
 
 export function presentRun(run: RunView): RunJson {
@@ -494,26 +454,7 @@ export function lazyModuleListJson({ moduleList }: RunView): Omit<ModuleListJson
   return { count: moduleList.length, modules: new MappedList(moduleList, presentModule) };
 }
 
-export function presentExecutions({
-  runId,
-  module,
-  executions,
-}: ModuleExecutions): ModuleExecutionsJson {
-  return {
-    runId,
-    module,
-    count: executions.length,
-    executions: executions.map((execution) => ({
-      ...execution,
-      readyAt: timeText(execution.readyAt),
-      claimedAt: timeText(execution.claimedAt),
-      filesAt: timeText(execution.filesAt),
-      beganAt: timeText(execution.beganAt),
-      endedAt: timeText(execution.endedAt),
-    })),
-  };
-}
-
+/** Written by hand for speed, because a run can have 100,000 modules. */
 export function presentModule(module: ModuleView): ModuleJson {
   return {
     ...module,

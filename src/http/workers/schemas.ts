@@ -4,8 +4,9 @@ import * as limits from '../../records/http-workers.ts';
 import { CPU_PER_MODULE_MAX, MEMORY_BYTES_MAX, NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { Claim, ClaimSummary, WorkerView } from '../../runtime/http-workers/api.ts';
 import { POLL_MS_MAX } from '../../runtime/http-workers/limits.ts';
-import { count, itemTitle, json, time, timeText, values } from '../views/common.ts';
+import { count, itemTitle, json, time, values } from '../views/common.ts';
 import type { ClaimDescription } from './claim.ts';
+import { type View, declaredFields } from '../../api/view.ts';
 
 const name = z
   .string()
@@ -91,10 +92,8 @@ export type WorkerJson = z.infer<typeof workerSchema>;
 export const workerListSchema = z
   .strictObject({ count, workers: z.array(workerSchema) })
   .meta({ id: 'WorkerList' });
-export type WorkerListJson = z.infer<typeof workerListSchema>;
 
 export const removedSchema = z.strictObject({ workerId: z.string() }).meta({ id: 'WorkerRemoved' });
-export type WorkerRemovedJson = z.infer<typeof removedSchema>;
 
 export const pollSchema = z
   .strictObject({
@@ -213,39 +212,26 @@ export const uploadQuerySchema = z.strictObject({
   executable: z.enum(['true', 'false']).default('false'),
 });
 
-export function presentWorker(worker: WorkerView): WorkerJson {
-  const { id, isAlive, types, labels, slots, cpu, memory, silenceMs, metadata, claims } = worker;
-  return {
+export function presentWorker(worker: WorkerView): View<typeof workerSchema> {
+  const { id, isAlive, isPolling, claims } = worker;
+  return declaredFields(workerSchema, {
+    ...worker,
     workerId: id,
     state: !isAlive ? 'silent' : claims.length > 0 ? 'busy' : 'idle',
-    types: [...types],
-    labels,
-    slots,
-    cpu,
-    memory,
-    silenceMs,
-    metadata,
-    owner: worker.owner,
-    registeredAt: timeText(worker.registeredAt),
-    lastSeenAt: worker.lastSeenAt === null ? null : timeText(worker.lastSeenAt),
-    polling: worker.isPolling,
+    polling: isPolling,
     claims: claims.map(presentSummary),
-  };
+  });
 }
 
-function presentSummary(claim: ClaimSummary): WorkerJson['claims'][number] {
+function presentSummary(claim: ClaimSummary): View<typeof workerSchema>['claims'][number] {
   const { id, runId, module, title, type, claimedAt } = claim;
-  return {
-    claimId: id,
-    runId,
-    module,
-    ...(title && { title }),
-    type,
-    claimedAt: timeText(claimedAt),
-  };
+  return { claimId: id, runId, module, ...(title && { title }), type, claimedAt };
 }
 
-export function presentClaim(claim: Claim, description: ClaimDescription): ClaimJson {
+export function presentClaim(
+  claim: Claim,
+  description: ClaimDescription,
+): View<typeof claimSchema> {
   const { runName, attempt, idempotencyKey, spec } = claim.execution;
   const { item, inputs, outputs } = description;
   return {

@@ -1,0 +1,63 @@
+/** What follows from the declaration of an API operation. */
+import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'node:test';
+import * as z from 'zod';
+import { targetOf } from '../../src/api/target.ts';
+import { declaredFields, presenter, time, withLast } from '../../src/api/view.ts';
+
+test('encodes parameters and the query, and keeps the slashes of a path', () => {
+  const input = { params: { claim: 'a/b', path: 'c/d e' }, query: { x: '&', y: undefined, z: 0 } };
+  assert.deepEqual(targetOf('PUT /claims/{claim}/outputs/{path}', input), {
+    method: 'PUT',
+    path: '/claims/a%2Fb/outputs/c/d%20e?x=%26&z=0',
+  });
+});
+
+test('formats nested times without reordering fields or changing the view', () => {
+  const item = z.strictObject({
+    at: time.meta({ description: 'A time' }).exactOptional(),
+    ms: z.number(),
+  });
+  const view = [{ ms: 1, at: 1000 }, { at: 0, ms: 2 }, { ms: 3 }, null];
+  assert.equal(
+    JSON.stringify(presenter(z.array(item.nullable()))(view)),
+    '[{"ms":1,"at":"1970-01-01T00:00:01.000Z"},{"at":null,"ms":2},{"ms":3},null]',
+  );
+  assert.deepEqual(view[0], { ms: 1, at: 1000 });
+});
+
+test('selects and orders the fields of a view', () => {
+  const schema = z.strictObject({ a: z.int(), b: z.int(), c: z.int().exactOptional() });
+  const view = { b: 2, internal: 0, a: 1 };
+  assert.deepEqual(Object.keys(declaredFields(schema, view)), ['a', 'b']);
+  assert.deepEqual(Object.keys(withLast(view, 'b')), ['internal', 'a', 'b']);
+});
+
+function filesWith(glob: string, pattern: RegExp): string[] {
+  const cwd = path.join(import.meta.dirname, '../../src');
+  return globSync(glob, { cwd })
+    .filter((file) => pattern.test(readFileSync(path.join(cwd, file), 'utf8')))
+    .map((file) => path.basename(file))
+    .sort();
+}
+
+test('no handler registers its own route or reads the request key header', () => {
+  assert.deepEqual(filesWith('http/**/*.ts', /\b(?:app|scope)\.(?:route|get|post|put|delete)\b/), [
+    'route.ts',
+    'web-files.ts',
+  ]);
+  assert.deepEqual(filesWith('http/**/*.ts', /'idempotency-key'/i), [
+    'audit-hook.ts',
+    'operation.ts',
+    'route.ts',
+  ]);
+});
+
+test('the clients import only types from the table of operations', () => {
+  assert.deepEqual(
+    filesWith('{cli,web}/**/*.{ts,tsx}', /^import (?!type )[^;]*http\/operations\.ts'/m),
+    [],
+  );
+});
