@@ -25,7 +25,7 @@ interface Typed<Q, B, H, A, W> {
 
 type Untyped<S> = Omit<Servable<S>, 'name' | 'respond' | keyof Typed<0, 0, 0, 0, 0>>;
 
-interface Declared<Name extends string, Types, S> extends Servable<S> {
+export interface Declared<Name extends string, Types, S> extends Servable<S> {
   readonly name: Name;
   /** Only carries types for the clients, and is never set. */
   readonly types?: Types;
