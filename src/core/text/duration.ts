@@ -6,8 +6,8 @@ export function formatDuration(ms: number): string {
   if (ms < 60_000) return `${Number((ms / 1000).toFixed(2))} s`;
   const { days, hours, minutes, seconds } = split(ms);
   const parts = [`${days} d`, `${hours % 24} h`, `${minutes} min`, `${seconds} s`];
-  const [first, second] = parts.filter((part) => !part.startsWith('0'));
-  return second === undefined ? first! : `${first} ${second}`;
+  const nonZero = parts.filter((part) => /^[1-9]/.test(part));
+  return nonZero.slice(0, 2).join(' ');
 }
 
 /** Formats a measured duration: `850ms`, `4.2s`, `3m 05s`, `3d 4h`. */

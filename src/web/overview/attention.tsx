@@ -15,8 +15,7 @@ import { ago } from '../ui/format.ts';
 import { StatusIcon, type Status } from '../ui/icon.tsx';
 import { Card } from '../ui/layout.tsx';
 import { DAY_MS } from './figures.tsx';
-import { needsOfflineNode } from './queue-text.ts';
-import { causeOf, openFailures } from './run-facts.ts';
+import { causeOf, openFailures, needsOfflineNode } from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
 
 const SHOWN = 5;

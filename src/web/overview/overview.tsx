@@ -15,8 +15,7 @@ import { NeedsAttention } from './attention.tsx';
 import { DAY_MS, Figures } from './figures.tsx';
 import { InProgress } from './in-progress.tsx';
 import { NodeActivity } from './node-activity.tsx';
-import { needsOfflineNode } from './queue-text.ts';
-import { causeOf, elapsedMs, mergedRuns } from './run-facts.ts';
+import { causeOf, elapsedMs, mergedRuns, needsOfflineNode } from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
 import { useRunList } from './use-run-list.tsx';
 

@@ -3,6 +3,7 @@ import { groupedCount } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { when } from '../ui/format.ts';
+import { needsOfflineNode } from './run-facts.ts';
 
 type Group = QueueExplanationJson['groups'][number];
 type Reason = NonNullable<Group['reasons']>[number];
@@ -24,11 +25,6 @@ const titles: Partial<Record<Reason['code'], string>> = {
 
 /** The heading says enough about these reasons, or another part of the page has their details. */
 const shownElsewhere = new Set<Reason['code']>(['limit', 'group', 'queue-paused', 'soon']);
-
-/** Whether only an offline node could run the modules of a group. */
-export function needsOfflineNode({ reasons = [] }: Pick<Group, 'reasons'>): boolean {
-  return reasons.some(({ code, awaits }) => code === 'unfit' && awaits !== undefined);
-}
 
 /** Returns the heading of a group of queued modules, and its details, which may be ''. */
 export function groupText({ summary, stuck, reasons = [] }: Group): [title: string, note: string] {

@@ -49,6 +49,13 @@ export function queueReason(
   return new Set(texts).size === 1 ? texts[0]! : '';
 }
 
+type Group = QueueExplanationJson['groups'][number];
+
+/** Whether only an offline node could run the modules of a group. */
+export function needsOfflineNode({ reasons = [] }: Pick<Group, 'reasons'>): boolean {
+  return reasons.some(({ code, awaits }) => code === 'unfit' && awaits !== undefined);
+}
+
 /** Merges lists of runs, newest first. The first list that has a run provides its summary. */
 export function mergedRuns(
   ...lists: readonly (readonly RunSummaryJson[] | undefined)[]

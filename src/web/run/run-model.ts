@@ -2,11 +2,6 @@
  * The browser's model of a run: the columns of the run table, updated by events. This file does not
  * use the DOM, so it can be tested without a browser.
  */
-import {
-  failureMessage,
-  groupFailures,
-  type FailureFacts,
-} from '../../core/text/failure-groups.ts';
 import type { RunEventJson, RunProgressJson } from '../../http/views/events.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
 
@@ -325,32 +320,6 @@ export class RunModel {
     }
     return found;
   }
-
-  /**
-   * Groups similar failures, because thousands of modules with the same error are one problem to
-   * fix. The earliest failure comes first, because it often causes the others. Allowed failures
-   * come last.
-   */
-  failureGroups(): FailureGroup[] {
-    // A module that failed without starting has no time, and is listed after the others.
-    const endOf = ({ module }: Failure): number =>
-      this.startedAt[module] === 0
-        ? Number.MAX_VALUE
-        : this.startedAt[module]! + this.beganMs[module]! + this.durations[module]!;
-    const failures = [...this.failures.values()].sort((a, b) => endOf(a) - endOf(b));
-    return groupFailures(failures, (failure) => this.#factsOf(failure)).map((group) => {
-      const facts = this.#factsOf(group[0]!);
-      const modules = group.map(({ module }) => module);
-      return { first: group[0]!, reason: failureMessage(facts), mayFail: facts.mayFail, modules };
-    });
-  }
-
-  #factsOf(failure: Failure): FailureFacts {
-    const at = failure.module;
-    const module = this.names[this.itemOf[at]!] ?? this.names[at]!;
-    const [, item = ''] = / \((.+)\)$/.exec(this.titles[at]!) ?? [];
-    return { ...failure, module, item, mayFail: this.termsOf(at)?.continueOnError === true };
-  }
 }
 
 function titlesOf({ modules: { name, itemOf }, itemNames }: RunTableJson): readonly string[] {
@@ -361,12 +330,4 @@ function titlesOf({ modules: { name, itemOf }, itemNames }: RunTableJson): reado
     const called = left.get(of)?.next().value ?? '';
     return called === '' ? own : `${name[of]} (${called})`;
   });
-}
-
-export interface FailureGroup {
-  readonly first: Failure;
-  readonly reason: string;
-  /** Whether these modules are allowed to fail without failing the run. */
-  readonly mayFail: boolean;
-  readonly modules: readonly number[];
 }

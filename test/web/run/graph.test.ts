@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { draw } from '../../../src/web/run/graph/geometry.ts';
 import { matrixOf } from '../../../src/web/run/graph/matrix.ts';
 import { RunModel } from '../../../src/web/run/run-model.ts';
+import { failureGroups } from '../../../src/web/run/graph/failure-groups.ts';
 import { tableOf } from '../support/run.ts';
 
 test('a matrix has a hole for an excluded combination, and no axis for an included value', () => {
@@ -51,7 +52,7 @@ test('the earliest failure comes first, even if a later one is more common', () 
     error: null,
     note: '',
   }));
-  const groups = new RunModel({ ...table, failures }).failureGroups();
+  const groups = failureGroups(new RunModel({ ...table, failures }));
   assert.deepEqual(
     groups.map(({ modules }) => modules),
     [[2], [1, 0]],

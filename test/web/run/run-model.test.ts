@@ -4,6 +4,7 @@ import test from 'node:test';
 import type { RunEventJson } from '../../../src/http/views/events.ts';
 import type { RunTableJson } from '../../../src/http/views/runs.ts';
 import { RunModel } from '../../../src/web/run/run-model.ts';
+import { failureGroups } from '../../../src/web/run/graph/failure-groups.ts';
 
 const submittedAt = '2026-03-01T12:00:00.000Z';
 
@@ -169,7 +170,7 @@ test('failures with the same last line are grouped', () => {
     }),
   );
   assert.deepEqual(
-    model.failureGroups().map(({ modules }) => modules),
+    failureGroups(model).map(({ modules }) => modules),
     [[0], [3, 4]],
   );
   const named = new RunModel(
@@ -179,7 +180,7 @@ test('failures with the same last line are grouped', () => {
     }),
   );
   assert.deepEqual(
-    named.failureGroups().map(({ modules }) => modules),
+    failureGroups(named).map(({ modules }) => modules),
     [[3, 4]],
   );
 });
@@ -193,7 +194,7 @@ test('fatal failures are listed before identical allowed failures', () => {
     }),
   );
   assert.deepEqual(
-    model.failureGroups().map(({ modules, mayFail }) => [modules, mayFail]),
+    failureGroups(model).map(({ modules, mayFail }) => [modules, mayFail]),
     [
       [[0], false],
       [[3], true],

@@ -9,7 +9,8 @@ import { Button } from '../../ui/button.tsx';
 import { Link } from '../../ui/components.tsx';
 import { copyText } from '../../ui/copy.ts';
 import { StatusIcon } from '../../ui/icon.tsx';
-import type { FailureGroup, RunModel } from '../run-model.ts';
+import type { RunModel } from '../run-model.ts';
+import { failureGroups, type FailureGroup } from './failure-groups.ts';
 import { ModuleLink } from './module-link.tsx';
 
 const LINES_SHOWN = 8;
@@ -19,7 +20,7 @@ const OTHERS_SHOWN = 3;
 
 export function Failures({ model }: { model: RunModel }) {
   const showsAll = useSignal(false);
-  const groups = model.failureGroups();
+  const groups = failureGroups(model);
   const shown = showsAll.value ? groups : groups.slice(0, GROUPS_SHOWN);
   const { failed } = model.counts;
   // The table reports the logs of only so many failures.
