@@ -173,10 +173,7 @@ function flow(value: YamlValue): string {
  * @param within `flow` if the result must also be valid inside a flow collection.
  */
 function scalar(value: string | number | boolean | null, within: 'flow' | null = 'flow'): string {
-  if (typeof value === 'string') {
-    if (yamlWords.has(value.toLowerCase())) return JSON.stringify(value);
-    if (/^[A-Za-z_][\w./-]*$/.test(value)) return value;
-  }
+  if (typeof value === 'string' && WORD.test(value)) return yamlWord(value);
   const options = { flowCollectionPadding: false, lineWidth: 0 };
   const text =
     within === 'flow'
@@ -187,5 +184,11 @@ function scalar(value: string | number | boolean | null, within: 'flow' | null =
   return text.includes('\n') || hasControls(text) ? JSON.stringify(value) : text;
 }
 
+/** Formats a name, with quotes unless it is a plain word. */
+export function yamlWord(text: string): string {
+  return WORD.test(text) && !yamlWords.has(text.toLowerCase()) ? text : JSON.stringify(text);
+}
+
+const WORD = /^[A-Za-z_][\w./-]*$/;
 /** Words that YAML 1.1 parsers read as a boolean or null unless they are quoted. */
 const yamlWords = new Set(['true', 'false', 'null', 'yes', 'no', 'on', 'off', 'y', 'n']);

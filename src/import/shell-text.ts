@@ -55,3 +55,8 @@ export function withExpandableExpressions(command: string): string {
 export function withInertShebang(script: string): string {
   return (interpreterOf(script) ?? shellLineOf(script)) === undefined ? script : `#\n${script}`;
 }
+
+/** Whether a pipeline may set an environment variable with this name. */
+export function isSettableName(name: string): boolean {
+  return /^(?!SKEIN_)[A-Za-z_]\w*$/.test(name);
+}

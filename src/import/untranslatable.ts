@@ -15,12 +15,15 @@ export function refuse(): never {
   throw new Untranslatable('it is not supported');
 }
 
-/** Returns undefined if the translation is impossible. */
-export function attempt<T>(action: () => T): T | undefined {
+/** Returns undefined if the action throws the expected kind of error. */
+export function attempt<T>(
+  action: () => T,
+  expected: new (...args: never[]) => Error = Untranslatable,
+): T | undefined {
   try {
     return action();
   } catch (error) {
-    if (error instanceof Untranslatable) return undefined;
+    if (error instanceof expected) return undefined;
     throw error;
   }
 }

@@ -5,6 +5,7 @@
 import { formatDuration } from '../core/text/duration.ts';
 import { DEFAULT_TIMEOUT_MS } from '../pipeline/fields/module/timeout.ts';
 import { NAME_LENGTH_MAX, TIMEOUT_MS_MAX } from '../pipeline/limits.ts';
+import { yamlWord } from './draft.ts';
 import { moduleNames } from './module-names.ts';
 import type { RecordedTask, RecordedWorkflow } from './wf-format.ts';
 
@@ -56,7 +57,7 @@ function moduleLines(
 ): string[] {
   const seconds = (runtimeSeconds ?? 0) * scale;
   const lines = [
-    `  ${word(name)}:`,
+    `  ${yamlWord(name)}:`,
     `    run: ${JSON.stringify(commandFor(seconds, burn ? Math.ceil(cores ?? 1) : 0))}`,
   ];
   // Write at least 1 ms: a duration of 0 means "unknown", and the planner would use the average of
@@ -66,7 +67,7 @@ function moduleLines(
   // Allow twice the run time: enough for a slow node, without waiting indefinitely for a stuck one.
   const timeoutMs = Math.ceil(Math.min(TIMEOUT_MS_MAX, seconds * 2000));
   if (timeoutMs > DEFAULT_TIMEOUT_MS) lines.push(`    timeout: ${timeoutMs}ms`);
-  if (needs.length > 0) lines.push(`    needs: [${needs.map(word).join(', ')}]`);
+  if (needs.length > 0) lines.push(`    needs: [${needs.map(yamlWord).join(', ')}]`);
   const requires = [
     ...(cores === undefined || cores === 1 ? [] : [`cpu: ${cores}`]),
     ...(memoryBytes === undefined ? [] : [`memory: ${memoryBytes}B`]),
@@ -86,15 +87,6 @@ function commandFor(seconds: number, busy: number): string {
   if (busy === 0) return `sleep ${time}`;
   const loops = Array.from({ length: busy }, () => 'while :; do :; done & p="$p $!";').join(' ');
   return `p=; ${loops} sleep ${time}; kill $p`;
-}
-
-/** Words that YAML 1.1 parsers read as a boolean or null unless they are quoted. */
-const yamlWords = new Set(['true', 'false', 'null', 'yes', 'no', 'on', 'off', 'y', 'n']);
-
-function word(text: string): string {
-  return /^[A-Za-z_][A-Za-z0-9_./-]*$/.test(text) && !yamlWords.has(text.toLowerCase())
-    ? text
-    : JSON.stringify(text);
 }
 
 function oneLine(text: string): string {

@@ -59,6 +59,22 @@ export function at(node: InputNode | undefined, ...keys: readonly string[]): Inp
   return found === undefined || isNothing(found) ? undefined : found;
 }
 
+/** Returns the value at a path of keys. Unlike `at`, it does not mark the keys as read. */
+export function peek(
+  node: InputNode | undefined,
+  ...keys: readonly string[]
+): InputNode | undefined {
+  let found = node;
+  for (const key of keys) found = entriesOf(found).find((entry) => entry.key === key)?.value;
+  return found?.kind === 'scalar' && found.value === null ? undefined : found;
+}
+
+/** Returns a map without some of its keys. */
+export function without(node: InputNode, ...keys: readonly string[]): InputNode {
+  const entries = entriesOf(node).filter(({ key }) => !keys.includes(key));
+  return { kind: 'map', span: node.span, entries };
+}
+
 function isNothing(node: InputNode): boolean {
   return node.kind === 'scalar' && node.value === null;
 }

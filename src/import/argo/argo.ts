@@ -7,8 +7,18 @@ import { quote } from '../../pipeline/text/problems.ts';
 import { not } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
-import { at, entriesOf, has, markRead, textAt, textOf, unread } from '../yaml-access.ts';
-import { Fields, without } from './fields.ts';
+import {
+  at,
+  entriesOf,
+  has,
+  markRead,
+  peek,
+  textAt,
+  textOf,
+  unread,
+  without,
+} from '../yaml-access.ts';
+import { Fields } from './fields.ts';
 import { hints } from './hints.ts';
 import { expandHooks } from './hooks.ts';
 import { isPod, placeholder } from './leaves.ts';
@@ -23,7 +33,7 @@ import { oneOf, type Text } from './text.ts';
 const KINDS = ['Workflow', 'WorkflowTemplate', 'ClusterWorkflowTemplate', 'CronWorkflow'];
 
 export function isArgo(root: InputNode): boolean {
-  const version = entriesOf(root).find(({ key }) => key === 'apiVersion')?.value;
+  const version = peek(root, 'apiVersion');
   return textOf(version)?.startsWith('argoproj.io/') === true && specOf(root) !== undefined;
 }
 

@@ -3,7 +3,12 @@ import { interpreterPattern } from '../../pipeline/shell/interpreters.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { isBaseImage } from '../containers.ts';
-import { escapeInDoubleQuotes, withExpandableExpressions, word } from '../shell-text.ts';
+import {
+  escapeInDoubleQuotes,
+  isSettableName,
+  withExpandableExpressions,
+  word,
+} from '../shell-text.ts';
 import { at } from '../yaml-access.ts';
 import { dataPattern, languageOf, type Language } from './inserted-values.ts';
 import { charged, substitute, textIn, type Scope } from './scope.ts';
@@ -44,7 +49,7 @@ export function environmentOf(container: InputNode, scope: Scope): Map<string, T
     const value = secret
       ? secretOf(secret, scope)
       : expanded(textIn(node, 'value', scope) ?? [], env);
-    if (/^(?!SKEIN_)[A-Za-z_]\w*$/.test(name)) env.set(name, value);
+    if (isSettableName(name)) env.set(name, value);
     else notes.attention(node, `the variable ${quote(name)} cannot be set`, 'rename it');
   }
   return env;

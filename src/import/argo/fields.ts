@@ -2,19 +2,13 @@
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import type { Notes } from '../notes.ts';
-import { at, entriesOf, markRead, textOf } from '../yaml-access.ts';
+import { at, markRead, textOf } from '../yaml-access.ts';
 
 type Parent = InputNode | undefined;
 
 /** Returns a scalar as Argo sees it, or undefined for a list or a map. */
 export function scalarOf(node: InputNode): string | undefined {
   return node.kind === 'scalar' && typeof node.value === 'boolean' ? `${node.value}` : textOf(node);
-}
-
-/** Returns a map without some of its keys. */
-export function without(node: InputNode, ...keys: readonly string[]): InputNode {
-  const entries = entriesOf(node).filter(({ key }) => !keys.includes(key));
-  return { kind: 'map', span: node.span, entries };
 }
 
 export class Fields {

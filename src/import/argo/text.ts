@@ -1,5 +1,5 @@
 /** Text in which Argo's `{{…}}` tags have been replaced with literals or with expressions. */
-import { asTemplate, literal } from '../../pipeline/expressions/renaming.ts';
+import { asTemplate, formatString, literal } from '../../pipeline/expressions/renaming.ts';
 import { and, conditionText, not, or, type Condition } from '../conditions/condition.ts';
 
 export type Text = readonly (string | Variable)[];
@@ -54,15 +54,12 @@ export function expressionOf(text: Text): string {
   const constant = constantOf(text);
   if (constant !== undefined) return literal(constant);
   const parts = merged(text);
-  const values: string[] = [];
-  const form = parts.map((part) =>
-    typeof part === 'string'
-      ? part.replaceAll(/[{}]/g, '$&$&')
-      : `{${values.push(part.isList === true ? `toJSON(${part.expression})` : part.expression) - 1}}`,
-  );
+  const values = parts
+    .filter((part) => typeof part !== 'string')
+    .map(({ isList, expression }) => (isList === true ? `toJSON(${expression})` : expression));
   return parts.length === 1
     ? values[0]!
-    : `format(${literal(form.join(''))}, ${values.join(', ')})`;
+    : `format(${literal(formatString(parts))}, ${values.join(', ')})`;
 }
 
 export function absenceOf(text: Text): Condition {

@@ -9,6 +9,7 @@ import { oneLine } from '../notes.ts';
 import {
   at,
   markRead,
+  peek,
   readEntries,
   subtreeText,
   textOf,
@@ -16,7 +17,6 @@ import {
   type YamlValue,
 } from '../yaml-access.ts';
 import { ModuleAdditions, type ActionCommand, type TranslateAction } from './action-use.ts';
-import { peek } from './expressions/events.ts';
 import { inlined, pipelineTerm } from './expressions/term.ts';
 import { templateOf } from './expressions/translate.ts';
 import type { JobScope } from './scope.ts';

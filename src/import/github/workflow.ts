@@ -9,8 +9,10 @@ import {
   at,
   entriesOf,
   has,
+  peek,
   readEntries,
   textOf,
+  without,
   type YamlMap,
   type YamlValue,
 } from '../yaml-access.ts';
@@ -34,7 +36,7 @@ import { workflowScope } from './workflow-scope.ts';
 const EVENT_PARAM = 'github_event_name';
 
 export function isGithubWorkflow(root: InputNode): boolean {
-  const jobs = entriesOf(entriesOf(root).find(({ key }) => key === 'jobs')?.value);
+  const jobs = entriesOf(peek(root, 'jobs'));
   return jobs.some(({ value }) => ['steps', 'uses', 'runs-on'].some((key) => has(value, key)));
 }
 
@@ -94,8 +96,7 @@ export function readGithubWorkflow(written: InputNode, reading: ImportContext): 
   leaveOut(root, 'permissions', PERMISSIONS_NOTE, notes);
   leaveOut(root, 'run-name', "runs are named after the pipeline's `name`", notes);
   leaveOut(root, 'description', 'a pipeline has no description', notes);
-  const entries = entriesOf(root).filter(({ key }) => key !== 'jobs');
-  notes.unread({ kind: 'map', span: root.span, entries }, { deprecationMessage: harmless });
+  notes.unread(without(root, 'jobs'), { deprecationMessage: harmless });
   if (isCalled) calledWorkflows.set(draft, { inputs: events.inputs, params, hasSource, gitDepth });
   return draft;
 }

@@ -14,7 +14,7 @@ import {
 import { Draft } from '../draft.ts';
 import type { ImportContext } from '../import-context.ts';
 import { oneLine } from '../notes.ts';
-import { at, entriesOf, has, subtreeText } from '../yaml-access.ts';
+import { at, entriesOf, has, peek, subtreeText } from '../yaml-access.ts';
 import { resultModule } from './after-failure.ts';
 import { artifactsOf, type Artifacts } from './artifacts.ts';
 import { reportSharedSettings } from './environments.ts';
@@ -33,7 +33,7 @@ import { conditionalDefinitions, definitionsOf, Variables, type Definition } fro
 const USUAL_STAGES = ['build', 'test', 'deploy'];
 
 export function isGitlab(root: InputNode): boolean {
-  const services = entriesOf(root).find(({ key }) => key === 'services')?.value;
+  const services = peek(root, 'services');
   // A GitLab file may consist of `include` alone. Docker Compose files also have `include`, but
   // their `services` is a map.
   if (has(root, 'include') && services?.kind !== 'map') return true;

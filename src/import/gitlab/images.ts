@@ -3,7 +3,7 @@ import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { containerOf, needsImage, serviceName, unneededImageNote } from '../containers.ts';
 import { Draft } from '../draft.ts';
-import { at, has, markRead, subtreeText, type YamlValue } from '../yaml-access.ts';
+import { at, has, markRead, subtreeText, without, type YamlValue } from '../yaml-access.ts';
 import type { Job } from './jobs.ts';
 import { definitionsOf, type Variables } from './variables.ts';
 
@@ -109,7 +109,7 @@ function hostOf(image: string, node: InputNode, { node: job, variables, ownNames
   const aliases = read.text(at(node, 'alias'))?.split(/[\s,]+/) ?? [];
   const path = image.replace(/:[^/]*$|@.*$/, '').replace(/:\d+\//, '/');
   const names = [...aliases, path.replaceAll('/', '-'), path.replaceAll('/', '__')];
-  const rest = { ...job, entries: job.entries.filter(({ key }) => key !== 'services') };
+  const rest = without(job, 'services');
   const text = [subtreeText(rest), ...ownNames.map((name) => variables.written(name))].join('\n');
   const name = serviceName(names.find((each) => text.includes(each)) ?? names[0]!);
   if (new Set(names).size > 1)

@@ -1,6 +1,7 @@
 /** Reads `parallel`, which runs a job several times. */
 import { literal } from '../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
+import { isSettableName } from '../shell-text.ts';
 import { at, itemsOf, type YamlValue } from '../yaml-access.ts';
 import { flattened, type Reader } from './reader.ts';
 
@@ -49,9 +50,7 @@ export function parallelOf(
     ]),
   );
   const sizes = maps.map((map) => map.reduce((size, [, values]) => size * values.length, 1));
-  const isNamed = maps.every(
-    (map) => map.length > 0 && map.every(([key]) => /^(?!SKEIN_)[A-Za-z_]\w*$/.test(key)),
-  );
+  const isNamed = maps.every((map) => map.length > 0 && map.every(([key]) => isSettableName(key)));
   const count = sizes.reduce((sum, size) => sum + size, 0);
   if (count === 0 || count > COPIES_MAX || sizes.includes(0) || !isNamed)
     return read.invalid(node, `a \`matrix\` of variables with 1 to ${COPIES_MAX} combinations`);

@@ -5,6 +5,7 @@ import { quote } from '../../pipeline/text/problems.ts';
 import { chargePipeline } from '../../pipeline/work-limit.ts';
 import { and, conditionText, not, type Condition } from '../conditions/condition.ts';
 import { STEPS_PER_CHARACTER, STEPS_PER_EXPANSION } from '../limits.ts';
+import { isSettableName } from '../shell-text.ts';
 import { at, type YamlMap } from '../yaml-access.ts';
 import { isOfExecution, isRef, isSecret, isUsual, type Parameters } from './predefined.ts';
 import type { Reader } from './reader.ts';
@@ -70,7 +71,7 @@ export function definitionsOf(
       ...(description === undefined ? {} : { description }),
     };
     const isSettable = isGlobal && !text.includes('$') && !isSecret(key);
-    if (/^(?!SKEIN_)[A-Za-z_]\w*$/.test(key))
+    if (isSettableName(key))
       definitions.set(key, { text, expand, node: value, ...(isSettable ? { parameter } : {}) });
     else
       read.notes.attention(

@@ -145,12 +145,7 @@ export function asExpression(template: string): string {
   if (parts.length === 1 && only?.kind === 'expression') return parenthesized(only.text.trim());
   const given = parts.filter((part) => part.kind === 'expression');
   if (given.length === 0) return literal(template);
-  let count = 0;
-  const form = parts
-    .map((part) =>
-      part.kind === 'expression' ? `{${count++}}` : part.text.replaceAll(/[{}]/g, '$&$&'),
-    )
-    .join('');
+  const form = formatString(parts.map((part) => (part.kind === 'literal' ? part.text : part)));
   return `format(${[literal(form), ...given.map(({ text }) => text.trim())].join(', ')})`;
 }
 
@@ -162,4 +157,12 @@ export function parenthesized(text: string): string {
 /** Escapes `${{` so that the text evaluates to itself. */
 export function asTemplate(text: string): string {
   return hasExpression(text) ? text.replaceAll('${{', "${{ '${{' }}") : text;
+}
+
+/** Returns the first argument of `format()`, with a placeholder for each part that is no string. */
+export function formatString(parts: readonly (string | object)[]): string {
+  let count = 0;
+  return parts
+    .map((part) => (typeof part === 'string' ? part.replaceAll(/[{}]/g, '$&$&') : `{${count++}}`))
+    .join('');
 }

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { CACHES_PER_MODULE_MAX, RESTORE_KEYS_MAX } from '../../../core/cell/spec/limits.ts';
 import { namesOf } from '../../../pipeline/expressions/renaming.ts';
 import { ExpressionProblem, hasExpression } from '../../../pipeline/expressions/syntax.ts';
+import { attempt } from '../../untranslatable.ts';
 import { has, at, textAt, type YamlMap } from '../../yaml-access.ts';
 import type { ActionCommand, ActionTranslation } from '../action-use.ts';
 import { actionNameOf, scriptsOf, type ActionCall } from './action-call.ts';
@@ -138,12 +139,7 @@ export function checksOut({ steps }: ActionCall): boolean {
 }
 
 function namesOrNone(template: string): ReturnType<typeof namesOf> | undefined {
-  try {
-    return namesOf(template);
-  } catch (error) {
-    if (error instanceof ExpressionProblem) return undefined;
-    throw error;
-  }
+  return attempt(() => namesOf(template), ExpressionProblem);
 }
 
 function isInHome(path: string): boolean {

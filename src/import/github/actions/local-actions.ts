@@ -26,12 +26,12 @@ import {
   has,
   itemsOf,
   markRead,
+  peek,
   readEntries,
   subtreeText,
   textAt,
   textOf,
 } from '../../yaml-access.ts';
-import { peek } from '../expressions/events.ts';
 import { actionNameOf, stepsOf } from './action-call.ts';
 import {
   entryOf,

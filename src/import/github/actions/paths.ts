@@ -1,21 +1,19 @@
 /** Reads the paths and patterns that actions take, and writes them as shell words. */
 import { shellQuote } from '../../../core/text/shell-quote.ts';
 import { ExpressionProblem, parseTemplate } from '../../../pipeline/expressions/syntax.ts';
+import { attempt } from '../../untranslatable.ts';
 
 export const WILDCARD = /[*?[]/;
 
 /** Splits a template into literal text at even positions and `${{ … }}` at odd ones. */
 function piecesOf(template: string): string[] {
+  const parts = attempt(() => parseTemplate(template), ExpressionProblem);
+  // The translation of the template reports the error.
+  if (parts === undefined) return [template];
   const pieces = [''];
-  try {
-    for (const { kind, text } of parseTemplate(template)) {
-      if (kind === 'literal') pieces[pieces.length - 1] += text;
-      else pieces.push(`\${{ ${text.trim()} }}`, '');
-    }
-  } catch (error) {
-    // The translation of the template reports the error.
-    if (error instanceof ExpressionProblem) return [template];
-    throw error;
+  for (const { kind, text } of parts) {
+    if (kind === 'literal') pieces[pieces.length - 1] += text;
+    else pieces.push(`\${{ ${text.trim()} }}`, '');
   }
   return pieces;
 }

@@ -8,6 +8,7 @@ import {
 import type { InputEntry, InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../../limits.ts';
+import { attempt } from '../../untranslatable.ts';
 import { entriesOf } from '../../yaml-access.ts';
 
 export interface Rewriting {
@@ -17,31 +18,35 @@ export interface Rewriting {
 }
 
 /** Returns a copy of the YAML tree with every expression rewritten. */
-export function rewritten(node: InputNode, how: Rewriting, key = ''): InputNode {
+export function rewritten(node: InputNode, how: Rewriting, start = ''): InputNode {
+  const { rename } = how;
+  const rewrite = (text: string, key: string): string => {
+    if (key !== 'if') return rewrittenText(text, how);
+    // The value of `if` is an expression even without `${{ }}`, so no text may be pasted into it.
+    return hasExpression(text) ? rewrittenText(text, { rename }) : renamed(text, rename);
+  };
+  return withTexts(node, rewrite, start);
+}
+
+/** Returns a copy of the YAML tree with every string replaced. */
+export function withTexts(
+  node: InputNode,
+  replace: (text: string, key: string) => string,
+  key = '',
+): InputNode {
   if (node.kind === 'list')
-    return { ...node, items: node.items.map((item) => rewritten(item, how)) };
+    return { ...node, items: node.items.map((item) => withTexts(item, replace)) };
   if (node.kind === 'map') {
     const entries = node.entries.map((entry) => ({
       ...entry,
-      value: rewritten(entry.value, how, entry.key),
+      value: withTexts(entry.value, replace, entry.key),
     }));
     return { ...node, entries };
   }
   if (node.kind !== 'scalar' || typeof node.value !== 'string') return node;
-  try {
-    if (key !== 'if') return textNode(rewrittenText(node.value, how), node);
-    // The value of `if` is an expression even without `${{ }}`, so no text may be pasted into it.
-    const { rename } = how;
-    const { value } = node;
-    return textNode(
-      hasExpression(value) ? rewrittenText(value, { rename }) : renamed(value, rename),
-      node,
-    );
-  } catch (error) {
-    // The translation of the step reports an invalid expression.
-    if (error instanceof ExpressionProblem) return node;
-    throw error;
-  }
+  const { value } = node;
+  // An invalid expression is reported when it is translated.
+  return attempt(() => textNode(replace(value, key), node), ExpressionProblem) ?? node;
 }
 
 export function rewrittenText(template: string, { rename, paste }: Rewriting): string {

@@ -1,16 +1,6 @@
 /** What is known about the events that start a workflow, and about their payloads. */
 import type { InputNode } from '../../../pipeline/text/input.ts';
-import { entriesOf, textsOf } from '../../yaml-access.ts';
-
-/** Returns the value at a path of keys. Unlike `at`, it does not mark the keys as read. */
-export function peek(
-  node: InputNode | undefined,
-  ...keys: readonly string[]
-): InputNode | undefined {
-  let found = node;
-  for (const key of keys) found = entriesOf(found).find((entry) => entry.key === key)?.value;
-  return found?.kind === 'scalar' && found.value === null ? undefined : found;
-}
+import { entriesOf, peek, textsOf } from '../../yaml-access.ts';
 
 /** Returns the workflow's events. The first is the one that a plain `skein run` stands for. */
 export function eventsOf(root: InputNode): readonly string[] {

@@ -7,8 +7,15 @@ import { quote } from '../../../pipeline/text/problems.ts';
 import { property } from '../../expression-text.ts';
 import type { Notes } from '../../notes.ts';
 import { Untranslatable } from '../../untranslatable.ts';
-import { entriesOf, textOf, textsOf, type YamlMap, type YamlValue } from '../../yaml-access.ts';
-import { eventsOf, fieldType, isForTags, mayHave, peek } from './events.ts';
+import {
+  entriesOf,
+  peek,
+  textOf,
+  textsOf,
+  type YamlMap,
+  type YamlValue,
+} from '../../yaml-access.ts';
+import { eventsOf, fieldType, isForTags, mayHave } from './events.ts';
 import {
   BOOLEAN,
   call,

@@ -8,12 +8,12 @@ import { Untranslatable } from '../../untranslatable.ts';
 import {
   entriesOf,
   itemsOf,
+  peek,
   subtreeText,
   textOf,
   textsOf,
   type YamlValue,
 } from '../../yaml-access.ts';
-import { peek } from './events.ts';
 import { empty, unsupported } from './github-values.ts';
 import {
   call,

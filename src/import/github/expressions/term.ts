@@ -2,7 +2,7 @@
  * A translated expression, with what is known about its value. The known values decide whether it
  * may become shell code, so every operator must keep all values that it can produce.
  */
-import { literal, namesIn } from '../../../pipeline/expressions/renaming.ts';
+import { formatString, literal, namesIn } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
 import { property } from '../../expression-text.ts';
@@ -261,11 +261,7 @@ export function valueText(value: YamlValue): string {
 export function concatenated(parts: readonly (string | Term)[]): Term {
   const terms = parts.filter((part) => typeof part !== 'string');
   if (parts.length === 1 && terms[0]?.isText) return terms[0];
-  let count = 0;
-  const form = parts.map((part) =>
-    typeof part === 'string' ? part.replaceAll(/[{}]/g, '$&$&') : `{${count++}}`,
-  );
-  return call('format', constant(form.join('')), ...terms);
+  return call('format', constant(formatString(parts)), ...terms);
 }
 
 /** Returns the term for an expression that is already written for a pipeline. */

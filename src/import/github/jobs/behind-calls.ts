@@ -8,8 +8,7 @@ import type { InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
 import { allOf, needOf } from '../../expression-text.ts';
 import type { Sources } from '../../sources.ts';
-import { entriesOf, textOf, textsOf } from '../../yaml-access.ts';
-import { peek } from '../expressions/events.ts';
+import { entriesOf, peek, textOf, textsOf } from '../../yaml-access.ts';
 
 const STATUS = /\b(?:always|success|failure|cancelled)\s*\(/i;
 

@@ -10,8 +10,7 @@ import {
 } from '../../../pipeline/expressions/syntax.ts';
 import { matrixAsItem } from '../../../pipeline/fields/module/items/foreach.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
-import { at, has, textOf, type YamlMap } from '../../yaml-access.ts';
-import { peek } from '../expressions/events.ts';
+import { at, has, peek, textOf, type YamlMap } from '../../yaml-access.ts';
 import type { JobScope } from '../scope.ts';
 import { scalarAt, scalarsAt, shown } from '../typed-values.ts';
 import type { Strategy } from './strategy.ts';

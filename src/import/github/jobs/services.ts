@@ -6,6 +6,7 @@ import type { InputNode } from '../../../pipeline/text/input.ts';
 import { isReserved } from '../../../pipeline/text/map-reader.ts';
 import { quote } from '../../../pipeline/text/problems.ts';
 import { Draft } from '../../draft.ts';
+import { isSettableName } from '../../shell-text.ts';
 import { readEntries, textOf } from '../../yaml-access.ts';
 import type { JobScope } from '../scope.ts';
 import { mapAt, refuse, scalarsAt } from '../typed-values.ts';
@@ -48,7 +49,7 @@ function readService(
   const ports = readPorts(name, node, scope);
   const env = readEntries(mapAt(node, 'env', scope.notes)).flatMap(({ key, value }) => {
     const text = value.kind === 'scalar' && value.value === null ? '' : scope.template(value);
-    if (/^(?!SKEIN_)[A-Za-z_]\w*$/.test(key)) return text === undefined ? [] : [[key, text]];
+    if (isSettableName(key)) return text === undefined ? [] : [[key, text]];
     // Only the engine can set a name such as Elasticsearch's `discovery.type`.
     if (text !== undefined && text === textOf(value)) ports.options.push('--env', `${key}=${text}`);
     else refuse(value, key, 'fixed text, because the name is not that of a variable', scope.notes);
