@@ -47,7 +47,7 @@ function linesWith(
   );
 }
 
-test('there is something to look at', () => {
+test('finds source files to check', () => {
   assert.ok(sources.length > 300 && texts.length > sources.length + 10);
 });
 
@@ -62,17 +62,17 @@ test('names are kebab-case', () => {
   );
 });
 
-test('nothing is left for later', () => {
+test('no to-do markers remain', () => {
   // In brackets, so that this line does not find itself.
   const words = /\b(?:T[O]DO|F[I]XME|X[X]X|H[A]CK)\b/;
   assert.deepEqual(linesWith(sources, words), []);
 });
 
-test('no marks of a merge are left', () => {
+test('no merge conflict markers remain', () => {
   assert.deepEqual(linesWith(texts, /^(?:<{7}|>{7}|\|{7}) /), []);
 });
 
-test('no test stands alone, and none is left out without saying why', () => {
+test('no test is focused, or skipped without a reason', () => {
   const tests = sources.filter(({ file }) => file.startsWith('test/'));
   assert.deepEqual(
     linesWith(tests, /\b(?:test|it|describe|suite|t)\.(?:only|todo)\(|\b(?:only|todo): true/),
@@ -88,7 +88,7 @@ test('no test stands alone, and none is left out without saying why', () => {
   );
 });
 
-test('no address of a package registry, no path of one machine', () => {
+test('no file contains a package registry URL or a machine-specific path', () => {
   const hosts =
     /\b(?:registry\.(?!md)[a-z-]+\.[a-z]{2,}|[a-z.-]*(?:artifactory|nexus|verdaccio)[a-z.-]*\.[a-z]{2,}|npm\.pkg\.github\.com)/i;
   assert.deepEqual(linesWith(texts, hosts), []);
@@ -125,7 +125,7 @@ function code(line: string): string {
     .replace(/'(?:[^'\\]|\\.)*'|`[^`]*`/g, "''");
 }
 
-test('core and runtime read no clock, no chance and nothing of Node.js', () => {
+test('core and runtime use no clock, randomness or Node.js API', () => {
   const impure =
     /\b(?:Date|performance|process|console|Buffer|setTimeout|setInterval|setImmediate|queueMicrotask|structuredClone)\b(?!:)|\bMath\.random\b|\bcrypto\./;
   const pure = sources.filter(({ file }) => file.startsWith('src/core/'));
@@ -140,7 +140,7 @@ test('core and runtime read no clock, no chance and nothing of Node.js', () => {
   assert.deepEqual(linesWith([...pure, ...driven], /from '(?:node:|libp2p|@libp2p\/)/), []);
 });
 
-test('nothing that is simulated asks for a number whose last bit is the choice of the engine', () => {
+test('simulated code avoids Math functions with engine-dependent results', () => {
   const inexact = /\bMath\.(?:log(?:10|2|1p)?|expm?1?|pow|cbrt|hypot|a?(?:sin|cos|tan)h?|atan2)\b/;
   const simulated = sources.filter(
     ({ file }) =>
@@ -380,7 +380,7 @@ function importsOf({ file, text }: Source): string[] {
   );
 }
 
-test('tests that run beside all others see no clock', () => {
+test('tests that run in parallel do not use the real clock', () => {
   const timeless = sources.filter(({ file }) => file.endsWith('.test.ts') && !isTimed(file));
   assert.ok(timeless.length > 100);
   const found = timeless.flatMap(({ file, lines }) =>
@@ -434,7 +434,7 @@ test('the package has every program that is started by its path', () => {
   );
 });
 
-test('imports carry their suffix, exports have names', () => {
+test('imports have file extensions, and exports are named', () => {
   const bare = sources.flatMap((source) =>
     importsOf(source)
       .filter((to) => !/\.(?:tsx?|json)$/.test(to))

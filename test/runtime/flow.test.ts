@@ -12,7 +12,7 @@ function queue(): { readonly step: (name: string) => Flow<string>; readonly next
   };
 }
 
-test('a flow goes on before the callback that it waited for returns', () => {
+test('a flow resumes synchronously inside the callback it waited for', () => {
   const { step, next } = queue();
   const log: string[] = [];
   function* work(name: string): Flow<string> {
@@ -28,7 +28,7 @@ test('a flow goes on before the callback that it waited for returns', () => {
   assert.equal(log.join(' '), 'a written | b written | a synced a done | b synced b done |');
 });
 
-test('a failure that a callback tells is a value, a bug is thrown through the callback', () => {
+test("a callback's error is returned as a value, and a bug is thrown through the callback", () => {
   const failure = new Error('disk');
   const results: unknown[] = [];
   run(
@@ -50,7 +50,7 @@ test('a failure that a callback tells is a value, a bug is thrown through the ca
   assert.throws(next, TypeError);
 });
 
-test('steps that are answered at once take no room on the stack', () => {
+test('synchronous steps do not grow the stack', () => {
   let count = 0;
   run(
     (function* (): Flow {
@@ -60,7 +60,7 @@ test('steps that are answered at once take no room on the stack', () => {
   assert.equal(count, 100_000);
 });
 
-test('a flow that nobody wants any more ends where it waits', () => {
+test('a cancelled flow stops at its current step', () => {
   const { step, next } = queue();
   const log: string[] = [];
   let wanted = true;

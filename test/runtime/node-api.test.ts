@@ -28,7 +28,7 @@ const LEVEL_MS = 15_000;
 
 const code = (expected: string) => (error: { code?: string }) => error.code === expected;
 
-test('every node takes a run, answers for it and tells its end', async () => {
+test('every node accepts a run, answers queries about it and reports its completion', async () => {
   const cluster = steadyCluster({ seed: 'api', nodes: 3 });
   const apis = cluster.nodes.map(apiOf);
   for (const api of apis) {
@@ -56,7 +56,7 @@ test('every node takes a run, answers for it and tells its end', async () => {
   assert.equal((await within(cluster, apis[0]!.runs({ phase: 'failed' }))).length, 0);
 });
 
-test('a request key that is used for something else is refused, by every node, for submits and reruns', async () => {
+test('every node rejects a request key reused for a different submit or rerun', async () => {
   const cluster = steadyCluster({ seed: 'keys', nodes: 3 });
   const apis = cluster.nodes.map(apiOf);
   const [api] = apis;
@@ -81,7 +81,7 @@ test('a request key that is used for something else is refused, by every node, f
   await isRefused(api!.submit(takes(200), { requestKey: 'again' }));
 });
 
-test('the latest run is that which was submitted last, on every node and at once', async () => {
+test('every node immediately resolves the latest run to the last one submitted', async () => {
   const cluster = steadyCluster({ seed: 'latest', nodes: 4 });
   const apis = cluster.nodes.map(apiOf);
   for (const api of apis)
@@ -94,7 +94,7 @@ test('the latest run is that which was submitted last, on every node and at once
   }
 });
 
-test('a finished run is removed on every node; one that lives is not', async () => {
+test('removes a finished run on every node, but not a live run', async () => {
   const cluster = steadyCluster({ seed: 'removed', nodes: 3 });
   cluster.run(LEVEL_MS);
   const apis = cluster.nodes.map(apiOf);
@@ -112,7 +112,7 @@ test('a finished run is removed on every node; one that lives is not', async () 
   }
 });
 
-test('modules to be run again go by their names', async () => {
+test('selects modules to rerun by name', async () => {
   const cluster = steadyCluster({ seed: 'again', nodes: 3 });
   cluster.run(LEVEL_MS);
   const api = apiOf(cluster.nodes[0]!);
@@ -141,7 +141,7 @@ test('modules to be run again go by their names', async () => {
   );
 });
 
-test('refusals carry their code', async () => {
+test('rejections include their error code', async () => {
   const cluster = steadyCluster({ seed: 'refusals', nodes: 3 });
   const api = apiOf(cluster.nodes[0]!);
   await assert.rejects(within(cluster, api.run('nothing')), code('RUN_NOT_FOUND'));
@@ -157,7 +157,7 @@ test('refusals carry their code', async () => {
   );
 });
 
-test('a cancel whose answer was lost with the leader is a cancel; of a run that ended otherwise it is not', async () => {
+test('a cancel whose reply was lost succeeds on retry, unless the run ended another way', async () => {
   for (const phase of ['cancelled', 'succeeded']) {
     const seen = [
       { number: 5, final: false, summary: { phase: 'running' } },
@@ -183,7 +183,7 @@ test('a cancel whose answer was lost with the leader is a cancel; of a run that 
   }
 });
 
-test('waiting ends with the signal, and with the node', async () => {
+test('a wait ends when its signal aborts or the node stops', async () => {
   const cluster = steadyCluster({ seed: 'waiting', nodes: 1 });
   const [node] = cluster.nodes;
   const api = apiOf(node!);
@@ -216,7 +216,7 @@ test('without a majority a write says so, and the same key finds the run later',
   assert.equal((await within(cluster, api.runs())).length, 1);
 });
 
-test('a member that was left out while it was away answers with what the cell knows, not with what it knew', async () => {
+test("a member dropped while offline answers from the cell's current state, not its stale copy", async () => {
   const cluster = steadyCluster({ seed: 'left-out', nodes: 9 });
   const leader = leaderOf(cluster);
   const inConfig = (node: SimNode): boolean => {

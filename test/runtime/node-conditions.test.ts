@@ -11,7 +11,7 @@ function fixture() {
   return { notes, clock, troubles };
 }
 
-test('said again and again it is one trouble, with the newest text', () => {
+test('repeated reports form one node condition with the newest text', () => {
   const { notes, clock, troubles } = fixture();
   troubles.report('disk-full', '12 MiB are free');
   clock.at += 500;
@@ -36,7 +36,7 @@ test('said again and again it is one trouble, with the newest text', () => {
   );
 });
 
-test('one whose end nobody sees is over some time after it was said last', () => {
+test('a condition without an explicit end expires after its last report', () => {
   const { notes, clock, troubles } = fixture();
   troubles.report('exhausted', 'no process could be started', 1_000);
   clock.at += 900;

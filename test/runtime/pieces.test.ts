@@ -20,7 +20,7 @@ import { FakeContext } from './fake-context.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 
-test('Assembler: parts in order make a whole; a gap, a new start or too much does not', () => {
+test('Assembler: joins ordered parts, but not after a gap, a restart or an overflow', () => {
   const assembler = new Assembler(4);
   assert.deepEqual(assembler.add('a', 0, 1, bytes(1)), bytes(1));
   assert.equal(assembler.add('a', 0, 1, bytes(1, 2, 3, 4, 5)), undefined);
@@ -39,14 +39,14 @@ test('Assembler: parts in order make a whole; a gap, a new start or too much doe
   assert.equal(assembler.add('a', 1, 2, bytes(4, 5)), undefined, 'too much');
 });
 
-test('Assembler: at most 256 under way, the oldest goes', () => {
+test('Assembler: evicts the oldest of more than 256 incomplete messages', () => {
   const assembler = new Assembler(100);
   for (let key = 0; key <= 256; key += 1) assembler.add(String(key), 0, 2, bytes(1));
   assert.equal(assembler.add('0', 1, 2, bytes(2)), undefined);
   assert.deepEqual(assembler.add('1', 1, 2, bytes(2)), bytes(1, 2));
 });
 
-test('SpecCache: slices in order; others are dropped; what is known is not read again', () => {
+test('SpecCache: accepts only in-order slices, and does not decode a known spec again', () => {
   const cache = new SpecCache(new FakeContext().context, () =>
     assert.fail('it is small: it is there at once'),
   );
@@ -64,7 +64,7 @@ test('SpecCache: slices in order; others are dropped; what is known is not read 
   assert.equal(cache.get(5), undefined);
 });
 
-test('SpecCache: a large one is decoded over many turns, when it is asked for', () => {
+test('SpecCache: decodes a large spec on demand over many turns', () => {
   const fake = new FakeContext();
   const decoded: number[] = [];
   const cache = new SpecCache(fake.context, (run) => void decoded.push(run));
@@ -80,7 +80,7 @@ test('SpecCache: a large one is decoded over many turns, when it is asked for', 
   assert.equal(cache.get(5)?.spec.modules.length, 5000);
 });
 
-test('SpecCache: what cannot be read is dropped, and may come again', () => {
+test('SpecCache: drops an undecodable spec, and accepts it if resent', () => {
   const fake = new FakeContext();
   const cache = new SpecCache(fake.context, () => undefined);
   const encoded = encodeSpec(spec(Array.from({ length: 5000 }, (_, i) => module(`m${i}`))));
@@ -99,7 +99,7 @@ test('SpecCache: what cannot be read is dropped, and may come again', () => {
   assert.ok(cache.get(5));
 });
 
-test('SpecCache: unfinished ones are bounded, and so are claims of size', () => {
+test('SpecCache: limits incomplete specs and declared sizes', () => {
   const cache = new SpecCache(new FakeContext().context, () => undefined);
   const encoded = encodeSpec(spec([module('one')]));
   const runId = 'run' as RunId;
@@ -132,7 +132,7 @@ function clocks(wall: number): Clock & { wallMs: number; nowMs: number } {
 
 const DAY_MS = 86_400_000;
 
-test('LogClock: after a start the later of wall clock and last stamp, then on by the monotonic clock, never back', () => {
+test('LogClock: starts at the later of wall time and the last timestamp, then advances monotonically', () => {
   const machine = clocks(1000);
   const clock = new LogClock(machine);
   clock.elected(900);
@@ -145,7 +145,7 @@ test('LogClock: after a start the later of wall clock and last stamp, then on by
   assert.equal(clock.stamp(9_000_000, false), 9_000_001, 'a stamp of the far future');
 });
 
-test('LogClock: a new leader goes on where the last one was, however wrong its own wall clock is', () => {
+test("LogClock: a new leader continues from its predecessor's time despite a wrong wall clock", () => {
   for (const wrongMs of [8 * DAY_MS, -50 * 365 * DAY_MS]) {
     const machine = clocks(1_800_000_000_000 + wrongMs);
     const clock = new LogClock(machine);
@@ -159,7 +159,7 @@ test('LogClock: a new leader goes on where the last one was, however wrong its o
   }
 });
 
-test('LogClock: a wall clock that was set is followed while nothing waits, forward at once, back by standing still', () => {
+test('LogClock: while idle, follows a wall clock change by jumping forward or pausing', () => {
   const machine = clocks(DAY_MS);
   const clock = new LogClock(machine);
   clock.elected(0);
@@ -187,7 +187,7 @@ test('LogClock: a wall clock that was set is followed while nothing waits, forwa
   assert.equal(pass(500, true), 500);
 });
 
-test('LogClock: most clocks are believed against the log and the own one', () => {
+test('LogClock: a majority of clocks overrides the log and the local clock', () => {
   const machine = clocks(20_000 * DAY_MS);
   const clock = new LogClock(machine);
   clock.observe(30_000 * DAY_MS);
@@ -202,7 +202,7 @@ test('LogClock: most clocks are believed against the log and the own one', () =>
   assert.equal(clock.stamp(30_008 * DAY_MS, true), 30_008 * DAY_MS, 'it stands still');
 });
 
-test('pollClocks: the middle one, with how many agree; one alone is no majority', () => {
+test('pollClocks: returns the median and how many agree, and one clock is not a majority', () => {
   assert.equal(pollClocks([0]), undefined);
   const [wrong, right] = [8 * DAY_MS, 500];
   assert.deepEqual(pollClocks([wrong, 0, right]), { aheadMs: right, agreeing: 2, asked: 3 });
@@ -212,7 +212,7 @@ test('pollClocks: the middle one, with how many agree; one alone is no majority'
   assert.equal(isMajority({ aheadMs: 0, agreeing: 2, asked: 3 }), true);
 });
 
-test('LogClock: never behind what was applied after the election, and it goes on from there', () => {
+test('LogClock: never falls behind entries applied after the election', () => {
   const machine = clocks(1000);
   const clock = new LogClock(machine);
   clock.elected(900);
@@ -225,7 +225,7 @@ test('LogClock: never behind what was applied after the election, and it goes on
   );
 });
 
-test('SuspendWatch: a turn that is late by an election timeout blocks a leader, not those who live by deadlines; less is told nobody', () => {
+test('SuspendWatch: a stall of one election timeout blocks only a leader, and shorter stalls are ignored', () => {
   const fake = new FakeContext();
   const told: string[] = [];
   new SuspendWatch(fake.context, {
@@ -248,7 +248,7 @@ test('SuspendWatch: a turn that is late by an election timeout blocks a leader, 
   assert.match(fake.notes[0]!.message, /was blocked for/);
 });
 
-test('SuspendWatch: whoever asks first learns of a sleep, and the timer does not repeat it', () => {
+test('SuspendWatch: reports a suspend once, to the first caller', () => {
   const fake = new FakeContext();
   let suspended = 0;
   const watch = new SuspendWatch(fake.context, {
@@ -273,7 +273,7 @@ test('SuspendWatch: whoever asks first learns of a sleep, and the timer does not
   );
 });
 
-test('SuspendWatch: a wall clock that is set is no sleep, whichever way', () => {
+test('SuspendWatch: does not mistake a wall clock change for a suspend', () => {
   const fake = new FakeContext();
   const told: string[] = [];
   new SuspendWatch(fake.context, {
@@ -299,7 +299,7 @@ test('SuspendWatch: a wall clock that is set is no sleep, whichever way', () => 
   );
 });
 
-test('LoopLag: late turns for five seconds, told once; a single one, or a second without, is not', () => {
+test('LoopLag: reports five seconds of sustained lag once, and ignores intermittent lag', () => {
   const lag = new LoopLag(333);
   const told: number[] = [];
   const turn = (now: number, lateMs: number): void => {
@@ -313,7 +313,7 @@ test('LoopLag: late turns for five seconds, told once; a single one, or a second
   assert.deepEqual(told, [13_000]);
 });
 
-test('Proposals: each is told once, whether applied, refused, cut off or failed with the office', () => {
+test('Proposals: each settles once, whether applied, rejected, truncated or failed by lost leadership', () => {
   const proposals = new Proposals();
   const told: string[] = [];
   const command: Command = { type: 'cancel', now: 0, run: 1, reason: '' };

@@ -15,7 +15,7 @@ import { scenarios } from '../../sim/scenarios/list.ts';
 
 const SEEDS = 25;
 
-test('every mutant has one story, or a reason why nobody can notice it', () => {
+test('every mutant has one drill, or a reason why it is undetectable', () => {
   const told = [
     ...hunts.map(({ mutant }) => mutant),
     ...redundantSafeguards.map(({ mutant }) => mutant),
@@ -66,7 +66,7 @@ for (const row of hunts.filter((one) => !isScenarioProof(one))) {
   });
 }
 
-test('the page about scenarios has the table of now', () => {
+test('the mutant table in the scenario docs is up to date', () => {
   const page = readFileSync(new URL('../../docs/internals/scenarios.md', import.meta.url), 'utf8');
   assert.equal(withTable(page), page, 'replace it by what `npm run sim:mutants -- --table` prints');
   assert.ok(mutantTable().includes('| rule 4 | `no-check-quorum` | L1 | hub |'));

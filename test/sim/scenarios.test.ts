@@ -167,7 +167,7 @@ test('the known failures of other systems and the basic scheduling cases have sc
   for (const name of required) assert.equal(scenarioNamed(name).name, name);
 });
 
-test('each has a file of its name, each file is in the list, and each can fail', () => {
+test('every scenario has its own file, is registered, and can fail', () => {
   const stories = globSync('**/*.ts', { cwd: FOLDER }).filter((file) =>
     readFileSync(new URL(file, FOLDER), 'utf8').includes(': Scenario = {'),
   );
@@ -187,7 +187,7 @@ test('each has a file of its name, each file is in the list, and each can fail',
   }
 });
 
-test('the command: exit codes, the story of a failure, a page', (t) => {
+test("the command sets exit codes, prints a failure's timeline and writes an HTML page", (t) => {
   const told: string[] = [];
   const run = (name: string, ...more: string[]): number =>
     runScenario(
@@ -216,7 +216,7 @@ test('the command: exit codes, the story of a failure, a page', (t) => {
   );
 });
 
-test('a name that is mistyped', () => {
+test('reports a mistyped scenario name', () => {
   assert.equal(scenarioNamed('prevote-deadlock').name, 'prevote-deadlock');
   assert.throws(() => scenarioNamed('prevote-deadlok'), {
     message: /unknown scenario, did you mean prevote-deadlock\?/,
@@ -237,7 +237,7 @@ test('a name that is mistyped', () => {
   );
 });
 
-test('the page about scenarios has the table of now', () => {
+test('the scenario table in the docs is up to date', () => {
   const page = readFileSync(new URL('../../docs/internals/scenarios.md', import.meta.url), 'utf8');
   assert.equal(
     withScenarioTable(page),

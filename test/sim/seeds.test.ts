@@ -35,14 +35,14 @@ function passes(seed: Omit<CorpusSeed, 'found'>): void {
 }
 
 for (const { found, ...seed } of corpus) {
-  test(`seed ${seed.seed} once found: ${found} [full]`, () => passes(seed));
+  test(`regression seed ${seed.seed}: ${found} [full]`, () => passes(seed));
 }
 
 for (const nodes of [1, 3, 4, 7])
   test(`${nodes} nodes under faults`, () =>
     passes({ seed: `nodes-${nodes}`, nodes, minutes: 0.3 }));
 
-test('clusters that part and meet under faults [full]', () => {
+test('clusters partition and merge under faults [full]', () => {
   const counts = { parted: 0, merges: 0 };
   for (const nodes of [2, 3, 5])
     for (const seed of ['parting', 'meeting']) {

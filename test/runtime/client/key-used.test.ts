@@ -25,7 +25,7 @@ function isSame(asked: RunSpec, made: RunSpec): boolean {
   return runToCompletion((slice) => matchesRequest(request, encodeSpec(asked), run, slice));
 }
 
-test('the pipeline file of a run, which first versions do not keep, makes no difference', async () => {
+test('request identity ignores the pipeline file, which early versions do not store', async () => {
   const text = 'modules: { a: { run: make } }';
   const kept = await specOf(text);
   assert.notEqual(kept.origin, undefined);
@@ -33,13 +33,13 @@ test('the pipeline file of a run, which first versions do not keep, makes no dif
   assert.ok(!isSame(kept, await specOf('modules: { a: { run: make all } }')));
 });
 
-test('runs with conditions are told apart as all others', async () => {
+test('request identity distinguishes runs with conditions', async () => {
   const text = 'modules: { a: { run: make, if: true } }';
   assert.ok(isSame(await specOf(text), await specOf(text)));
   assert.ok(!isSame(await specOf(text), await specOf(text.replace('make', 'test'))));
 });
 
-test('runs that differ only in what older versions refuse are two', async () => {
+test('runs that differ only in features that older versions reject are distinct', async () => {
   const plain = 'modules: { a: { run: make, retry: 3 } }';
   const others = [
     plain.replace('retry: 3', 'retry: 3, if: always()'),
@@ -57,7 +57,7 @@ test('runs that differ only in what older versions refuse are two', async () => 
       assert.equal(isSame(structuredClone(one), two), at === other, `${at} and ${other}`);
 });
 
-test('what older clusters left out makes no difference', async () => {
+test('request identity ignores fields that older clusters omitted', async () => {
   const text = 'modules: { a: { run: make, if: always() } }';
   const spec = await specOf(text);
   const described = { ...spec.modules[0]!, description: 'builds it', outputsOnFailure: true };

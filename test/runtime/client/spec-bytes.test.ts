@@ -7,7 +7,7 @@ import { decodeSpec, encodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { specBytesAt } from '../../../src/runtime/client/spec-bytes.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 
-test('conditions, and retries after some failures only, are refused while a member does not know them', () => {
+test('rejects conditions and selective retries until all members support them', () => {
   const condition = { text: 'always()', under: 15, open: false };
   const bytesAt = (level: number, more: object): Uint8Array | SkeinError =>
     runToCompletion((slice) =>
@@ -36,7 +36,7 @@ test('conditions, and retries after some failures only, are refused while a memb
   assert.ok(bytesAt(1, {}) instanceof Uint8Array);
 });
 
-test('so are copies of a part, and inputs with files of several modules', () => {
+test('rejects reusable pipeline copies and multi-module inputs until all members support them', () => {
   const files = {
     inputs: [0, 1].map((from) => ({ variable: 'LOGS', module: from, output: 'log' })),
     outputs: [],

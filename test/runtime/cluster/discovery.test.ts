@@ -52,7 +52,7 @@ class Fixture {
   }
 }
 
-test('that a cell was found is said at once by few, and spread over time by many', () => {
+test('a small cluster announces a discovered cell immediately, and a large one staggers it', () => {
   const few = new Fixture(100);
   few.cell = cell;
   few.discovery.publishIfChanged();
@@ -66,7 +66,7 @@ test('that a cell was found is said at once by few, and spread over time by many
   assert.equal(many.said(4000), 1);
 });
 
-test('who leads, and who goes, is said at once in any cluster', () => {
+test('announces leadership and departures immediately in a cluster of any size', () => {
   const many = new Fixture(1000);
   many.cell = { ...cell, leader: nodeId('self') };
   many.discovery.publishIfChanged();
@@ -76,14 +76,14 @@ test('who leads, and who goes, is said at once in any cluster', () => {
   assert.equal(many.said(0), 1);
 });
 
-test('a thousand nodes that look for each other say less than a few do', () => {
+test('nodes send fewer discovery beacons when there are a thousand of them', () => {
   const [few, many] = [new Fixture(10), new Fixture(1000)];
   for (const { discovery } of [few, many]) discovery.start();
   assert.equal(few.said(10_000), 1 + 20);
   assert.equal(many.said(10_000), 1 + 2);
 });
 
-test('those who connect at the same moment are greeted with the same words, later ones with new ones', () => {
+test('peers that connect at the same time share one greeting, and later peers get a new one', () => {
   const { fake, discovery } = new Fixture(0);
   const peers = ['one', 'two', 'three'].map(nodeId);
   for (const peer of peers) fake.connected.add(peer);

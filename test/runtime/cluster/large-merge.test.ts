@@ -147,7 +147,7 @@ test('a refused merge is retried at growing intervals, logged once, and reported
   assert.deepEqual(fake.context.merges.list(), [], 'the merge target is out of sight');
 });
 
-test('a merge that stands still says so until it advances', () => {
+test('reports a stalled merge until it advances', () => {
   const fake = new FakeContext();
   const attempts = new MergeAttempts(fake.context);
   attempts.isDue(source, target);

@@ -12,7 +12,7 @@ import { within } from '../within.ts';
 
 const apiOf = (node: SimNode): RuntimeNodeApi => createNodeApi(node.runtime!);
 
-test('what a node says of itself is known to all, and gone when it is over', async () => {
+test('a node condition is visible on all nodes until it clears', async () => {
   const cluster = steadyCluster({ seed: 'troubles', nodes: 4 });
   const { troubles } = cluster.nodes[1]!.runtime!.context;
   troubles.report('supervisor-lost', 'only 12 MiB are free');
@@ -35,7 +35,7 @@ test('what a node says of itself is known to all, and gone when it is over', asy
   for (const node of cluster.nodes) assert.equal(apiOf(node).status().troubles, undefined);
 });
 
-test('a machine that fails what others execute gets little, and all nodes say why', async () => {
+test('a node that fails modules which succeed elsewhere gets little work, and all nodes report why', async () => {
   const cluster = steadyCluster({ seed: 'lacks', nodes: 4 });
   const broken = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
   broken.lacksPrerequisite = true;

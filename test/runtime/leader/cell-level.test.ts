@@ -66,7 +66,7 @@ test('the level rises once all members have been new for a while, and no member 
   assert.equal(fixture.open.length, 0);
 });
 
-test('who is older than the log may not have it, and is spoken of once', () => {
+test("a node older than the log's level cannot replicate it, and is reported once", () => {
   const fixture = new Fixture();
   fixture.fake.levels.set(two, 0);
   assert.ok(fixture.level.isUnderstoodBy(two));
@@ -83,7 +83,7 @@ test('who is older than the log may not have it, and is spoken of once', () => {
   assert.ok(fixture.level.isUnderstoodBy(two), 'it may come back with another version');
 });
 
-test('a member that cannot follow the log any more ends instead of going on with another state', () => {
+test('a member that cannot apply the log exits instead of diverging', () => {
   const stage = new Stage({ seed: '1', mutants: new Set() }, { nodes: 1 });
   stage.form();
   const { leader } = stage;

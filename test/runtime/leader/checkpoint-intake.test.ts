@@ -79,7 +79,7 @@ class Bench {
   }
 }
 
-test('it is recorded when another node has it, and of those that came meanwhile the newest is next', () => {
+test('records a checkpoint once it is replicated, then continues with the newest one', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   for (const n of [1, 2, 3]) bench.came(claim!, n);
@@ -90,7 +90,7 @@ test('it is recorded when another node has it, and of those that came meanwhile 
   assert.deepEqual([bench.asked.length, bench.kept], [0, [files(1), files(3)]]);
 });
 
-test('its node dies before anybody has it: the one before it stays', () => {
+test('keeps the previous checkpoint if the node dies before replication', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   bench.came(claim!, 1);
@@ -100,7 +100,7 @@ test('its node dies before anybody has it: the one before it stays', () => {
   assert.deepEqual([bench.asked.length, bench.kept], [0, []]);
 });
 
-test('nobody else has room, or is there: one copy has to do', () => {
+test('accepts a single replica if no other node is available or has space', () => {
   const bench = new Bench();
   const [first, second] = bench.begin(2);
   bench.came(first!, 1);
@@ -112,7 +112,7 @@ test('nobody else has room, or is there: one copy has to do', () => {
   assert.deepEqual([bench.asked.length, bench.kept], [0, [files(1), files(2)]]);
 });
 
-test('an execution ends: the newest that it had is recorded before that, and nothing is asked any more', () => {
+test('records the newest checkpoint before an execution ends, and stops replicating', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   bench.came(claim!, 1);
@@ -123,7 +123,7 @@ test('an execution ends: the newest that it had is recorded before that, and not
   assert.equal(bench.recorded.length, 1);
 });
 
-test('a few at a time; of claims that are none nothing is taken', () => {
+test('replicates a few checkpoints at a time, and ignores those of unknown claims', () => {
   const bench = new Bench();
   const claims = bench.begin(UNTRACKED_REQUESTS_MAX + 10);
   for (const claim of claims) bench.came(claim, 1);
@@ -133,7 +133,7 @@ test('a few at a time; of claims that are none nothing is taken', () => {
   assert.deepEqual([bench.asked.length, bench.recorded.length], [0, claims.length]);
 });
 
-test('an execution ends on a node that leaves: what others have stays, and what only that node has is taken when there is nothing else', () => {
+test('when a node leaves, prefers a replicated checkpoint and falls back to an unreplicated one', () => {
   const bench = new Bench();
   const [first, second] = bench.begin(2);
   bench.came(first!, 1);
@@ -147,7 +147,7 @@ test('an execution ends on a node that leaves: what others have stays, and what 
   assert.deepEqual([bench.asked.length, bench.kept], [0, [files(1), files(3)]]);
 });
 
-test('a node is lost with all that it executed: others do not wait until copies of that were looked for', () => {
+test('the checkpoints of a lost node do not delay those of other nodes', () => {
   const bench = new Bench();
   for (const claim of bench.begin(UNTRACKED_REQUESTS_MAX + 1)) bench.came(claim, 1);
   const other = bench.cell.open('b');

@@ -6,7 +6,7 @@ import { module, TestCell } from '../../core/cell/support/cells.ts';
 
 const MARGIN_MS = 15_000;
 
-test('late claims, each once; modules without timeout never', () => {
+test('reports each overdue claim once, and never one without a timeout', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -22,7 +22,7 @@ test('late claims, each once; modules without timeout never', () => {
   assert.deepEqual(deadlines.due(cell.state, Number.MAX_SAFE_INTEGER), []);
 });
 
-test('a module with a grace time of its own is late when that is over, too', () => {
+test("a claim's deadline includes its module's grace period", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a', [], { timeoutMs: 1_000, graceMs: 120_000 })]);
@@ -44,7 +44,7 @@ test('a claim that ended in time is not late', () => {
   assert.deepEqual(deadlines.due(cell.state, Number.MAX_SAFE_INTEGER), []);
 });
 
-test('a new leader gives each claim its whole time, however old the log says that it is', () => {
+test('a new leader restarts the full timeout of each claim', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a', [], { timeoutMs: 60_000 })]);

@@ -33,7 +33,7 @@ function after(times: number): CellState {
   return { runs } as unknown as CellState;
 }
 
-test('a module that finds one node after the other without room has failed by itself', () => {
+test('a module that exhausts the resources of several nodes fails', () => {
   const result = item('NODE_EXHAUSTED', 1, 'head: no space left\n');
   for (let times = 0; times < EXHAUSTED_MAX - 1; times++)
     assert.equal(attributeExhaustion(after(times), result), result);
@@ -47,7 +47,7 @@ test('a module that finds one node after the other without room has failed by it
   );
 });
 
-test('other failures, and what was never begun, are recorded as they are', () => {
+test('records other failures and unstarted executions unchanged', () => {
   for (const result of [item('MODULE_EXIT', 1, 'x'), item('NODE_EXHAUSTED', null, '')])
     assert.equal(attributeExhaustion(after(EXHAUSTED_MAX), result), result);
 });

@@ -87,7 +87,7 @@ class Bench {
   }
 }
 
-test('what goes with a node that has left is not asked for for ever, and nothing is urgent any more', () => {
+test('stops requesting files that were lost with a departed node', () => {
   const bench = new Bench('a', 'b', 'c');
   const over = bench.cell.submit([module('m', [], leaves)]);
   bench.made(over, 'x', 'a');
@@ -109,7 +109,7 @@ test('what goes with a node that has left is not asked for for ever, and nothing
   assert.equal(background?.urgent, false);
 });
 
-test('while a node leaves, only what it has last is urgent', () => {
+test('while a node leaves, only its sole replicas are urgent', () => {
   const bench = new Bench('a', 'b', 'c');
   const over = bench.cell.submit([module('m', [], leaves)]);
   bench.made(over, 'x', 'a');
@@ -122,7 +122,7 @@ test('while a node leaves, only what it has last is urgent', () => {
   assert.deepEqual(Object.fromEntries(urgent), { x: true, y: false });
 });
 
-test('what one node made while it was alone gets its second copy when another one comes', () => {
+test("replicates a single node's artifacts when a second node joins", () => {
   const bench = new Bench('a');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -136,7 +136,7 @@ test('what one node made while it was alone gets its second copy when another on
   );
 });
 
-test('an answer about files that were lost says nothing of those that were made anew', () => {
+test('a reply about lost files does not apply to rebuilt ones', () => {
   const bench = new Bench('a', 'b');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -163,7 +163,7 @@ test('an answer about files that were lost says nothing of those that were made 
   );
 });
 
-test('who has said that it has them is on its way into the log: nobody else is asked meanwhile, unless it never arrives', () => {
+test('requests no other replica while a confirmation is being committed, unless it never commits', () => {
   const bench = new Bench('a', 'b', 'c', 'd');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -205,7 +205,7 @@ function told(bench: Bench): string[] {
   );
 }
 
-test('whoever has what is taken over is asked at once whether that is so, some at a time, and not to read it; then the runs end', () => {
+test('confirms reused artifacts in batches without rereading them, then finishes the runs', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const runs = Array.from({ length: CONFIRMATION_REQUESTS_MAX + 10 }, () => reuse(bench));
@@ -229,7 +229,7 @@ test('whoever has what is taken over is asked at once whether that is so, some a
   assert.deepEqual(bench.askedNodes(10 * COPY_BACKOFF_MS), []);
 });
 
-test('a new leader asks again, and so does one whose word did not get into the log', () => {
+test('requests confirmation again after a leader change or a failed commit', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);
@@ -246,7 +246,7 @@ test('a new leader asks again, and so does one whose word did not get into the l
   assert.equal(bench.cell.phase(run), 'succeeded');
 });
 
-test('what its only holder has lost is made again, as soon as the log knows', () => {
+test('rebuilds an artifact as soon as the loss of its only replica is committed', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);
@@ -262,7 +262,7 @@ test('what its only holder has lost is made again, as soon as the log knows', ()
   );
 });
 
-test('when nobody has all of it and room for the rest it is made again after a minute', () => {
+test('rebuilds an artifact after a minute if no node can complete a replica', () => {
   const bench = new Bench('a', 'b', 'c');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);
@@ -282,7 +282,7 @@ test('when nobody has all of it and room for the rest it is made again after a m
   assert.equal(bench.cell.module(run, 0).phase, 'ready');
 });
 
-test('a holder that is connected and does not say that it has them is none any more; one that is not may come back', () => {
+test('drops a connected holder that does not confirm its replica, but keeps a disconnected one', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);
@@ -307,7 +307,7 @@ test('a holder that is connected and does not say that it has them is none any m
   assert.equal(bench.cell.phase(run), 'succeeded');
 });
 
-test('a leader that is none any more asks nobody, whatever it still hears', () => {
+test('a deposed leader sends no more replication requests', () => {
   const bench = new Bench('a', 'b');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -332,7 +332,7 @@ for (const [how, takeOver] of [
   ],
   ['cached', reuse],
 ] as const) {
-  test(`what took long is not made again before its holder had as long to come back: ${how}`, () => {
+  test(`waits for an offline holder as long as the artifact took to build: ${how}`, () => {
     const bench = new Bench('a', 'b');
     const before = bench.cell.submit([...cached, module('bad')]);
     bench.made(before, 'x', 'a', 1, 4 * COPY_WAIT_MS);

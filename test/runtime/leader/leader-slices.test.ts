@@ -16,7 +16,7 @@ import { noPacks } from '../no-packs.ts';
 
 const MODULES = 30_000;
 
-test('a small run is claimed before a large one that came first is looked at to its end [full]', () => {
+test('claims a small run before an earlier large run is fully scanned [full]', () => {
   const fake = new FakeContext();
   const cell = new TestCell();
   const claims: ClaimItem[][] = [];

@@ -130,7 +130,7 @@ function claimed(sketch: ModuleSketch = {}): { fixture: Fixture; claim: RunningC
   return { fixture, claim: { run, module: 0, fence: item!.fence } };
 }
 
-test('what is ready is claimed, committed, then assigned, and the specification goes first', () => {
+test('a ready module is claimed, committed and assigned, with its specification sent first', () => {
   const fixture = new Fixture();
   fixture.submit({}, {});
   fixture.fake.pass();
@@ -240,7 +240,7 @@ test('an Assign that was lost is sent again with a later keepalive, one that arr
   assert.equal(fixture.take('assign').length, 0);
 });
 
-test('a keepalive is answered to its own node only, and not without the planner lease', () => {
+test("answers a keepalive only for the session's node, and only with the planner lease", () => {
   const { fixture } = claimed();
   fixture.keepalive(fixture.sessions[0], [], two);
   assert.deepEqual(
@@ -252,7 +252,7 @@ test('a keepalive is answered to its own node only, and not without the planner 
   assert.deepEqual(fixture.take('keepaliveReply'), []);
 });
 
-test('who was evicted while its session was open is told to say hello again', () => {
+test('tells a node evicted during an open session to register again', () => {
   const { fixture, claim } = claimed();
   fixture.evicted = true;
   fixture.keepalive(fixture.sessions[0], [claim]);
@@ -262,7 +262,7 @@ test('who was evicted while its session was open is told to say hello again', ()
   );
 });
 
-test('a lost claim goes on unless it is effectful: that one is stopped', () => {
+test('a lost claim continues running unless it is effectful', () => {
   for (const effectful of [false, true]) {
     const { fixture, claim } = claimed({ effectful });
     fixture.commit({ type: 'release', now: fixture.cell.now, claims: [claim], reason: 'declined' });
@@ -275,7 +275,7 @@ test('a lost claim goes on unless it is effectful: that one is stopped', () => {
   }
 });
 
-test('who waits for the specification of a claim that is not its own any more is told to stop', () => {
+test('stops a worker that requests the specification of a claim it no longer holds', () => {
   const { fixture, claim } = claimed();
   fixture.fake.process.run(() =>
     fixture.leader.receive(one, {
@@ -305,7 +305,7 @@ test('who waits for the specification of a claim that is not its own any more is
   );
 });
 
-test('a result counts from the node that has the claim', () => {
+test('accepts a result from the node that holds the claim', () => {
   const { fixture, claim } = claimed();
   const item: ResultItem = {
     ...claim,
@@ -332,7 +332,7 @@ test('a result counts from the node that has the claim', () => {
   );
 });
 
-test('a silent session ends after its TTL, but not for the time that the leader itself did not run', () => {
+test('a silent session expires after its TTL, excluding time when the leader was suspended', () => {
   const fixture = new Fixture();
   const { sessionTtlMs } = fixture.fake.context.timing;
   fixture.fake.pass(1000);
@@ -345,7 +345,7 @@ test('a silent session ends after its TTL, but not for the time that the leader 
   assert.equal(fixture.commands('sessionExpire').length, 2);
 });
 
-test('a closed connection releases what may be executed twice, after the grace; a heard word takes it back', () => {
+test('a disconnect releases repeatable claims after the grace period, unless the node responds', () => {
   const { fixture, claim } = claimed();
   const { socketGraceMs } = fixture.fake.context.timing;
   fixture.leader.peerDown(one);
@@ -361,7 +361,7 @@ test('a closed connection releases what may be executed twice, after the grace; 
   );
 });
 
-test('a node whose function computes keeps its session and its modules while its process is there, and gets nothing new', () => {
+test('a live node blocked by a function keeps its session and modules, but gets no new work', () => {
   const { fixture, claim } = claimed({ action: { type: 'registered', function: 'compute' } });
   const { fake } = fixture;
   const { sessionTtlMs } = fake.context.timing;
@@ -384,7 +384,7 @@ test('a node whose function computes keeps its session and its modules while its
   assert.equal(lost(), 1);
 });
 
-test('a function that computes without end costs its node the session', () => {
+test('a node blocked indefinitely by a function loses its session', () => {
   const { fixture } = claimed({ action: { type: 'registered', function: 'compute' } });
   fixture.fake.listening.add(one);
   fixture.fake.pass(610_000);
@@ -424,7 +424,7 @@ test('a module whose inputs fit into no message fails and says why', () => {
   assert.equal(last.outcome?.error?.code, 'LIMIT_EXCEEDED');
 });
 
-test('a claim with a limit is told to stop until its node answers, and only then gives its limit to the next', () => {
+test('resends Stop for a limited claim, and frees its permit only after the node replies', () => {
   const nas: ModuleSketch = { policy: { limits: [{ key: 'nas', max: 1 }] } };
   const { fixture, claim } = claimed(nas);
   fixture.cell.apply({ type: 'cancel', run: claim.run, reason: '' });
@@ -463,7 +463,7 @@ test('a claim with a limit is told to stop until its node answers, and only then
   );
 });
 
-test('what waits for copies gives its slots to the next module, once; what needs no copy, and what another node has, writes nothing', () => {
+test('a claim awaiting replication frees its slots once, and other claims write no log entry', () => {
   const fixture = new Fixture();
   const [session, other] = fixture.sessions;
   fixture.commit({ type: 'nodeDrain', now: fixture.cell.now, node: two, on: true });
@@ -498,7 +498,7 @@ test('what waits for copies gives its slots to the next module, once; what needs
   );
 });
 
-test('a module that has ended and waits for copies is not stopped when its node comes back and its limit is full', () => {
+test('does not stop a module awaiting replication when its node reconnects and its limit is full', () => {
   const { fixture, claim } = claimed({
     effectful: true,
     policy: { limits: [{ key: 'nas', max: 1 }] },
@@ -550,7 +550,7 @@ test('a module that has ended and waits for copies is not stopped when its node 
   );
 });
 
-test('claims with limits of a node whose connection is gone wait for its session to end', () => {
+test('limited claims of a disconnected node are held until its session expires', () => {
   for (const limits of [[], [{ key: 'nas', max: 1 }]]) {
     const { fixture } = claimed({ policy: { limits } });
     fixture.leader.peerDown(one);
@@ -562,7 +562,7 @@ test('claims with limits of a node whose connection is gone wait for its session
   }
 });
 
-test('a module that takes too long gets a second copy on an idle node; the first result stops the other', () => {
+test('hedges a slow module on an idle node, and the first result stops the other execution', () => {
   const { fixture, claim } = claimed({ durationMs: 1_000, policy: { hedgeFactor: 2 } });
   fixture.leader.sessions.get(fixture.sessions[1])!.slots = 4;
   fixture.cell.now += 1_900;
@@ -603,7 +603,7 @@ test('a module that takes too long gets a second copy on an idle node; the first
   assert.equal(fixture.cell.module(claim.run, 0).phase, 'succeeded');
 });
 
-test('a claim is not assigned once more while what it needs is made again: it is handed back', () => {
+test('requeues a claim instead of reassigning it while its dependency is rebuilt', () => {
   const fixture = new Fixture();
   const { cell, leader, sessions } = fixture;
   const takes: ModuleSketch = {

@@ -27,19 +27,19 @@ function first(loads: Readonly<Record<string, number>>, self: string, busy = '')
   return cell.state.sessions.get(claim!.session)!.nodeId;
 }
 
-test('the own node goes first where others are no better', () => {
+test("prefers the leader's own node in a tie", () => {
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'b'), 'b');
   assert.equal(first({ a: 0.8, b: 1, c: 1.2 }, 'b'), 'b', 'noise of the averages');
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'nobody'), 'a', 'the oldest session');
 });
 
-test('not where others are emptier, or much quieter', () => {
+test('prefers other nodes that have more free capacity or much lower load', () => {
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'b', 'b'), 'a');
   assert.equal(first({ a: 2, b: 2, c: 0.3 }, 'b'), 'c');
   assert.equal(first({ a: 1.5, b: 2, c: 1.4 }, 'b'), 'c');
 });
 
-test('who stops, is away or was released is not asked', () => {
+test('excludes stopping, offline and released nodes', () => {
   const cell = new TestCell();
   const sessions = new LeaderSessions();
   const ids = ['a', 'b', 'c', 'd'].map((name) => sessions.open(cell.state, cell.open(name), 0)!);

@@ -52,7 +52,7 @@ class Lab extends Scene {
   }
 }
 
-test('files made alone are copied to a node that joins, and no node calls them safe before', () => {
+test("replicates a single node's files to a joining node, and only then reports them as safe", () => {
   const lab = new Lab();
   const { first, second, cluster } = lab;
   lab.produce();

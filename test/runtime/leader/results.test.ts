@@ -58,7 +58,7 @@ test('results are not sent again while the link to the leader is backed up', () 
   assert.equal(sent.length, 2);
 });
 
-test('results of one turn leave together and are sent again until a verdict comes', () => {
+test('batches the results of one turn, and resends them until a verdict arrives', () => {
   const { fake, outbox, sent } = outboxes();
   fake.process.run(() => {
     outbox.add(item(1));
@@ -84,7 +84,7 @@ test('results of one turn leave together and are sent again until a verdict come
   assert.equal(sent.length, 2);
 });
 
-test('an answer that was meant for the process before this one fits nothing', () => {
+test('ignores a reply addressed to the previous process', () => {
   const [before, after] = [outboxes(0.1), outboxes(0.9)];
   for (const { fake, outbox } of [before, after]) {
     outbox.add(item(1));
@@ -96,7 +96,7 @@ test('an answer that was meant for the process before this one fits nothing', ()
   assert.ok(after.outbox.empty);
 });
 
-test('a new leader is told at once; another cell never', () => {
+test('resends results to a new leader immediately, but never to another cell', () => {
   const { fake, outbox, sent } = outboxes();
   outbox.add(item(1));
   fake.pass();
@@ -172,7 +172,7 @@ test('messages of one turn share an entry, and each sender gets its own verdicts
   assert.equal(told[1], 'settled 3');
 });
 
-test('a leader that is none any more, or stops, answers with no verdict: send it again', () => {
+test('a deposed or stopping leader returns no verdict, so the result is resent', () => {
   const { fake, intake, proposed } = intakes();
   const answers: (readonly ResultVerdict[])[] = [];
   intake.add([item(1)], (verdicts) => answers.push(verdicts));
@@ -185,7 +185,7 @@ test('a leader that is none any more, or stops, answers with no verdict: send it
   assert.equal(proposed.length, 1);
 });
 
-test('an entry holds no more than fits', () => {
+test('a batch of results stays within the entry size limit', () => {
   const { fake, intake, proposed } = intakes();
   for (let message = 0; message < 4; message += 1)
     intake.add([item(message, 'x'.repeat(20_000))], () => undefined);

@@ -92,7 +92,7 @@ class Fixture {
   }
 }
 
-test('asked three times, opened once, answered each time', () => {
+test('three identical requests open one session, and each gets a reply', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.ask(2);
@@ -122,7 +122,7 @@ test('a node that the cell waits for gets a new session, even if its old one is 
   }
 });
 
-test('another process or another disk is another session, also while the first is on its way', () => {
+test('a different process or disk gets a new session, even while the first is opening', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.ask(2, { member: memberId(node, 's2') });
@@ -137,7 +137,7 @@ test('another process or another disk is another session, also while the first i
   );
 });
 
-test('programs that came or went since make it another session, which the cell then knows them by', () => {
+test('a change in installed tools opens a new session with the new capabilities', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.ask(2, { tools: { gzip: '' } });
@@ -152,7 +152,7 @@ test('programs that came or went since make it another session, which the cell t
   assert.equal(fixture.proposed.length, 3);
 });
 
-test('no session in the name of another node, nor for a member that was removed', () => {
+test("refuses a session for another node's ID or a removed member", () => {
   const fixture = new Fixture();
   fixture.ask(1, { member: memberId(nodeId('other'), 's1') });
   fixture.removed.push(member);
@@ -161,7 +161,7 @@ test('no session in the name of another node, nor for a member that was removed'
   assert.equal(fixture.proposed.length, 0);
 });
 
-test('without the planner lease, or while it is being given up, an open session is not confirmed: nobody watches over it', () => {
+test('does not confirm an open session without the planner lease or while releasing it', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.commit(0);

@@ -87,7 +87,7 @@ function ended(): Bench {
   return bench;
 }
 
-test('a node goes just after the run has ended: two of those that are left have the logs, of the failed execution too', () => {
+test('logs of all attempts regain two replicas if a node is lost just after the run', () => {
   const bench = ended();
   bench.goes('a');
   const told = bench.told();
@@ -97,7 +97,7 @@ test('a node goes just after the run has ended: two of those that are left have 
   assert.deepEqual(bench.told(), [], 'once');
 });
 
-test('a new leader says again what the one before it may have said in vain; not of what ended long ago', () => {
+test('a new leader repeats replication requests for recent runs only', () => {
   const bench = ended();
   bench.loose.rebuild();
   assert.equal(bench.told().length, 4);
@@ -107,7 +107,7 @@ test('a new leader says again what the one before it may have said in vain; not 
   assert.deepEqual(bench.told(), []);
 });
 
-test('many logs: a few at a time, and all of them', () => {
+test('replicates many logs a few at a time', () => {
   const bench = new Bench();
   const { cell } = bench;
   const session = cell.open('a', { capabilities: { slots: 1000 } });
@@ -149,7 +149,7 @@ function checkpointed(bench: Bench): { run: RunNumber; keep: (digit: number) => 
   return { run, keep };
 }
 
-test('what one node had while it was alone gets its second copy when another one comes; a third one changes nothing', () => {
+test("replicates a single node's files to a second node, but not to a third", () => {
   const bench = new Bench();
   const { cell } = bench;
   const session = cell.open('a');
@@ -174,7 +174,7 @@ test('what one node had while it was alone gets its second copy when another one
   assert.deepEqual(bench.told(), []);
 });
 
-test('a checkpoint has a second copy, and another one when the node that has it goes', () => {
+test('replicates a checkpoint, and again when its holder is lost', () => {
   const bench = new Bench();
   const { keep } = checkpointed(bench);
   keep(1);
@@ -188,7 +188,7 @@ test('a checkpoint has a second copy, and another one when the node that has it 
   );
 });
 
-test('asked in vain it is asked for again after a while, by then for the newest checkpoint, and not for ever', () => {
+test('retries a failed replication with the newest checkpoint, a limited number of times', () => {
   const bench = new Bench();
   const { keep } = checkpointed(bench);
   bench.end = ({ node }) => (node === nodeId('a') ? 'whole' : 'full');

@@ -11,7 +11,7 @@ const needing = (
   more: ModuleSketch = {},
 ): ReturnType<typeof module> => module('a', [], { ...more, requires: { tools } });
 
-test('each once, with its version where some module needs that, until the run has ended', () => {
+test('lists each required tool once, with its version if needed, until the run ends', () => {
   const cell = new TestCell();
   const wanted = (): string[] =>
     wantedTools(cell.state).map(({ name, withVersion }) => (withVersion ? `${name} ?` : name));
@@ -24,7 +24,7 @@ test('each once, with its version where some module needs that, until the run ha
   assert.deepEqual(wanted(), ['ffmpeg ?', 'zstd ?']);
 });
 
-test('no more than nodes read', () => {
+test('limits the tool list to the size that nodes accept', () => {
   const cell = new TestCell();
   const tools = Object.fromEntries(Array.from({ length: 50 }, (_, at) => [`tool-${at}`, '*']));
   cell.submit([needing(tools)]);

@@ -142,7 +142,7 @@ const anyPrinted = fc.record({
   cut: fc.constant(0),
 });
 
-test('the last lines are those at the end of all lines, over all executions; from each place the ones before it', () => {
+test('returns the last lines before any position, across executions', () => {
   fc.assert(
     fc.property(
       fc.array(anyPrinted, { maxLength: 4 }),
@@ -178,7 +178,7 @@ function linesOf(events: readonly LogEvent[]): string[] {
 
 for (const state of ['ended', 'running'] as const)
   for (const cut of [0, 6_000_000])
-    test(`of a long log that has ${state}${cut === 0 ? '' : ' and lost its middle'} only the end is read`, () => {
+    test(`reads only the end of a long log that has ${state}${cut === 0 ? '' : ' and lost its middle'}`, () => {
       const text = lines(150_000, 99);
       const lab = new Lab([{ state, text, cut }]);
       const events = lab.read({ tail: 3 });
@@ -207,14 +207,14 @@ for (const state of ['ended', 'running'] as const)
       assert.equal(textOf(above), text.slice(end - 200, end));
     });
 
-test('a line without an end is given from its last mebibyte on, in whole characters', () => {
+test('returns the last MiB of an unterminated line, in whole characters', () => {
   const lab = new Lab([{ state: 'ended', text: 'ü'.repeat(2_000_000), cut: 0 }]);
   const text = textOf(lab.read({ tail: 1 }));
   assert.ok(text.length > 500_000 && text.length < 600_000, String(text.length));
   assert.match(text, /^ü+$/);
 });
 
-test('after the last lines it goes on: what was lost between is said', () => {
+test('continues following after the last lines, and reports gaps', () => {
   const lab = new Lab([
     { state: 'lost', text: '', cut: 0 },
     { state: 'ended', text: lines(3, 9), cut: 0 },

@@ -23,7 +23,7 @@ import { FakeContext } from '../fake-context.ts';
 
 // ── Offsets ──
 
-test('a stored log is read from any place of what was printed: what was cut out is one mark, the rest is there once', () => {
+test('reads a stored log from any offset, with one marker for the truncated range', () => {
   fc.assert(
     fc.property(
       fc.nat(3000),
@@ -67,7 +67,7 @@ test('a stored log is read from any place of what was printed: what was cut out 
   );
 });
 
-test('a tail is read from a place of what was printed', () => {
+test('reads a log tail from an output offset', () => {
   const text = (offset: number, tail: string): string | undefined => {
     const part = partOfTail(tail, offset);
     return part && Buffer.from(part.bytes).toString();
@@ -239,7 +239,7 @@ function expectedLines(text: string): void {
   );
 }
 
-test('another node shows what is printed while it is printed, soon, and the end of the module is the end', () => {
+test("another node streams a module's output promptly until the module ends", () => {
   const lab = new Lab('live', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 10_000 });
   const watcher = lab.others(worker)[0]!;
@@ -301,7 +301,7 @@ for (const [stored, durationMs] of [
     assert.equal(log?.index !== undefined, stored === 'in a blob');
   });
 
-test('after a cut between reader and worker the reader goes on at its place', () => {
+test('a reader resumes at its offset after a partition from the worker', () => {
   const lab = new Lab('cut', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 30_000 });
   const watcher = lab.others(worker, lab.leader)[0] ?? lab.others(worker)[0]!;
@@ -316,7 +316,7 @@ test('after a cut between reader and worker the reader goes on at its place', ()
   expectedLines(reader.texts()[0]!);
 });
 
-test('when its node dies the reader hears what is lost, and then the execution on another node', () => {
+test('when the node dies, a reader sees the gap and then the next execution', () => {
   const lab = new Lab('moves', 4);
   const worker = lab.begin({ kind: 'ok', durationMs: 20_000 });
   const watcher = lab.others(worker, lab.leader)[0]!;
@@ -344,7 +344,7 @@ test('when its node dies the reader hears what is lost, and then the execution o
   for (const text of reader.texts()) expectedLines(text);
 });
 
-test('a reader that comes back goes on after what it had; one that takes nothing is asked nothing', () => {
+test('a reconnecting reader resumes at its offset, and nothing is fetched for a stalled reader', () => {
   const lab = new Lab('resume', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const [watcher] = lab.others(worker);
@@ -368,7 +368,7 @@ test('a reader that comes back goes on after what it had; one that takes nothing
   assert.equal(first.offset, at.next);
 });
 
-test('without following what is there now is all; a module that has not begun has nothing', () => {
+test('without follow, returns the current output, which is empty for an unstarted module', () => {
   const lab = new Lab('now', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 30_000 });
   lab.run(2000);
@@ -381,7 +381,7 @@ test('without following what is there now is all; a module that has not begun ha
   assert.ok(isSkeinError(unknown.error, 'MODULE_NOT_FOUND'));
 });
 
-test('a reader of a node that stops is told so, and does not wait for ever; also one that asks after that', () => {
+test('current and later readers of a stopping node get an error instead of hanging', () => {
   const lab = new Lab('stops', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const through = lab.others(worker, lab.leader)[0]!;
@@ -400,7 +400,7 @@ test('a reader of a node that stops is told so, and does not wait for ever; also
   assert.ok(isSkeinError(late.error, 'NODE_STOPPING') && late.ended, String(late.error));
 });
 
-test('what is cancelled is heard to its last line, live and afterwards', () => {
+test("a cancelled module's log is complete, both live and afterwards", () => {
   const lab = new Lab('cancelled', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const watcher = lab.others(worker)[0]!;
@@ -424,7 +424,7 @@ test('what is cancelled is heard to its last line, live and afterwards', () => {
   assert.deepEqual(later.texts(), reader.texts());
 });
 
-test('what a node hands back when it leaves is heard, and then the execution on another node', () => {
+test('a reader sees the output of a requeued execution, then that of the next one', () => {
   const lab = new Lab('handed back', 4);
   const worker = lab.begin({ kind: 'ok', durationMs: 20_000 });
   const watcher = lab.others(worker, lab.leader)[0]!;

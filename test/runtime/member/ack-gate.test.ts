@@ -33,7 +33,7 @@ class Fixture {
   }
 }
 
-test('an answer waits for the standby that has everything so far', () => {
+test('a reply waits for a standby that is caught up', () => {
   const { gate, match, released, ...fixture } = inSync();
   fixture.commit(11);
   assert.deepEqual(released, []);
@@ -63,7 +63,7 @@ function inSync(): {
   };
 }
 
-test('a standby that is later than E is not waited for again until it has caught up', () => {
+test('stops waiting for a standby that lags by an election timeout until it catches up', () => {
   const { gate, match, released, commit } = inSync();
   commit(11);
   gate.check(E - 1);
@@ -80,7 +80,7 @@ test('a standby that is later than E is not waited for again until it has caught
   assert.deepEqual(released, [11, 12]);
 });
 
-test('at the very moment that it names, it is over, however the times round', () => {
+test('the wait ends exactly at its deadline, regardless of rounding', () => {
   let now = 0.1;
   for (let i = 0; i < 1000; i += 1) {
     now += 33.661196589994;
@@ -91,7 +91,7 @@ test('at the very moment that it names, it is over, however the times round', ()
   }
 });
 
-test('a standby that never had everything is not waited for', () => {
+test('does not wait for a standby that has never caught up', () => {
   const fixture = new Fixture();
   fixture.match.set(b, 3);
   fixture.gate.check(0);
@@ -100,7 +100,7 @@ test('a standby that never had everything is not waited for', () => {
   assert.ok(fixture.gate.oneCopy);
 });
 
-test('with three voters nobody waits, and who waited when they became three goes on', () => {
+test('with three voters replies do not wait, and pending ones are released', () => {
   const { gate, raft, released, commit } = inSync();
   commit(11);
   raft.config = { voters: [a, b, c], outgoing: [], standbys: [], removed: [] };
@@ -112,7 +112,7 @@ test('with three voters nobody waits, and who waited when they became three goes
   assert.ok(!gate.active);
 });
 
-test('a leader that is none any more answers nobody', () => {
+test('a deposed leader sends no pending replies', () => {
   const { gate, match, released, commit } = inSync();
   commit(11);
   gate.clear();

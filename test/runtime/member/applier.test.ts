@@ -59,7 +59,7 @@ class Fixture {
   }
 }
 
-test('what is small is applied at once, in order', () => {
+test('applies small entries immediately and in order', () => {
   const { applier, log } = new Fixture([genesis, undefined, submit('a', 2), drain]);
   applier.commit(3);
   assert.deepEqual(log, ['1 genesis ok', '2 noop -', '3 submit run']);
@@ -68,7 +68,7 @@ test('what is small is applied at once, in order', () => {
   assert.deepEqual(log.slice(3), ['4 nodeDrain ok']);
 });
 
-test('what stands behind a large Submit waits for it, over many turns', () => {
+test('entries after a large Submit wait while it is applied over many turns', () => {
   const { applier, log, fake } = new Fixture([
     genesis,
     submit('large', 5000),
@@ -90,7 +90,7 @@ test('what stands behind a large Submit waits for it, over many turns', () => {
   assert.equal(applier.state.runs.get(2)?.modules.length, 5000);
 });
 
-test('a state that comes as a whole takes the place of the half-applied entry', () => {
+test('a restored snapshot replaces a half-applied entry', () => {
   const { applier, log, fake } = new Fixture([genesis, submit('large', 5000), drain, drain, drain]);
   applier.commit(3);
   const other = new Fixture([genesis, undefined, undefined, drain]);
@@ -155,7 +155,7 @@ test('a snapshot is encoded between two entries, over many turns, and begins ane
   for (let i = 0; i < hashes.length; i += 2) assert.equal(hashes[i], hashes[i + 1]);
 });
 
-test('after the end nothing more is applied', () => {
+test('applies nothing after stopping', () => {
   const { applier, log, fake } = new Fixture([genesis, submit('large', 5000), drain]);
   applier.commit(3);
   applier.stop();
@@ -163,7 +163,7 @@ test('after the end nothing more is applied', () => {
   assert.deepEqual(log, ['1 genesis ok']);
 });
 
-test('a commit that an entry causes is taken up behind it', () => {
+test('a commit triggered by an entry is applied after that entry', () => {
   const fixture = new Fixture([genesis, drain, drain, undefined]);
   fixture.onApplied = (index) => {
     if (index === 1) fixture.applier.commit(4);
@@ -172,7 +172,7 @@ test('a commit that an entry causes is taken up behind it', () => {
   assert.deepEqual(fixture.log, ['1 genesis ok', '2 nodeDrain ok', '3 nodeDrain ok', '4 noop -']);
 });
 
-test('a read is answered when it is confirmed and what it must see is applied', () => {
+test('answers a read once it is confirmed and its read index is applied', () => {
   const reads = new PendingReads();
   const log: string[] = [];
   const ask = (name: string): number => reads.add((index) => void log.push(`${name} ${index}`));

@@ -114,7 +114,7 @@ function inChain(): Leader {
   return leader;
 }
 
-test('the messages of a turn leave when it is over, without those that a later one covers', () => {
+test('sends messages at the end of a turn, omitting superseded ones', () => {
   const { fake, mail } = new Leader();
   const reply = (index: number): RaftMessage => ({
     type: 'appendReply',
@@ -136,7 +136,7 @@ test('the messages of a turn leave when it is over, without those that a later o
   );
 });
 
-test('news of a new run and its claims wait a moment for entries to travel with; the end of a run does not wait', () => {
+test('commit updates for a new run wait briefly to be batched, but those for a finished run do not', () => {
   const leader = new Leader();
   const news = (...entries: CellEvent[][]) => leader.turn(() => leader.commit([a, b], ...entries));
   assert.deepEqual(news([submitted], [claimed]), []);
@@ -154,7 +154,7 @@ test('news of a new run and its claims wait a moment for entries to travel with;
   assert.deepEqual(news([]), ['a 0', 'b 0'], 'a change of members, say');
 });
 
-test('news do not wait while a read waits for the answers', () => {
+test('does not delay commit updates while a read is pending', () => {
   const leader = new Leader();
   leader.reads = 1;
   assert.deepEqual(
@@ -163,7 +163,7 @@ test('news do not wait while a read waits for the answers', () => {
   );
 });
 
-test('a member that commits do without gets their entries together, in time also when the others fall silent', () => {
+test('batches entries for a member outside the commit quorum, and flushes in time if others go silent', () => {
   const leader = inChain();
   assert.deepEqual(leader.pass(leader.waitMs - 1), []);
   assert.deepEqual(leader.step(a), ['a 1']);
@@ -171,7 +171,7 @@ test('a member that commits do without gets their entries together, in time also
   assert.deepEqual(leader.step(b), ['a 1', 'b 1'], 'b has answered first');
 });
 
-test('the voter behind the leader, which stands first when that is lost, never waits for entries', () => {
+test("never delays entries for the leader's first successor", () => {
   const leader = new Leader();
   for (let i = 0; i < 3; i += 1) assert.deepEqual(leader.step(b), ['a 1', 'b 1']);
   leader.voters = [b, a, self];
@@ -179,7 +179,7 @@ test('the voter behind the leader, which stands first when that is lost, never w
   assert.deepEqual(leader.step(b), ['b 1']);
 });
 
-test('nobody waits when commits need both followers, when they are seldom, or when there is one voter', () => {
+test('does not batch if commits need both followers, are rare, or there is one voter', () => {
   const slowDisk = new Leader();
   const seldom = new Leader();
   const twoMachines = new Leader();
@@ -192,14 +192,14 @@ test('nobody waits when commits need both followers, when they are seldom, or wh
   }
 });
 
-test('every member hears of a new run within a millisecond', () => {
+test('every member learns of a new run within a millisecond', () => {
   const leader = inChain();
   leader.turn(() => leader.commit([a], [submitted]));
   assert.deepEqual(leader.step(a), ['a 1']);
   assert.deepEqual(leader.pass(1), ['b 2']);
 });
 
-test('what waits leaves at once with the end of a run, with large entries, and before a hand-over', () => {
+test('flushes at the end of a run, for large entries, and before a leadership transfer', () => {
   const [ending, large, handing] = [inChain(), inChain(), inChain()];
   assert.deepEqual(ending.turn(() => ending.commit([a], [final])).toSorted(), ['a 0', 'b 1']);
   assert.deepEqual(large.turn(() => large.append(1, 16 * 1024)).toSorted(), ['a 1', 'b 2']);

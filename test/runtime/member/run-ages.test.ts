@@ -47,7 +47,7 @@ function near(actual: number, expected: number, toleranceMs: number): void {
   assert.ok(Math.abs(actual - expected) <= toleranceMs, `${actual} is not near ${expected}`);
 }
 
-test('where the time of the log goes on evenly, an age is what it says', () => {
+test('run ages follow log time while it advances steadily', () => {
   const { fake, ages, logNow: first } = new Story();
   fake.pass(5 * HOUR_MS);
   const ended = START + fake.kernel.now;
@@ -60,7 +60,7 @@ test('where the time of the log goes on evenly, an age is what it says', () => {
   assert.equal(ages.of(START + 50 * DAY_MS), 0, 'from the future');
 });
 
-test('a leap of the log makes nothing older, in whichever hour it comes', () => {
+test('a jump in log time never ages a run', () => {
   const story = new Story();
   story.fake.pass(3 * DAY_MS + 10 * MINUTE_MS);
   const ended = story.logNow;
@@ -77,7 +77,7 @@ test('a leap of the log makes nothing older, in whichever hour it comes', () => 
   assert.equal(story.ages.leaptMs, 0, 'all that can be asked about came since');
 });
 
-test('ages go on after a restart, without the time for which the node was off', () => {
+test('run ages continue after a restart, excluding downtime', () => {
   const story = new Story();
   const ended = story.logNow + DAY_MS;
   story.fake.pass(4 * DAY_MS);

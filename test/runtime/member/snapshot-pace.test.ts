@@ -14,7 +14,7 @@ function apply(pace: SnapshotPace, count: number, bytes: number): void {
   for (let i = 0; i < count; i += 1) pace.applied(entry);
 }
 
-test('of a small state: after so many entries, or so many bytes of log', () => {
+test('snapshots a small state after a fixed number of entries or bytes', () => {
   const pace = new SnapshotPace({ snapshotEntries: 100 });
   apply(pace, 99, 10);
   assert.deepEqual([pace.isDue(99), pace.isDue(100)], [false, true]);
@@ -25,7 +25,7 @@ test('of a small state: after so many entries, or so many bytes of log', () => {
   assert.equal(pace.isDue(32), true);
 });
 
-test('of a large state: when the log is as long as the last snapshot', () => {
+test('snapshots a large state when the log reaches the size of the last snapshot', () => {
   const pace = new SnapshotPace({ snapshotEntries: 100 });
   pace.taken([new Uint8Array(3 * MIB), new Uint8Array(MIB)]);
   apply(pace, 1000, 1024);
@@ -39,7 +39,7 @@ test('of a large state: when the log is as long as the last snapshot', () => {
   assert.equal(pace.isDue(1100), true);
 });
 
-test('a log that fills the memory is cut however large the state is', () => {
+test('compacts a log at the memory limit regardless of state size', () => {
   const pace = new SnapshotPace({ snapshotEntries: 100 });
   pace.taken([new Uint8Array(400 * MIB)]);
   apply(pace, 127, MIB);

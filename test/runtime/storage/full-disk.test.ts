@@ -45,7 +45,7 @@ function prepared(disk: FullDisk, reserve: boolean, seed = 'full'): LogNode {
 
 for (const shows of ['write', 'sync'] as const)
   for (const code of ['ENOSPC', 'EDQUOT', 'EFBIG'])
-    test(`without room (${code} by ${shows}) a frame waits, and nothing that depends on it is said`, () => {
+    test(`on a full disk (${code} from ${shows}) a frame waits, along with the messages that depend on it`, () => {
       const disk = new FullDisk();
       const node = prepared(disk, false);
       Object.assign(disk, { isFull: true, shows, code });
@@ -66,7 +66,7 @@ for (const shows of ['write', 'sync'] as const)
       sameEntries(entries, commands(1, 9));
     });
 
-test('the log goes on in the room that was set aside, although all that is freed is taken by others', () => {
+test('the log continues in its reserved space even if others take all freed space', () => {
   const disk = new FullDisk();
   const node = prepared(disk, true);
   disk.isFull = true;
@@ -91,7 +91,7 @@ test('the log goes on in the room that was set aside, although all that is freed
   sameEntries(entries, commands(1, 2000));
 });
 
-test('a node that is started on a full disk goes on in the room that was set aside', () => {
+test('a node started on a full disk continues in its reserved space', () => {
   const disk = new FullDisk();
   const node = prepared(disk, true);
   disk.isFull = true;
@@ -103,7 +103,7 @@ test('a node that is started on a full disk goes on in the room that was set asi
   sameEntries(entries, commands(1, 8));
 });
 
-test('snapshots and the identity wait for room, and are whole', () => {
+test('snapshot and identity writes wait for disk space, and complete intact', () => {
   const disk = new FullDisk();
   const node = prepared(disk, false);
   disk.isFull = true;
@@ -123,7 +123,7 @@ test('snapshots and the identity wait for room, and are whole', () => {
   assert.deepEqual(readIdentity(node.disk), identity);
 });
 
-test('a log that is stopped while it waits for room holds nobody up', () => {
+test('stopping a log that is waiting for disk space does not block', () => {
   const disk = new FullDisk();
   const node = prepared(disk, false);
   disk.isFull = true;
@@ -138,7 +138,7 @@ test('a log that is stopped while it waits for room holds nobody up', () => {
   node.run(5000);
 });
 
-test('full and with room by turns, and killed at any moment: what was acknowledged is there [full]', () => {
+test('acknowledged writes survive an intermittently full disk and a crash at any point [full]', () => {
   let [filled, waited] = [0, 0];
   for (let seed = 0; seed < 300; seed++) {
     const random = new Prng(`full disk ${seed}`);

@@ -40,7 +40,7 @@ const name = fc.oneof(
   ),
 );
 
-test('arbitrary files', () => {
+test('recovery handles arbitrary files', () => {
   const content = fc.oneof(
     fc.uint8Array({ maxLength: 200 }),
     fc
@@ -57,7 +57,7 @@ test('arbitrary files', () => {
   );
 });
 
-test('several flips, cuts and swaps in a real log: only entries that were written come back, in their places', () => {
+test('recovers only written entries, at their indexes, after bit flips, truncations and swaps', () => {
   const node = new LogNode({ segmentBytes: 400 });
   node.persist({ hard: vote(3) });
   for (let index = 1; index <= 60; index += 3) node.persist({ entries: commands(index, 3) });
@@ -103,7 +103,7 @@ function damage(
   else files.set(file, Uint8Array.of(...bytes, ...bytes.subarray(place)));
 }
 
-test('frames with right checksums and arbitrary payloads: damage, never a crash', () => {
+test('arbitrary payloads with valid checksums are reported as damage without a crash', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.boolean(), (payload, first) => {
       const frame = new Uint8Array(FRAME_HEADER_BYTES + payload.length);
@@ -128,7 +128,7 @@ test('frames with right checksums and arbitrary payloads: damage, never a crash'
   );
 });
 
-test('payloads that contradict what came before are damage', () => {
+test('reports payloads that contradict earlier frames as damage', () => {
   const start = { index: 0, term: 0 };
   const contradictions: Array<[string, ...FramePayload[]]> = [
     ['follow', { start, entries: [] }, { entries: commands(2, 1) }],

@@ -24,7 +24,7 @@ function write(node: LogNode, identity: StorageIdentity, done: () => void): void
   writeIdentity(node.disk, new DiskGuard(assert.fail, node.process), identity, done);
 }
 
-test('an identity is kept, and replaced as a whole', () => {
+test('an identity is persisted and replaced atomically', () => {
   const node = new LogNode();
   assert.equal(readIdentity(node.disk), undefined);
   let written = 0;
@@ -36,7 +36,7 @@ test('an identity is kept, and replaced as a whole', () => {
   assert.equal(written, 2);
 });
 
-test('a crash while it is replaced leaves the old or the new one', () => {
+test('a crash during replacement leaves either the old or the new identity', () => {
   const seen = new Set<string>();
   for (let i = 0; i < 200; i++) {
     const node = new LogNode({ seed: `identity ${i}` });
@@ -56,7 +56,7 @@ test('a crash while it is replaced leaves the old or the new one', () => {
   assert.equal(seen.size, 2);
 });
 
-test('any flipped bit or cut is noticed', () => {
+test('detects any bit flip or truncation', () => {
   const node = new LogNode();
   write(node, second, () => undefined);
   node.run();

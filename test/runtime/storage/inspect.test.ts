@@ -46,7 +46,7 @@ function kept(image: Image, why: RegExp): DiskNode {
   return node;
 }
 
-test('a damaged log is kept, and its node says what can be read', () => {
+test('keeps a damaged log, and reports how much is readable', () => {
   const frames = framesOf(plain, segment);
   const half = frames[Math.floor(frames.length / 2)]!;
   kept(
@@ -57,7 +57,7 @@ test('a damaged log is kept, and its node says what can be read', () => {
   kept(flipped(plain, segment, 40), /damaged\); 20 runs/);
 });
 
-test('a snapshot that cannot be read, and has nothing to make up for it, is kept', () => {
+test('keeps an unreadable snapshot that has no fallback', () => {
   const { snapshots, segments } = filesOf(compacted);
   assert.ok(snapshots.length > 0 && segments.length > 0);
   const [newest] = snapshots as [string];
@@ -67,7 +67,7 @@ test('a snapshot that cannot be read, and has nothing to make up for it, is kept
   kept(without(compacted, ...segments), /its log is missing/);
 });
 
-test('a log whose identity is gone or damaged is used by the node that alone votes in it', () => {
+test('a sole voter uses its log even if the identity is missing or damaged', () => {
   for (const image of [
     without(plain, 'identity'),
     flipped(plain, 'identity', 3),
@@ -82,7 +82,7 @@ test('a log whose identity is gone or damaged is used by the node that alone vot
   }
 });
 
-test('a last write that is not whole is cut off, and told', () => {
+test('truncates and reports a torn last write', () => {
   const bytes = withoutPadding(plain.get(segment)!);
   const node = new DiskNode(new Map(plain).set(segment, bytes.slice(0, -3))).start();
   node.fake.pass(5000);
@@ -90,7 +90,7 @@ test('a last write that is not whole is cut off, and told', () => {
   assert.equal(node.fake.notes.filter(({ event }) => event === 'log-cut').length, 1);
 });
 
-test('the log of another node is not used, and kept', () => {
+test("keeps another node's log without using it", () => {
   for (const image of [plain, without(plain, 'identity')]) {
     const found = inspectStorage(nodeId('other'), imageReader(image));
     assert.ok(found.type === 'damaged' && !found.empty);
@@ -98,7 +98,7 @@ test('the log of another node is not used, and kept', () => {
   }
 });
 
-test("a log in which nothing was ever accepted stands in nobody's way", () => {
+test('a log that never accepted a run does not block startup', () => {
   const empty = acceptedRuns(0);
   const node = new DiskNode(without(empty, 'identity')).start();
   assert.notEqual(node.host.member, '');
@@ -106,7 +106,7 @@ test("a log in which nothing was ever accepted stands in nobody's way", () => {
   assert.equal(inspectStorage(nodeId('other'), imageReader(empty)).type, 'blank');
 });
 
-test('a removal that a crash interrupts is finished, since the disk says that it was meant', () => {
+test('completes a recorded removal that a crash interrupted', () => {
   for (let ms = 0; ms < 60; ms += 1) {
     const node = new DiskNode(compacted).start();
     node.host.renewStorage(() => undefined);
@@ -120,7 +120,7 @@ test('a removal that a crash interrupts is finished, since the disk says that it
   }
 });
 
-test('what a newer version wrote is no damage: the node does not start, and changes nothing', () => {
+test('data from a newer version prevents startup and is left unchanged', () => {
   for (const image of [withUnknownCommand(), withNextFormat()]) {
     const node = new DiskNode(image);
     assert.throws(
@@ -132,7 +132,7 @@ test('what a newer version wrote is no damage: the node does not start, and chan
   }
 });
 
-test('files that cannot be read end the node with their name, and stay', () => {
+test('an unreadable file stops the node, is named in the error, and is kept', () => {
   const reader = imageReader(plain);
   const refused = {
     ...reader,
@@ -174,7 +174,7 @@ function withNextFormat(): Image {
   return image;
 }
 
-test('a node that does not vote says so when nobody else can lead the runs on its disk', () => {
+test('a non-voting node reports when no other node can lead the runs on its disk', () => {
   const image = acceptedRuns(1);
   for (const [log, told] of [
     [image, true],

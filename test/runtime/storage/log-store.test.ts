@@ -12,7 +12,7 @@ test('an empty disk is an empty log', () => {
   assert.deepEqual(node.recovered.entries, []);
 });
 
-test('what was persisted is there after a restart: term, vote, entries, their order', () => {
+test('the term, vote and ordered entries survive a restart', () => {
   const node = new LogNode();
   node.persist({ hard: vote(3), entries: commands(1, 5, 2) });
   node.persist({ entries: commands(6, 5, 3) });
@@ -58,7 +58,7 @@ test('nothing is acknowledged before it is synced, and never from inside the cal
   assert.equal(acknowledged, 50);
 });
 
-test('group commit: what arrives during one sync is one frame, acknowledged in order', () => {
+test('group commit: writes during one sync form one frame, acknowledged in order', () => {
   let writes = 0;
   const node = new LogNode({ fault: ({ type }) => void (writes += type === 'write' ? 1 : 0) });
   const order: number[] = [];
@@ -74,7 +74,7 @@ test('group commit: what arrives during one sync is one frame, acknowledged in o
   );
 });
 
-test('messages without anything to write wait for what was handed over before them, and only for that', () => {
+test('messages with nothing to persist wait only for earlier writes', () => {
   const node = new LogNode();
   node.persist({});
   const order: string[] = [];
@@ -139,7 +139,7 @@ test('segments rotate, and each repeats what recovery needs', () => {
   sameEntries(entries, commands(91, 10));
 });
 
-test('a log is not quiet while it removes files, which its successor would remove, too', () => {
+test('a log is not idle while it is removing files', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 50; i++) node.persist({ entries: [command(i)] });
   node.save(meta(10));
@@ -154,7 +154,7 @@ test('a log is not quiet while it removes files, which its successor would remov
   assert.deepEqual([...quiet, node.log.quiet], [false, true, false, true]);
 });
 
-test('dropBefore keeps what no stored snapshot covers, whatever it is asked', () => {
+test('dropBefore never drops entries that no stored snapshot covers', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 50; i++) node.persist({ entries: [command(i)] });
   const before = node.logFiles();
@@ -200,7 +200,7 @@ test('the newest two snapshots stay; a reset of the log leaves one', () => {
   sameEntries(entries, commands(101, 1));
 });
 
-test('a stale snapshot is not written, and its caller is told that all is well', () => {
+test('skips a stale snapshot and reports success', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 50) });
   node.save(meta(40));
@@ -253,7 +253,7 @@ test('the first disk error is fatal: nothing is retried, nothing more is acknowl
   }
 });
 
-test('what a failed sync left in the page cache is written anew by the next process before it answers for it', () => {
+test('the next process rewrites data left in the page cache by a failed sync before acknowledging it', () => {
   let failing = false;
   const fault = ({ type }: DiskOperation): DiskFault | undefined =>
     failing && type === 'sync' ? { type: 'error', error: new Error('EIO') } : undefined;
@@ -275,7 +275,7 @@ test('what a failed sync left in the page cache is written anew by the next proc
   sameEntries(entries, commands(1, 5));
 });
 
-test('the start of a log never endangers what was synced long ago, wherever the power fails', () => {
+test('a power failure while opening a log never loses previously synced data', () => {
   for (let seed = 0; seed < 200; seed++) {
     const node = new LogNode({ seed: String(seed) });
     node.persist({ hard: vote(3), entries: commands(1, 5) });
@@ -305,7 +305,7 @@ test('after a failed write a snapshot that is being written is not acknowledged 
   assert.equal(node.fatal?.code, 'DISK_FAILED');
 });
 
-test('the watchdog sees since when the oldest write waits', () => {
+test('the watchdog sees how long the oldest write has been pending', () => {
   let fault: DiskFault | undefined;
   const node = new LogNode({ fault: ({ type }) => (type === 'sync' ? fault : undefined) });
   node.persist({ entries: commands(1, 3) });

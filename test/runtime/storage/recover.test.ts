@@ -76,7 +76,7 @@ test('a flipped bit in any frame but the last is damage, in the last a torn tail
   }
 });
 
-test('a cut at any byte of the last segment is a torn tail; of an earlier one it is damage', () => {
+test('truncating the last segment is a torn tail, and truncating an earlier one is damage', () => {
   const node = threeSegments();
   const whole = files(node);
   for (const name of [...whole.keys()].sort()) {
@@ -98,7 +98,7 @@ test('a cut at any byte of the last segment is a torn tail; of an earlier one it
   }
 });
 
-test('a bit flips in two frames in a row, or the header of one is all zeros: still damage', () => {
+test('reports bit flips in two consecutive frames, or a zeroed header, as damage', () => {
   const whole = files(threeSegments());
   const name = segmentFile(1);
   const [, second, third] = frameOffsets(whole.get(name)!);
@@ -116,7 +116,7 @@ test('a bit flips in two frames in a row, or the header of one is all zeros: sti
   assert.equal(read(zeros).damage?.offset, second);
 });
 
-test('a lost segment is damage unless a snapshot covers it; a lost first frame of the only one too', () => {
+test('reports a missing segment that no snapshot covers, or a missing first frame, as damage', () => {
   const node = threeSegments();
   const whole = files(node);
   const without = new Map(whole);
@@ -143,7 +143,7 @@ test('a snapshot whose log is gone is damage: the vote is lost with it', () => {
   assert.match(read(image).damage?.reason ?? '', /log is missing/);
 });
 
-test('segments of two logs do not fit each other', () => {
+test('rejects a mix of segments from two logs', () => {
   const one = files(threeSegments());
   const node = new LogNode({ segmentBytes: 230 });
   node.persist({ hard: vote(2) });
@@ -152,7 +152,7 @@ test('segments of two logs do not fit each other', () => {
   assert.match(read(mixed).damage?.reason ?? '', /does not follow/);
 });
 
-test('a frame inside the data of a torn frame does not pass for its successor', () => {
+test("does not mistake a frame embedded in a torn frame's data for the next frame", () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 2) });
   const image = files(node);
@@ -191,7 +191,7 @@ test('the torn tail is cut and synced before anything is written after it', () =
   assert.equal(entries.at(-1)?.term, 9);
 });
 
-test('after a mere process crash, what is only in the page cache is synced before the node answers for it', () => {
+test('after a process crash, syncs the page cache before acknowledging its data', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 5) });
   node.log.persist({ entries: [command(6)] }, () => assert.fail('acknowledged'));
@@ -210,7 +210,7 @@ test('after a mere process crash, what is only in the page cache is synced befor
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(1, 6));
 });
 
-test('a crash between a snapshot and its mark: the snapshot wins, older entries are gone, the term follows', () => {
+test('after a crash between a snapshot and its marker, recovers from the snapshot and its term', () => {
   for (const existing of [commands(1, 50), commands(1, 150)]) {
     const node = new LogNode({ segmentBytes: 300 });
     node.persist({ hard: vote(1), entries: existing });
@@ -237,7 +237,7 @@ test('a snapshot in the middle of the log that agrees with it keeps the entries 
   sameEntries(node.restart().entries, commands(101, 50, 3));
 });
 
-test('a snapshot that never came in force does not keep an older one of the next leader away', () => {
+test('a snapshot that never took effect does not block an older one from the next leader', () => {
   const node = new LogNode({ segmentBytes: 300 });
   node.persist({ hard: vote(1), entries: commands(1, 50) });
   for (const index of [300, 200, 100])
@@ -247,7 +247,7 @@ test('a snapshot that never came in force does not keep an older one of the next
   assert.ok(node.log.snapshots.some(({ index }) => index === 100));
 });
 
-test('a damaged snapshot: the older one and the log make up for it, or the disk is damaged', () => {
+test('replaces a damaged snapshot with the older snapshot and the log, or reports damage', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 40; i++) node.persist({ entries: [command(i)] });
   node.save(meta(20));
@@ -272,7 +272,7 @@ test('a damaged snapshot: the older one and the log make up for it, or the disk 
   assert.equal(read(dropped).damage?.file, newest);
 });
 
-test('a snapshot that came from a leader and is damaged before the log knows of it: the disk is damaged', () => {
+test("reports damage if a leader's snapshot is corrupted before the log records it", () => {
   for (const existing of [commands(1, 50), commands(1, 150)]) {
     const node = new LogNode();
     node.persist({ hard: vote(1), entries: existing });

@@ -97,7 +97,7 @@ test('a run that uses its trigger is refused while a node could not pass it on',
 });
 
 for (const direction of ['into the survivor', 'into the old cell'])
-  test(`after an edit on one side, the live twin gives way to the one that succeeded: ${direction}`, () => {
+  test(`after an edit on one side, the live duplicate run yields to the successful one: ${direction}`, () => {
     const old = new Schedules(START);
     old.put(cron('* * * * *'));
     const survivor = new Schedules(START, copyOf(old.cell));

@@ -68,7 +68,7 @@ class Bench {
   }
 }
 
-test('a flock in which nobody has room: the result names as many as may be named, and can be read', () => {
+test('if every node is full, the result lists them up to the limit and stays decodable', () => {
   const bench = new Bench(UNABLE_MAX + 40, () => 'full');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   bench.fake.pass(1000);
@@ -77,7 +77,7 @@ test('a flock in which nobody has room: the result names as many as may be named
   assert.equal(bench.asked.length, UNABLE_MAX);
 });
 
-test('sent back again and again: its own node is always named, and those that were asked last', () => {
+test('a repeatedly returned result always lists its own node and the most recently tried nodes', () => {
   const bench = new Bench(20, () => 'whole');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   for (let round = 0; round < 12; round++) {
@@ -90,7 +90,7 @@ test('sent back again and again: its own node is always named, and those that we
   }
 });
 
-test('who is to have a copy is gone: the leader is asked again soon, as it may have closed the session meanwhile', () => {
+test('retries with the leader soon if the replication target is offline', () => {
   const bench = new Bench(0, () => 'silent');
   const gone = nodeId('gone');
   bench.awaitingCopies.add(item, 2, ORIGIN);
@@ -105,7 +105,7 @@ test('who is to have a copy is gone: the leader is asked again soon, as it may h
   }
 });
 
-test('who is there for the leader and does not answer here counts as one that cannot, in the end', () => {
+test('eventually reports an unresponsive replication target as unable', () => {
   const bench = new Bench(1, () => 'silent');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   for (
@@ -126,7 +126,7 @@ test('who is there for the leader and does not answer here counts as one that ca
   assert.ok(bench.sent.length <= COPY_WAIT_MS / COMMIT_AGAIN_MS + 1);
 });
 
-test('the leader hears of copies that take long, once for all of them, and not of those that are made at once', () => {
+test('reports slow replications to the leader in one message, and omits fast ones', () => {
   const quick = new Bench(1, () => 'whole');
   quick.awaitingCopies.add(item, 2, ORIGIN);
   quick.fake.pass(2 * COPY_REPORT_MS);

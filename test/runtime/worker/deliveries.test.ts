@@ -5,7 +5,7 @@ import { cidOf } from '../../../src/protocol/cid.ts';
 import { Deliveries } from '../../../src/runtime/worker/deliveries.ts';
 import { FakeContext } from '../fake-context.ts';
 
-test('the newest checkpoint of each module that runs is told again with its results: a leader may go before it has recorded it', () => {
+test("resends each running module's newest checkpoint with the results, in case the leader changed", () => {
   const told: unknown[] = [];
   const { context } = new FakeContext();
   const deliveries = new Deliveries(context, {

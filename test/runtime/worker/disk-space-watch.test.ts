@@ -43,7 +43,7 @@ class Fixture {
   }
 }
 
-test('with little room no modules are taken until there is twice as much, and what may go goes', () => {
+test('low disk space triggers eviction and blocks modules until twice the minimum is free', () => {
   const fixture = new Fixture();
   assert.deepEqual(fixture.with(65 * MIB), []);
   assert.deepEqual(fixture.with(3 * MIB), ['closed', 'free']);
@@ -55,14 +55,14 @@ test('with little room no modules are taken until there is twice as much, and wh
   assert.deepEqual(fixture.said, []);
 });
 
-test('of a small disk a twentieth is enough', () => {
+test('a small disk needs only 5 % free', () => {
   const fixture = new Fixture();
   fixture.room = { free: 0, total: 100 * MIB };
   assert.deepEqual(fixture.with(6 * MIB), []);
   assert.deepEqual(fixture.with(4 * MIB), ['closed', 'free']);
 });
 
-test('whoever has most on the disk ends when the log waits for room, one at a time', () => {
+test('stops the modules using the most disk, one at a time, while the log waits for space', () => {
   const fixture = new Fixture();
   assert.deepEqual(fixture.with(0, 10_000), ['closed', 'free']);
   fixture.logWaits = true;

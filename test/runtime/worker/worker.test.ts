@@ -224,7 +224,7 @@ class Fixture {
   }
 }
 
-test('nothing is begun before a session is open, nor for another session or cell', () => {
+test('starts nothing before a session opens, or for another session or cell', () => {
   const fixture = new Fixture();
   fixture.assign(1, 0, 0);
   fixture.assign(2, 0);
@@ -237,7 +237,7 @@ test('nothing is begun before a session is open, nor for another session or cell
   assert.deepEqual(fixture.started, [4]);
 });
 
-test('a session counts only when the node that was asked has answered', () => {
+test('accepts a session only from the node it was requested from', () => {
   const fixture = new Fixture();
   const [request] = fixture.take('sessionOpen');
   fixture.receive(
@@ -247,7 +247,7 @@ test('a session counts only when the node that was asked has answered', () => {
   assert.equal(fixture.worker.sessionId, 0);
 });
 
-test('an effectful module begins under a word of the leader that is younger than the fence time', () => {
+test("starts an effectful module only if the leader's last acknowledgement is within the fence timeout", () => {
   const fixture = new Fixture();
   fixture.open();
   const { selfFenceMs } = fixture.fake.context.timing;
@@ -275,7 +275,7 @@ test('an effectful module begins under a word of the leader that is younger than
   assert.deepEqual(fixture.started, [1, 4]);
 });
 
-test('a leader that is reached again is told at once that this session lives, so that nothing is fenced for a keepalive that is not due', () => {
+test('sends a keepalive immediately on reconnecting to the leader, to avoid needless fencing', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 1);
@@ -293,7 +293,7 @@ test('a leader that is reached again is told at once that this session lives, so
   assert.equal(fixture.executor.deadline, reachedAt + selfFenceMs);
 });
 
-test('a node with a full disk offers nothing and begins nothing, until there is room', () => {
+test('a node with a full disk offers no slots and starts nothing until space is freed', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -314,7 +314,7 @@ test('a node with a full disk offers nothing and begins nothing, until there is 
   assert.ok((fixture.take('keepalive')[0]?.slots ?? 0) > 0);
 });
 
-test('a node that has no room for a module hands it back uncounted, and offers no slots before it may have room again', () => {
+test('a node out of resources requeues the module without using an attempt, and temporarily offers no slots', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -339,7 +339,7 @@ test('a node that has no room for a module hands it back uncounted, and offers n
   assert.notEqual(fixture.take('keepalive').at(-1)?.slots, 0);
 });
 
-test('after a suspend nothing of before counts: effectful modules are killed, old acks ignored, the session asked for anew', () => {
+test('after a suspend, kills effectful modules, ignores old acks and requests the session again', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -369,7 +369,7 @@ test('after a suspend nothing of before counts: effectful modules are killed, ol
   assert.deepEqual(fixture.started, [1, 2, 3]);
 });
 
-test('a node looks for what runs require, tells what it finds in a new session, and goes on with its work', () => {
+test('probes for required tools and reports them in a new session without interrupting work', () => {
   const fixture = new Fixture();
   const tools = [{ name: 'gzip', withVersion: false }];
   const opened = (): unknown =>
@@ -440,7 +440,7 @@ for (const { name, failing, isDown, offersSlots } of [
   });
 }
 
-test('a claim that waits for its specification is begun when that comes, and given up with its session', () => {
+test('a claim starts when its specification arrives, and is dropped if its session ends first', () => {
   const fixture = new Fixture();
   fixture.known = false;
   fixture.open();
@@ -474,7 +474,7 @@ test('a claim that waits for its specification is begun when that comes, and giv
   assert.deepEqual(other.started, [], 'somebody else may have it now');
 });
 
-test('what runs goes along into the next session, and a result is kept until it is recorded', () => {
+test('running modules carry over to the next session, and results are kept until recorded', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -496,7 +496,7 @@ test('what runs goes along into the next session, and a result is kept until it 
   assert.deepEqual(fixture.started, [1, 2]);
 });
 
-test('a module that its node stopped is handed back and not begun again under that fence', () => {
+test('a module stopped by its node is requeued and not restarted under the same fence', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -515,7 +515,7 @@ test('a module that its node stopped is handed back and not begun again under th
   assert.ok(fixture.worker.idle);
 });
 
-test('the supervisor of a node is lost: to the cell that is a new start of the node, which goes on with what is still executed', () => {
+test('losing the supervisor looks like a node restart to the cell, and surviving executions continue', () => {
   const fixture = new Fixture();
   fixture.open();
   for (const fence of [1, 2, 3]) fixture.assign(fence, 0);
@@ -538,7 +538,7 @@ test('the supervisor of a node is lost: to the cell that is a new start of the n
   );
 });
 
-test('the supervisor of a node that leaves is lost: what had printed something is handed back, too', () => {
+test('a leaving node that loses its supervisor also requeues modules that have output', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -552,7 +552,7 @@ test('the supervisor of a node that leaves is lost: what had printed something i
   assert.equal(result.outcome.error?.code, 'NODE_STOPPING');
 });
 
-test('a node whose trouble comes again takes longer rests, and offers what it executes meanwhile', () => {
+test('a recurring node condition backs off longer, and the node offers only its busy slots meanwhile', () => {
   const rest = new Backoff();
   assert.equal(rest.begin('exhausted', 0, 3.5), 10_000);
   assert.deepEqual(
@@ -569,7 +569,7 @@ test('a node whose trouble comes again takes longer rests, and offers what it ex
 });
 
 for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
-  test(`what a module printed that its node hands back with ${code} is told; of one that printed nothing there is no result`, () => {
+  test(`a module requeued with ${code} reports a result only if it printed output`, () => {
     const fixture = new Fixture();
     fixture.open();
     fixture.assign(1, 0);
@@ -593,7 +593,7 @@ for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
   });
 }
 
-test('what another cell has of the same number is another module: it waits for the end of the one before, and is not told of it', () => {
+test('a same-numbered claim from another cell waits for the old execution, and does not get its result', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(9, 0);
@@ -632,7 +632,7 @@ test('what another cell has of the same number is another module: it waits for t
   assert.equal(fixture.worker.slotsUsed, 0);
 });
 
-test('another cell is another life: what ran is killed and its results go nowhere', () => {
+test('switching cells kills running modules and discards their results', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -644,7 +644,7 @@ test('another cell is another life: what ran is killed and its results go nowher
   assert.ok(fixture.worker.idle);
 });
 
-test('a result told to a leader that had not begun is told again with its first answer, not a resend interval later', () => {
+test('resends a result as soon as a leader that was not ready first responds', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.ack();
@@ -662,7 +662,7 @@ test('a result told to a leader that had not begun is told again with its first 
   assert.equal(fixture.take('results').length, 0);
 });
 
-test('each Stop has an answer: what runs is ended, what never began is declined and never begins', () => {
+test('answers every Stop by ending a running module or declining an unstarted one', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(4, 0);
@@ -687,7 +687,7 @@ test('each Stop has an answer: what runs is ended, what never began is declined 
   );
 });
 
-test('an exclusive module whose inputs come after the leader was lost is not begun under its next word', () => {
+test('an exclusive module whose inputs arrive after leader loss does not start on the next acknowledgement', () => {
   const fixture = new Fixture();
   const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
   fixture.spec = spec([
@@ -713,7 +713,7 @@ test('an exclusive module whose inputs come after the leader was lost is not beg
   assert.deepEqual([fixture.started, declined], [[2], [1]]);
 });
 
-test('nor without any next word', () => {
+test('an exclusive module whose inputs arrive after leader loss does not start without an acknowledgement', () => {
   const fixture = new Fixture();
   const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
   fixture.spec = spec([module('plain'), module('effect', [0], { effectful: true, files })]);
@@ -734,7 +734,7 @@ test('nor without any next word', () => {
   );
 });
 
-test('a module whose inputs cannot be stored here is handed back, not failed', () => {
+test('requeues a module whose inputs cannot be stored instead of failing it', () => {
   const fixture = new Fixture();
   fixture.spec = spec([
     module('plain'),

@@ -19,7 +19,7 @@ function told(deeds: string): string[] {
     );
 }
 
-test('a leader dies in the middle of the work, and comes back', () => {
+test('describes a leader that dies during a run and returns', () => {
   assert.deepEqual(told('500ms+submit+thumbnails;3500ms+kill+leader;14000ms+start+all'), [
     'thumbnails starts with 14 modules.',
     'X is killed.',
@@ -32,7 +32,7 @@ test('a leader dies in the middle of the work, and comes back', () => {
   ]);
 });
 
-test('whoever does not know that it was replaced finds out [full]', () => {
+test('describes a stale leader discovering that it was replaced [full]', () => {
   const [, cut, ...rest] = told('500ms+submit+film;4000ms+cut+leader,follower;16000ms+heal');
   assert.match(cut ?? '', /^The network is partitioned: X X( X)? \| X X( X)?\.$/);
   assert.equal(rest[0], 'X steps down as leader because it reaches too few nodes.');
@@ -40,11 +40,11 @@ test('whoever does not know that it was replaced finds out [full]', () => {
   assert.ok(rest.includes('The network is healed: all nodes can reach each other.'));
 });
 
-test('what changes nothing is not told', () => {
+test('omits events that change nothing', () => {
   assert.deepEqual(told('1s+start+all;2s+heal;3s+resume+1'), []);
 });
 
-test('without a leader, work waits, and somebody says so', () => {
+test('reports that work is waiting while there is no leader', () => {
   const lines = told('1s+power+all;2s+submit+letters;6s+start+all');
   assert.deepEqual(lines.slice(0, 4), [
     'All 5 nodes lose power.',

@@ -17,7 +17,7 @@ function played(): Session {
   return session;
 }
 
-test('the same story has the same history, in one step or in frames', () => {
+test('a scenario gives the same history in one step or frame by frame', () => {
   const first = played();
   const again = new Session(first.story);
   for (let frame = 0; frame < 700; frame++) {
@@ -46,7 +46,7 @@ test('the leader is killed, another one takes over, the run ends', () => {
   assert.equal(after.violation, undefined);
 });
 
-test('after winding back the same happens again, unless something else is done', () => {
+test('a rewind replays identically unless a different action is taken', () => {
   const { story } = played();
   const wound = new Session(story);
   wound.advance(2000);
@@ -61,7 +61,7 @@ test('after winding back the same happens again, unless something else is done',
   assert.ok(other.view().machines.every(({ state }) => state !== 'down'));
 });
 
-test('a cluster as somebody has it: who leads, who votes, who is away, what runs where', () => {
+test("reproduces a given cluster's leader, voters, offline nodes and running modules", () => {
   const seven = ['anser', 'branta', 'chen', 'dafila', 'eider', 'fulica', 'grus'].map((name) => ({
     name,
     slots: 2,
@@ -108,7 +108,7 @@ test('a cluster as somebody has it: who leads, who votes, who is away, what runs
   assert.equal(after.violation, undefined);
 });
 
-test('a step waits for the only machine that has what it requires', () => {
+test('a step waits for the only node that meets its requirements', () => {
   const session = new Session(empty, {
     drawn: [{ name: 'draw', durationMs: 4000, cpu: 2, only: [2], running: { on: 2, ranMs: 0 } }],
   });
@@ -120,7 +120,7 @@ test('a step waits for the only machine that has what it requires', () => {
   assert.equal(session.view().runs[0]?.phase, 'succeeded');
 });
 
-test('what cannot be played is refused in words', () => {
+test('rejects an invalid scenario with an explanation', () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ['machines=a:1,a:1', /^machines: duplicate node name "a"$/],
     ['machines=a', /^machines: "a" has no slots; expected name:slots$/],
@@ -143,7 +143,7 @@ test('what cannot be played is refused in words', () => {
     assert.throws(() => new Session(decodeStory(address)), { message }, address.slice(0, 40));
 });
 
-test('what names nobody is refused, so that all that was done has an address', () => {
+test('rejects actions on unknown nodes, so that every session has a valid URL', () => {
   const session = new Session(empty);
   const nobody: Action[] = [
     { type: 'kill', nodes: [] },
@@ -156,7 +156,7 @@ test('what names nobody is refused, so that all that was done has an address', (
   assert.deepEqual(session.story.deeds, []);
 });
 
-test('an address holds the whole story', () => {
+test('a URL encodes the whole scenario', () => {
   const actions: Action[] = [
     { type: 'submit', work: 'film' },
     { type: 'cut', groups: [[0], [1, 2]] },

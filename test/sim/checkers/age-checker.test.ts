@@ -8,7 +8,7 @@ import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 const DAY_MS = 86_400_000;
 
-test('S34: only who has slept may say so, once for each sleep', () => {
+test('S34: a node may report a suspend only once, and only if it was suspended', () => {
   const [world, reports, node] = [new FakeWorld(), new Reports(), new FakeNode('a')];
   const checker = new AgeChecker(reports.report, world);
   world.clocks.fellAsleep(node.id, 11_000);

@@ -102,7 +102,7 @@ class Story {
   }
 }
 
-test('S16: a second copy has a fence and a node of its own, stands beside a first one, and takes its place', () => {
+test('S16: a hedge needs its own fence and node and an original claim, which it may replace', () => {
   const good = new Story();
   good.module('claimed', F1, 1);
   good.hedge(true, F2, 2);
@@ -131,7 +131,7 @@ test('S16: a second copy has a fence and a node of its own, stands beside a firs
   alone.reports.only('S16');
 });
 
-test('S16: two live claims, or a fence that goes back', () => {
+test('S16: reports two live claims or a decreasing fence', () => {
   const good = new Story();
   good.module('claimed', F1, 1);
   good.module('ready', F1);
@@ -153,7 +153,7 @@ test('S16: two live claims, or a fence that goes back', () => {
   stolen.reports.only('S16');
 });
 
-test('S17: a worker starts without a committed claim, or under the claim of another', () => {
+test("S17: reports a start without a committed claim, or under another node's claim", () => {
   const story = new Story();
   story.event({ type: 'sessionOpened', session: 3, node: nodeId('a') });
   story.module('claimed', F1, 3);
@@ -166,7 +166,7 @@ test('S17: a worker starts without a committed claim, or under the claim of anot
   early.reports.only('S17');
 });
 
-test('S18: final is not final, or a result is recorded twice', () => {
+test('S18: reports a changed final state or a result recorded twice', () => {
   const story = new Story();
   story.module('claimed', F1, 1);
   story.module('failed', F1);
@@ -236,7 +236,7 @@ const EXECUTION = {
   startedAt: 0,
 };
 
-test('S19: claimed before its needs are done, or recorded from other inputs', () => {
+test('S19: reports a claim before its dependencies finish, or a result from different inputs', () => {
   const good = new Story();
   withRun(good, 'succeeded', outputOf('m', { parent: { sum: 7 } }));
   good.module('claimed', F1, 1);
@@ -254,7 +254,7 @@ test('S19: claimed before its needs are done, or recorded from other inputs', ()
   wrong.reports.only('S19');
 });
 
-test('S19: what is made again may be another only where the module varies, and a checkpoint fits its inputs', () => {
+test('S19: only a nondeterministic module may rebuild differently, and a checkpoint must match its inputs', () => {
   for (const [env, bad] of [
     [{}, true],
     [{ [VARIES_VARIABLE]: '1' }, false],
@@ -339,7 +339,7 @@ test('S19: the result of an item comes from that item', () => {
   swapped.reports.only('S19');
 });
 
-test('S18: a success that nobody executed', () => {
+test('S18: reports a success without an execution', () => {
   const story = new Story();
   withRun(story, 'succeeded', outputOf('m', { parent: { sum: 7 } }));
   story.module('claimed', F1, 1);
@@ -348,7 +348,7 @@ test('S18: a success that nobody executed', () => {
   story.reports.only('S18');
 });
 
-test('S20: an effectful module is executed twice at once', () => {
+test('S20: reports concurrent executions of an effectful module', () => {
   const story = new Story();
   const execution = {
     node: nodeId('a'),
@@ -371,7 +371,7 @@ test('S20: an effectful module is executed twice at once', () => {
   assert.equal(second.end, 'running');
 });
 
-test('S20: what clocks that differ and machines that sleep do is counted, not reported', () => {
+test('S20: counts overlaps caused by clock drift or suspends without reporting them', () => {
   const execution = {
     node: nodeId('a'),
     runId: RUN,
@@ -419,7 +419,7 @@ test('S20: what clocks that differ and machines that sleep do is counted, not re
   }).reports.only('S20');
 });
 
-test('S22: a claim after the run was cancelled', () => {
+test('S22: reports a claim after the run was cancelled', () => {
   const story = new Story();
   story.event({ type: 'runFinal', run: 5, runId: RUN, phase: 'cancelled', at: 0 });
   story.reports.none();
@@ -427,7 +427,7 @@ test('S22: a claim after the run was cancelled', () => {
   story.reports.only('S22');
 });
 
-test('S21: one request key, two runs; a client is told two things; what it was told is lost', () => {
+test('S21: reports two runs for one request key, conflicting replies and lost acknowledged writes', () => {
   const submit = (story: RequestChecker, runId: string, duplicate: boolean): void => {
     const command: Command = {
       type: 'submit',

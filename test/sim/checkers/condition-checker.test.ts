@@ -57,7 +57,7 @@ class Story {
   }
 }
 
-test('S39: what is for a failure is not executed after a success, and nothing before its needs have ended', () => {
+test('S39: a failure handler never runs after a success, and no module runs before its dependencies end', () => {
   const story = new Story();
   story.module(0, 'succeeded');
   story.module(2, 'claimed');
@@ -69,7 +69,7 @@ test('S39: what is for a failure is not executed after a success, and nothing be
   assert.deepEqual(early.reported, ['S39']);
 });
 
-test('S40: what cleans up is not left out, but by who cancels twice', () => {
+test('S40: a clean-up is skipped only after a second cancel', () => {
   const story = new Story();
   story.module(0, 'succeeded');
   story.module(1, 'skipped');

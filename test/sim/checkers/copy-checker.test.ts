@@ -99,7 +99,7 @@ class Story {
   }
 }
 
-test('S24: as many copies as there could be, up to what it needs', () => {
+test('S24: requires as many replicas as are possible, up to the target', () => {
   for (const [open, index, holders, bad] of [
     ['abc', 0, 'ab', false],
     ['abc', 0, 'a', true],
@@ -118,7 +118,7 @@ test('S24: as many copies as there could be, up to what it needs', () => {
   }
 });
 
-test('S24: a node that could not is not asked for, a result that was sent back counts as nothing', () => {
+test('S24: excuses nodes that could not replicate, and ignores rejected results', () => {
   const unable = new Story();
   unable.has('a');
   unable.result(0, 'a', { unable: [nodeId('b'), nodeId('c')] }).none();
@@ -131,7 +131,7 @@ test('S24: a node that could not is not asked for, a result that was sent back c
   assert.deepEqual([back.checker.committed, back.checker.sentBack], [0, 1]);
 });
 
-test('S24: a holder that does not have it, or not all that it lists; what a fault took is nobody’s fault', () => {
+test('S24: reports a holder with a missing or incomplete replica, unless a fault removed it', () => {
   const none = new Story();
   none.has('a');
   none.result(0, 'ab').only('S24');
@@ -148,7 +148,7 @@ test('S24: a holder that does not have it, or not all that it lists; what a faul
   list.result(0, 'ab', { ref }).only('S24');
 });
 
-test('S24: a holder whose bytes are others', () => {
+test('S24: reports a holder with the wrong content', () => {
   const story = new Story();
   story.has('ab');
   story.has('c', { cid: story.file.cid, bytes: new TextEncoder().encode('a life') });
@@ -173,7 +173,7 @@ test('S24: an expired copy is excused until it is stored durably again', () => {
   story.result(0, 'ab').only('S24');
 });
 
-test('S24: a copy that was made later', () => {
+test('S24: checks a replica that is added later', () => {
   const story = new Story();
   story.has('ab');
   story.result(0, 'ab').none();
@@ -194,7 +194,7 @@ test('S24: a copy that was made later', () => {
   story.reports.only('S24');
 });
 
-test('S24: a run that succeeds before anybody has said that he has what it took over from an earlier result', () => {
+test('S24: reports a run that succeeds before its reused artifacts are confirmed', () => {
   for (const [holder, phase, reusedFrom, bad] of [
     ['b', 'succeeded', 3, false],
     ['', 'succeeded', 3, true],

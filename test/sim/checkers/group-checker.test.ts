@@ -66,7 +66,7 @@ function idOf(run: number): RunId {
   return `r${run}-x` as RunId;
 }
 
-test('S41: a claim of a run while another one of its group is under way', () => {
+test('S41: reports a claim while another run of the group is in progress', () => {
   const story = new Story();
   story.run(5, 'deploy');
   story.run(6, 'Deploy');
@@ -86,7 +86,7 @@ test('S41: a claim of a run while another one of its group is under way', () => 
   assert.equal(patient.checker.judged, 2);
 });
 
-test('S41: a claim before the run ahead has stopped; a session that has ended is not waited for', () => {
+test('S41: reports a claim before the previous run has stopped, unless its session ended', () => {
   for (const how of ['early', 'stopped', 'session ended'] as const) {
     const story = new Story();
     story.run(5, 'deploy');

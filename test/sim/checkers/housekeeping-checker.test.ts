@@ -55,7 +55,7 @@ class Story {
   }
 }
 
-test('S32: what a live run refers to, also by a list, and what is pinned', () => {
+test('S32: protects pinned blobs and those that a live run references directly or through a list', () => {
   const needed = new Story();
   needed.run(1, 'running');
   needed.checker.sweeping(needed.node);
@@ -70,7 +70,7 @@ test('S32: what a live run refers to, also by a list, and what is pinned', () =>
   assert.deepEqual([ended.checker.sweeps, ended.checker.removed], [1, 1]);
 });
 
-test('S32: what was not known when the cell was asked, what is damaged, and what another cell needs may go', () => {
+test('S32: allows removing blobs that are damaged, unknown at query time or needed only by another cell', () => {
   const later = new Story();
   later.run(1, 'running');
   later.checker.sweeping(later.node);
@@ -90,7 +90,7 @@ test('S32: what was not known when the cell was asked, what is damaged, and what
   elsewhere.removed().none();
 });
 
-test('L11: what nobody has needed for long is gone', () => {
+test('L11: long-unused blobs must be collected', () => {
   const story = new Story();
   story.node.blobs.put(story.file.cid, story.file.bytes, undefined, 50);
   story.node.blobs.put(story.tree.cid, story.tree.bytes, undefined, 50);

@@ -53,7 +53,7 @@ const joint = entry(2, 1, 'config', '', config(['a', 'd', 'e'], ['a', 'b', 'c'])
 const final = entry(3, 1, 'config', '', config(['a', 'd', 'e']));
 const direct = entry(2, 1, 'config', '', config(['a', 'd', 'e']));
 
-test('S10: two electable nodes whose configurations have quorums that do not meet', () => {
+test('S10: reports two electable nodes with disjoint quorums', () => {
   const story = new QuorumStory();
   for (const name of 'ab') story.log(name, [genesis, joint]);
   for (const name of 'de') story.log(name, [genesis, joint]);
@@ -67,7 +67,7 @@ test('S10: two electable nodes whose configurations have quorums that do not mee
   bad.reports.only('S10');
 });
 
-test('S10: who cannot be elected, or whose disk is another one now, does not count', () => {
+test('S10: ignores unelectable nodes and nodes whose disk was replaced', () => {
   const story = new QuorumStory();
   // b and c had the joint configuration, so neither of them can be elected on the old one by a majority of it.
   for (const name of 'bcde') story.log(name, [genesis, joint]);
@@ -118,7 +118,7 @@ test('S25: two leaders hold the planner lease at once', () => {
   leases(({ old }) => (old.up = false)).reports.none();
 });
 
-test('S25: the fast path, a voter that just started and clocks that differ are counted only', () => {
+test('S25: only counts overlaps caused by the fast path, a restarted voter or clock drift', () => {
   const excused = [
     leases(({ checker, young }) =>
       checker.raftSent(young, {
@@ -147,7 +147,7 @@ test('S25: the fast path, a voter that just started and clocks that differ are c
   silent.reports.only('S25');
 });
 
-test('L8 and L10: a new term or a change of members while none should be', () => {
+test('L8 and L10: report an unexpected new term or membership change', () => {
   const story = (
     invariant: 'L8' | 'L10',
   ): { reports: Reports; node: FakeNode; look: () => void } => {
@@ -184,7 +184,7 @@ test('L8 and L10: a new term or a change of members while none should be', () =>
   link.reports.none();
 });
 
-test('T1: the next claim or the next leader comes late, or never', () => {
+test('T1: reports a late or missing claim or election', () => {
   const claim = (fence: number): CellEvent => ({
     type: 'module',
     run: 5,
@@ -274,7 +274,7 @@ test('S23: a read is confirmed at an index that is older than what was committed
   read(1).only('S23');
 });
 
-test('S26: memory of a leader, and tables of the state, beyond their bounds', () => {
+test('S26: reports leader memory and state tables that exceed their limits', () => {
   const load = (change: Partial<RaftLoad>, role: 'leader' | 'follower' = 'leader'): Reports => {
     const reports = new Reports();
     const checker = new LimitChecker(reports.report);

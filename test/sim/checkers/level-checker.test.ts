@@ -51,7 +51,7 @@ class Story {
 
 const described = spec([{ ...module('m'), description: 'says what it is for' }]);
 
-test('messages and log entries with what came later', () => {
+test('reports messages and log entries that use features of a later level', () => {
   const story = new Story();
   for (const message of workMessages.filter(({ type }) => type !== 'runSpec'))
     story.checker.sent(story.newer, story.older, 'work', encodeWork(message, 0));
@@ -72,7 +72,7 @@ test('messages and log entries with what came later', () => {
   story.says(/newer pipeline keys/);
 });
 
-test('a level that rises while a member is old, and one that does not rise', () => {
+test('reports a level that rises despite an old member, or fails to rise', () => {
   const story = new Story();
   story.newer.raft.log = [entry(1, 1, 'config', '', config(['new']))];
   story.raised(1, 7);

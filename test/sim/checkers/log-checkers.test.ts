@@ -35,7 +35,7 @@ function lab(): {
   };
 }
 
-test('S1: two leaders in one term', () => {
+test('S1: reports two leaders in one term', () => {
   const { reports, elections, a, b } = lab();
   a.raft.role = 'leader';
   elections.stepped(a);
@@ -49,7 +49,7 @@ test('S1: two leaders in one term', () => {
   reports.only('S1');
 });
 
-test('S2: one index and term, two entries or two pasts', () => {
+test('S2: reports different entries or prefixes at the same index and term', () => {
   const { reports, logs, a, b, c } = lab();
   a.raft.log = [genesis, entry(2, 1), entry(3, 1)];
   b.raft.log = [genesis, entry(2, 1), entry(3, 1)];
@@ -61,7 +61,7 @@ test('S2: one index and term, two entries or two pasts', () => {
   reports.only('S2');
 });
 
-test('S3: a leader lacks what was committed in an earlier term', () => {
+test('S3: reports a leader that lacks an entry committed in an earlier term', () => {
   const { reports, logs, a, b } = lab();
   const checker = new LogChecker(reports.report, logs);
   a.raft.log = [genesis, entry(2, 1)];
@@ -94,7 +94,7 @@ test('S4: two replicas commit different entries at one index', () => {
   reports.only('S4');
 });
 
-test('S5: committed without a quorum of disks', () => {
+test('S5: reports a commit without a quorum of disks', () => {
   const { reports, logs, a, b, c } = lab();
   const nodes = [a, b, c];
   const checker = new SyncChecker(reports.report, logs, (id) =>
@@ -112,7 +112,7 @@ test('S5: committed without a quorum of disks', () => {
   assert.ok(checker instanceof SyncChecker);
 });
 
-test('S5: behind a Close no quorum is needed, since the others have left for the other cell', () => {
+test('S5: requires no quorum after a Close', () => {
   const { reports, logs, a, b, c } = lab();
   const nodes = [a, b, c];
   const checker = new SyncChecker(reports.report, logs, (id) =>
@@ -153,7 +153,7 @@ test('S6: a second vote in one term, on the wire and on disk', () => {
   back.reports.only('S6');
 });
 
-test('S7: commit goes back, beyond the log, or counts an old term', () => {
+test('S7: reports a commit index that decreases, exceeds the log or counts an old term', () => {
   const story = (change: (node: FakeNode) => void): Reports => {
     const { reports, logs, a } = lab();
     a.raft.log = [genesis, entry(2, 1), entry(3, 2)];
@@ -172,7 +172,7 @@ test('S7: commit goes back, beyond the log, or counts an old term', () => {
   old(1).none();
 });
 
-test('S8: answers that the disk does not back', () => {
+test('S8: reports replies that are not backed by synced data', () => {
   const story = (message: RaftMessage): Reports => {
     const { reports, logs, a, b, c } = lab();
     const checker = new SyncChecker(reports.report, logs, (id) =>
@@ -203,7 +203,7 @@ test('S8: answers that the disk does not back', () => {
   reports.only('S8');
 });
 
-test('S8: a client is told of an entry that is not committed', () => {
+test('S8: reports an uncommitted entry acknowledged to a client', () => {
   const { reports, logs, a, b, c } = lab();
   const checker = new SyncChecker(reports.report, logs, (id) =>
     [a, b, c].find((node) => node.id === id),
@@ -240,7 +240,7 @@ function membership(): ReturnType<typeof lab> & {
   return { ...base, checker, world, d: nodes[3] as FakeNode };
 }
 
-test('S9: a configuration before the Noop, a second one on top, a bad size, a proposer that is not in it', () => {
+test('S9: reports a configuration that precedes the Noop, overlaps another, has a bad size or omits its proposer', () => {
   const joint = config(['a', 'b', 'd'], ['a', 'b', 'c']);
   const good = membership();
   good.a.raft.log = [
@@ -285,7 +285,7 @@ test('S9: a configuration before the Noop, a second one on top, a bad size, a pr
   }
 });
 
-test('S9: who is made a voter holds what was committed an election timeout ago', () => {
+test('S9: a promoted voter must have the entries committed an election timeout ago', () => {
   const joint = config(['a', 'b', 'd'], ['a', 'b', 'c']);
   const story = (held: number, waitMs: number, sleptMs = 0): Reports => {
     const { a, d, logs, reports, world } = membership();
@@ -309,7 +309,7 @@ test('S9: who is made a voter holds what was committed an election timeout ago',
   story(2, 5000, 1100).only('S9');
 });
 
-test('S10: a leader without a vote', () => {
+test('S10: reports a leader that is not a voter', () => {
   const { reports, elections, a } = lab();
   a.raft.role = 'leader';
   elections.stepped(a);

@@ -25,7 +25,7 @@ function accepted(): { reports: Reports; checker: LogRetentionChecker; a: FakeNo
   return { reports, checker, a, b };
 }
 
-test('S37: the last disk with an accepted run gives it up', () => {
+test('S37: reports deleting the last copy of an accepted run', () => {
   const { reports, checker, a, b } = accepted();
   checker.dropping(a);
   reports.none();
@@ -33,14 +33,14 @@ test('S37: the last disk with an accepted run gives it up', () => {
   reports.only('S37');
 });
 
-test('S37: another disk that lacks the newest run is no copy', () => {
+test('S37: a disk without the newest run does not count as a copy', () => {
   const { reports, checker, a, b } = accepted();
   b.disk.entries = [];
   checker.dropping(a);
   reports.only('S37');
 });
 
-test('S37: a disk is judged by the log that was copied to it, and an empty one by nothing', () => {
+test('S37: checks a disk against the log that was copied to it, and ignores an empty disk', () => {
   const { reports, checker, a, b } = accepted();
   const stranger = new FakeNode('c');
   const other = cellId('d'.repeat(32));

@@ -98,7 +98,7 @@ const [F1, F2, F3] = [fenceOf(10, 0), fenceOf(20, 0), fenceOf(30, 0)];
 const PRINTER: readonly Limit[] = [{ key: 'printer', max: 1 }];
 const TWO: readonly Limit[] = [{ key: 'printer', max: 2 }];
 
-test('S28: one claim more than a limit allows, of the same run or of another', () => {
+test('S28: reports a claim over a concurrency limit, within or across runs', () => {
   const story = new Story();
   story.run(5, TWO);
   story.run(6, PRINTER);
@@ -131,7 +131,7 @@ test('S28: one claim more than a limit allows, of the same run or of another', (
   stays.reports.only('S28');
 });
 
-test('S28: more executions under way than a limit allows; not in another cell, nor where clocks keep no promise', () => {
+test('S28: reports executions over a limit, except across cells or with unreliable clocks', () => {
   const story = new Story();
   const first = story.execution(0, 'a', PRINTER);
   story.execution(1, 'b', PRINTER, 0, 'r7-anotherCell');
@@ -148,7 +148,7 @@ test('S28: more executions under way than a limit allows; not in another cell, n
   assert.equal(drifting.checker.crowdsExcused, 1);
 });
 
-test('S28: who was claimed later and allows more may begin earlier', () => {
+test('S28: a later claim with a higher limit may start first', () => {
   const story = new Story();
   story.execution(1, 'b', TWO);
   story.execution(0, 'a', PRINTER, 1);
@@ -162,7 +162,7 @@ test('S28: who was claimed later and allows more may begin earlier', () => {
   early.reports.only('S28');
 });
 
-test('S29: a claim while the run is paused, or the queue; not one that came back', () => {
+test('S29: reports a claim during a run or queue pause, unless it was restored', () => {
   for (const pause of [
     { type: 'runPaused', run: 5, runId: 'r5-x' as RunId, on: true, at: 0 },
     { type: 'queuePaused', on: true, at: 0 },
@@ -189,7 +189,7 @@ test('S29: a claim while the run is paused, or the queue; not one that came back
   }
 });
 
-test('S30: one claim more than a run allows at a time; those that come back do not count', () => {
+test("S30: reports a claim over a run's max-parallel, excluding restored claims", () => {
   const story = new Story();
   story.run(5, [], { ...ORDINARY, parallelMax: 1 });
   story.module(5, 0, 'claimed', F1);
@@ -203,7 +203,7 @@ test('S30: one claim more than a run allows at a time; those that come back do n
   story.reports.only('S30');
 });
 
-test('S29, S30: a second copy is a claim, too, until one of both ends', () => {
+test('S29, S30: a hedge counts as a claim until either execution ends', () => {
   const copy = (story: Story, on: boolean, fence: number): void =>
     story.event({
       type: 'hedge',
@@ -243,7 +243,7 @@ test('S29, S30: a second copy is a claim, too, until one of both ends', () => {
   paused.reports.only('S29');
 });
 
-test('S28, S30: what waits for copies only holds no key and no place in its run, also when its node comes back', () => {
+test('S28, S30: a claim awaiting replication counts towards no limit, even after its node reconnects', () => {
   const story = new Story();
   story.run(5, PRINTER, { ...ORDINARY, parallelMax: 1 });
   story.module(5, 0, 'claimed', F1);
@@ -256,7 +256,7 @@ test('S28, S30: what waits for copies only holds no key and no place in its run,
   story.reports.some('S30');
 });
 
-test('S30: items of one list, second copies among them', () => {
+test('S30: limits the concurrent items of a list, including hedges', () => {
   const story = new Story();
   story.run(5, []);
   const spec = story.node.state.runs.get(5)!.spec.modules as ModuleSpec[];
@@ -297,7 +297,7 @@ test('S30: items of one list, second copies among them', () => {
   story.reports.only('S30');
 });
 
-test('S31: a module of a later wave, though its own needs are done', () => {
+test('S31: reports a claim in a later wave even if its dependencies are done', () => {
   const needs = [[2], [], [1], []];
   const play = (story: Story, slow: ModulePhase): void => {
     story.module(5, 1, 'claimed', F1);

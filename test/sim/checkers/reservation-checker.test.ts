@@ -5,7 +5,7 @@ import { ReservationChecker } from '../../../sim/checkers/scheduling/reservation
 import { TestCell, module } from '../../core/cell/support/cells.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
-test('S33: what a session has reserved is neither less nor more than its claims hold', () => {
+test("S33: a session's reservations equal the total of its claims", () => {
   for (const wrong of [-1, 0, 1]) {
     const cell = new TestCell();
     const session = cell.open('a');

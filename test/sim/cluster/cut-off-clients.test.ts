@@ -57,7 +57,7 @@ class Office extends Scene {
 }
 
 for (const kind of ['member', 'restarted member', 'node without a log'])
-  test(`a cut-off ${kind} answers reads without a new cell, and founds one for a cancel`, async () => {
+  test(`a partitioned ${kind} answers reads without a new cell, and creates one for a cancel`, async () => {
     const office = new Office();
     const { laptop, logless, finished, live } = office;
     office.cutOff(laptop, logless);
@@ -107,7 +107,7 @@ for (const kind of ['member', 'restarted member', 'node without a log'])
     office.assertFounded(true);
   });
 
-test('an HTTP worker founds a cell only when it has something to write', async () => {
+test('an HTTP worker causes a new cell only when it has something to write', async () => {
   const office = new Office();
   const register = (id: string): Promise<unknown> =>
     office.callWorkers((workers, done) => workers.register({ id, types: ['t'] }, done));
@@ -123,7 +123,7 @@ test('an HTTP worker founds a cell only when it has something to write', async (
   office.assertFounded(true);
 });
 
-test('a webhook delivery founds a cell', async () => {
+test('a webhook delivery creates a cell', async () => {
   const office = new Office();
   const { laptop } = office;
   new TriggerClient().put(laptop, 'deploy', {}, scheduledRun(10));
@@ -141,7 +141,7 @@ test('a webhook delivery founds a cell', async () => {
 });
 
 for (const role of ['laptop', 'logless'] as const)
-  test(`an effectful run that was forwarded just before the cut is not accepted again (${role})`, async () => {
+  test(`an effectful run forwarded just before a partition is not accepted again (${role})`, async () => {
     const office = new Office();
     const node = office[role];
     const modules = modulesOf(1, { kind: 'ok', durationMs: 10 }, { effectful: true });

@@ -7,7 +7,7 @@ import { isFormed } from '../../../sim/runner/formation.ts';
 import { WIRED } from '../../../sim/ports/network-options.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 
-test('a node that hears of a cell while it writes its own one is never in both', () => {
+test('a node that discovers a cell while creating its own never belongs to both', () => {
   const lines: string[] = [];
   const cluster = new Cluster({
     seed: 'founding',
@@ -46,7 +46,7 @@ test('a node that hears of a cell while it writes its own one is never in both',
   assert.deepEqual(changes, ['cell-founded', 'cell-closing', 'cell-joining']);
 });
 
-test('nobody is invited into a cell that has given way', () => {
+test('a cell that has yielded invites no nodes', () => {
   const cluster = new Cluster({
     seed: 'closed',
     nodes: 2,
@@ -72,7 +72,7 @@ test('nobody is invited into a cell that has given way', () => {
   assert.ok(cluster.runUntil(() => second.runtime?.cell === first.runtime?.cell, 60_000));
 });
 
-test('twelve nodes that start together become one cell: no beacon passes by the same node every time', () => {
+test('twelve nodes that start together form one cell, and no node misses every beacon', () => {
   for (const seed of ['twelve', 'dozen']) {
     const cluster = new Cluster({
       seed,
@@ -99,7 +99,7 @@ test('twelve nodes that start together become one cell: no beacon passes by the 
   }
 });
 
-test('a node that comes while nobody leads waits for the election; it founds its own cell only when that cell is stalled', () => {
+test('a new node waits for an election, and creates its own cell only if the existing one is stalled', () => {
   const { stalledMs, seekMs, seekStepMs } = timingProfiles.default;
   const lines: string[] = [];
   const cluster = new Cluster({
@@ -134,7 +134,7 @@ test('a node that comes while nobody leads waits for the election; it founds its
   assert.equal(lines.filter((line) => line.includes('cell-founded')).length, 2);
 });
 
-test('a node without a log waits for the cell that it worked for, when it starts before anybody else', () => {
+test('a node without a log that starts first waits for its previous cell', () => {
   const { stalledMs, seekMs, seekStepMs } = timingProfiles.default;
   const cluster = new Cluster({
     seed: 'known cell',
@@ -170,7 +170,7 @@ test('a node without a log waits for the cell that it worked for, when it starts
   assert.notEqual(worker.runtime?.cell, cell);
 });
 
-test('who cannot talk with the nodes that are there starts no cluster beside them', () => {
+test('a node does not create a cluster next to incompatible nodes', () => {
   const lines: string[] = [];
   const cluster = new Cluster({
     seed: 'foreign',
@@ -196,7 +196,7 @@ test('who cannot talk with the nodes that are there starts no cluster beside the
   assert.ok(cluster.runUntil(() => second.runtime?.cell === first.runtime?.cell, 60_000, 100));
 });
 
-test('who waits for nodes that it cannot talk with goes on when they are gone', () => {
+test('a node stops waiting for incompatible nodes once they are gone', () => {
   const cluster = new Cluster({
     seed: 'foreign, gone',
     nodes: 2,

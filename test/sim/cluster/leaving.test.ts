@@ -25,7 +25,7 @@ function lossesIn(node: SimNode): number {
   return losses;
 }
 
-test('a node that left and came back is a voter again, and then there is rest', () => {
+test('a node that leaves and returns becomes a voter again, and membership stabilises', () => {
   const cluster = steadyCluster({ seed: 'leaving', nodes: 3 });
   const leader = leaderOf(cluster);
   const node = cluster.nodes.find((other) => other !== leader);
@@ -41,7 +41,7 @@ test('a node that left and came back is a voter again, and then there is rest', 
   assert.equal(leader.replica.raft.lastIndex, lastIndex, 'no further change of members');
 });
 
-test('a node that leaves is not given a seat again while it is on its way out', () => {
+test('a leaving node is not promoted again', () => {
   const cluster = steadyCluster({ seed: 'on-the-way', nodes: 3 });
   const leader = leaderOf(cluster);
   const node = cluster.nodes.find((other) => other !== leader);
@@ -64,7 +64,7 @@ test('a node that leaves is not given a seat again while it is on its way out', 
 });
 
 for (const nodes of [1, 2, 3, 5]) {
-  test(`when all of ${nodes} leave in the middle of a run, they go soon, and nothing they held counts as lost${nodes > 1 ? ' [full]' : ''}`, () => {
+  test(`when all ${nodes} nodes leave during a run, they exit promptly and count no losses${nodes > 1 ? ' [full]' : ''}`, () => {
     for (let seed = 0; seed < 4; seed += 1) {
       const cluster = steadyCluster({ seed: `all-leave-${nodes}-${seed}`, nodes });
       const workload = busyWorkload(cluster);
@@ -102,7 +102,7 @@ function leaveStubborn(now: boolean): { readonly endedMs: number; readonly leftM
   return { endedMs: (first!.endedAt ?? 0) - from, leftMs };
 }
 
-test('a node that leaves gives what it hands back its grace; one in a hurry only the usual one', () => {
+test('a leaving node gives requeued modules their own grace period, or the default if it is forced', () => {
   const patient = leaveStubborn(false);
   assert.ok(patient.endedMs >= 90_000 && patient.leftMs < 95_000, JSON.stringify(patient));
   const hurried = leaveStubborn(true);

@@ -32,7 +32,7 @@ const pinned = [
 ];
 
 for (const expected of pinned) {
-  test(`what ${expected.nodes} quiet nodes send: change these figures only for a reason${expected.nodes >= 100 ? ' [full]' : ''}`, () => {
+  test(`${expected.nodes} idle nodes send the expected amount of traffic${expected.nodes >= 100 ? ' [full]' : ''}`, () => {
     assert.deepEqual(quietTraffic({ seed: 'traffic', nodes: expected.nodes }), expected);
   });
 }

@@ -64,7 +64,7 @@ const kinds: Readonly<Record<string, Partial<FaultMix>>> = {
 };
 
 for (const [kind, faults] of Object.entries(kinds)) {
-  test(`${kind}: alone, it happens, and nothing else does [full]`, () => {
+  test(`${kind}: injects only this fault when it is enabled alone [full]`, () => {
     // A disk fails only where something is written, a supervisor is missed only where something is executed.
     const { figures, neverFired } = under(
       faults,
@@ -109,7 +109,7 @@ test('a fault is reported as missing only if it had an occasion [full]', () => {
   assert.deepEqual(missed(), [], 'no node is up');
 });
 
-test('who has no files can lose none; where there is one, it is lost', () => {
+test('a file loss fault occurs only if there is a file', () => {
   const none = under({ blobTakenEveryMs: 500, blobsWipedEveryMs: 500 });
   assert.deepEqual(
     [none.figures['blobsTaken'], none.figures['blobsWiped'], none.neverFired],
@@ -138,7 +138,7 @@ test('who has no files can lose none; where there is one, it is lost', () => {
   }
 });
 
-test('a failed disk ends the node with a reason, and it comes back [full]', () => {
+test('a disk failure stops the node with a reason, and the node restarts [full]', () => {
   const { cluster, figures, lines } = under({ diskErrorEveryMs: 3000 }, 'disk-ends', true);
   assert.ok((figures['endedByDisk'] ?? 0) > 0);
   assert.ok(lines.some((line) => /fatal: .*EIO/.test(line)));
@@ -149,7 +149,7 @@ test('a failed disk ends the node with a reason, and it comes back [full]', () =
   assert.ok(cluster.runUntil(all, 15_000), 'all are back');
 });
 
-test('a full disk ends no node [full]', () => {
+test('a full disk does not stop a node [full]', () => {
   const faults = { diskFullEveryMs: 1000, diskFullMeanMs: 5000 };
   const { cluster, figures } = under(faults, 'disk-full', true);
   assert.ok((figures['diskFullWrites'] ?? 0) > 0, JSON.stringify(figures));
@@ -235,7 +235,7 @@ test('disks are lost only while a majority can repair the cell', () => {
   assert.equal(canLose(cluster, second), false);
 });
 
-test('what is violated after a rollback is counted, with its excuse; a disk that fails by itself is a crash', () => {
+test('violations after a rollback are counted as excused, and an uninjected disk failure is a crash', () => {
   const cluster = steadyCluster({ seed: 'excuse', nodes: 3 });
   cluster.excuse = 'a disk was rolled back';
   cluster.report('S3', 'something is gone');
@@ -253,7 +253,7 @@ test('what is violated after a rollback is counted, with its excuse; a disk that
   assert.equal(other.violation?.excuse, undefined);
 });
 
-test('a second cell is excused only where somebody had nothing on its disk [full]', () => {
+test('a second cell is excused only if a node had an empty disk [full]', () => {
   for (const told of [false, true]) {
     const args = { seed: 'second cell', nodes: 3, minutes: 1, faults: false };
     const simulation = new Simulation(args, drawOptions(args));

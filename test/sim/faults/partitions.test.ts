@@ -49,7 +49,7 @@ function holds(
   );
 }
 
-test('isolate: one node sees nobody, all others see all but it', () => {
+test('isolate: disconnects one node from all others', () => {
   holds('isolate', (nodes, degrees) =>
     assert.deepEqual(degrees, [
       0,
@@ -58,13 +58,13 @@ test('isolate: one node sees nobody, all others see all but it', () => {
   );
 });
 
-test('isolateLeader: that one is the leader', () => {
+test('isolateLeader: disconnects the leader from all others', () => {
   const nodes = ids(5);
   const { degree } = view('isolateLeader', nodes, 'any', nodes[3]);
   assert.deepEqual(nodes.map(degree), [3, 3, 3, 0, 3]);
 });
 
-test('partial: two nodes do not see each other, all others see both', () => {
+test('partial: disconnects two nodes only from each other', () => {
   holds('partial', (nodes, degrees) =>
     assert.deepEqual(degrees, [
       ...[0, 0].map(() => nodes.length - 2),
@@ -73,7 +73,7 @@ test('partial: two nodes do not see each other, all others see both', () => {
   );
 });
 
-test('bridge: one node sees all, the others are two groups apart', () => {
+test('bridge: one node connects two partitioned groups', () => {
   holds('bridge', (nodes, degrees, seed) => {
     assert.equal(degrees.at(-1), nodes.length - 1);
     const { degree, cut } = view('bridge', nodes, seed);
@@ -90,7 +90,7 @@ test('bridge: one node sees all, the others are two groups apart', () => {
   });
 });
 
-test('star: everybody sees one node only', () => {
+test('star: all nodes connect only to one hub', () => {
   holds('star', (nodes, degrees) =>
     assert.deepEqual(degrees, [
       ...Array.from({ length: nodes.length - 1 }, () => 1),
@@ -99,7 +99,7 @@ test('star: everybody sees one node only', () => {
   );
 });
 
-test('ring: everybody sees two', () => {
+test('ring: each node connects to two neighbours', () => {
   holds('ring', (nodes, degrees) => assert.deepEqual(new Set(degrees), new Set([2])));
 });
 
@@ -112,7 +112,7 @@ test('one-way shapes cut one direction only', () => {
   }
 });
 
-test('every shape cuts something between two nodes already, and nothing where there is one', () => {
+test('every shape cuts a link with two nodes, and none with one node', () => {
   for (const shape of PARTITION_SHAPES) {
     assert.ok(drawPaths(shape, ids(2), undefined, new Prng(shape)).length > 0, shape);
     assert.equal(drawPaths(shape, ids(1), undefined, new Prng(shape)).length, 0, shape);

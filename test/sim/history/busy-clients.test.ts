@@ -82,7 +82,7 @@ async function drive(forgetEvery: number): Promise<{
   return { verdict: checkHistory(recorder.events), recorder, server, clients };
 }
 
-test('they do everything, up to the number of submits, and a server that is right passes', async () => {
+test('clients use every operation within the submit limit, and a correct server passes', async () => {
   const { verdict, recorder, server, clients } = await drive(0);
   assert.deepEqual(verdict.problems, []);
   assert.ok(verdict.unknownOutcomes > 5 && verdict.operations > 300);
@@ -111,7 +111,7 @@ test('they do everything, up to the number of submits, and a server that is righ
     assert.ok(done.has(wanted), `${wanted}: ${[...done].join()}`);
 });
 
-test('a server that forgets cancels which it has acknowledged is found', async () => {
+test('detects a server that forgets acknowledged cancels', async () => {
   const { verdict } = await drive(2);
   assert.equal(verdict.verdict, 'violation');
   assert.match(verdict.problems.join('\n'), /→ run running/);

@@ -39,7 +39,7 @@ function fails(history: Story, words: RegExp): void {
   assert.match(problems[0]!, words);
 }
 
-test('a life of a run: made, read on its way, ended', () => {
+test('accepts a run that is submitted, read and finished', () => {
   const history = story()
     .whole(submit(), known)
     .whole(strong(), looks('queued', '', ''))
@@ -57,7 +57,7 @@ test('a life of a run: made, read on its way, ended', () => {
   assert.deepEqual({ verdict, operations, runs }, { verdict: 'ok', operations: 10, runs: 1 });
 });
 
-test('a run that is paused is again what it was when it goes on, and cannot be paused when it has ended', () => {
+test('a resumed run returns to its previous phase, and a finished run cannot be paused', () => {
   passes(
     story()
       .whole(strong(), looks('queued', '', ''))
@@ -83,7 +83,7 @@ test('a run that is paused is again what it was when it goes on, and cannot be p
   );
 });
 
-test('a run may go on when all its modules have ended, while it is looked for the files of one that was cached', () => {
+test('a run may outlast its modules while cached artifacts are being confirmed', () => {
   const cached = 'cached 0 1f';
   passes(
     story()
@@ -99,7 +99,7 @@ test('a run may go on when all its modules have ended, while it is looked for th
   fails(story().whole(strong(), looks('running', a, b)), /cannot be placed/);
 });
 
-test('a lost submit: acknowledged, and later nobody knows it', () => {
+test('detects an acknowledged submit that is lost', () => {
   fails(
     story().whole(strong(), unknownRun),
     /cannot be placed:\n.*read abcd-cell strong s → unknownRun\n[^]*submit k1 → accepted/,
@@ -107,7 +107,7 @@ test('a lost submit: acknowledged, and later nobody knows it', () => {
   fails(story().whole(cancel(), unknownRun), /cancel abcd-cell → unknownRun/);
 });
 
-test('a doubled run: one key, two runs, or two submits that are both told that they made it', () => {
+test('detects two runs for one key, or two submits that both created the run', () => {
   fails(
     story().whole(submit(), { ...known, run: 'efgh-cell' } as typeof known),
     /submit k1 → accepted run=efgh-cell/,
@@ -117,13 +117,13 @@ test('a doubled run: one key, two runs, or two submits that are both told that t
   passes(story().whole(submit(), { ...made, run: 'efgh-othercell' } as typeof made));
 });
 
-test('a submit of unknown outcome may be the one that made the run, also when it is told of a duplicate', () => {
+test('a submit with an unknown outcome may have created the run, even if it later sees a duplicate', () => {
   passes(new Story().lost(submit()).whole(submit(), known));
   passes(new Story().lost(submit()).whole(submit(), made));
   passes(new Story().whole(submit(), known));
 });
 
-test('a submit that overlaps another one', () => {
+test('checks overlapping submits', () => {
   const history = new Story();
   const first = history.begin(submit(), 'c1');
   history.whole(submit(), known, 'c2');
@@ -131,7 +131,7 @@ test('a submit that overlaps another one', () => {
   passes(history);
 });
 
-test('a run with conditions lives on after a cancel, and does not succeed', () => {
+test('a run with conditions may continue after a cancel, but cannot succeed', () => {
   const cleaning = (): Story =>
     new Story()
       .whole({ type: 'submit', key: 'k1', cleansUp: true }, made)
@@ -141,7 +141,7 @@ test('a run with conditions lives on after a cancel, and does not succeed', () =
   fails(cleaning().whole(strong(), looks('succeeded', a)), /→ run succeeded/);
 });
 
-test('a cancel that is undone, in either kind of read and in the result', () => {
+test('detects an undone cancel in either kind of read and in the result', () => {
   fails(story().whole(cancel(), cancelled).whole(strong(), looks('running', '')), /→ run running/);
   fails(
     story().whole(cancel(), cancelled).whole(strong(), looks('succeeded', a)),
@@ -167,7 +167,7 @@ test('a cancel that is undone, in either kind of read and in the result', () => 
   );
 });
 
-test('nothing but a cancel cancels; one of unknown outcome may have', () => {
+test('a run is cancelled only by a cancel request, possibly one with an unknown outcome', () => {
   fails(story().whole(strong(), looks('cancelled', 'cancelled 0')), /→ run cancelled/);
   fails(story().whole(local(), looks('cancelled', 'cancelled 0')), /→ run cancelled/);
   passes(
@@ -185,7 +185,7 @@ test('nothing but a cancel cancels; one of unknown outcome may have', () => {
   fails(story().whole(cancel(), final).whole(strong(), looks('running', '')), /→ run running/);
 });
 
-test('a stale linearizable read: it shows less than was seen before it began', () => {
+test('detects a stale linearizable read', () => {
   fails(
     story().whole(strong(), looks('running', '')).whole(strong(), looks('queued', '')),
     /→ run queued/,
@@ -213,7 +213,7 @@ test('a stale linearizable read: it shows less than was seen before it began', (
   passes(overlapping);
 });
 
-test('a result that changes, and views that no run can have', () => {
+test('detects changed results and impossible run views', () => {
   fails(
     story()
       .whole(strong(), looks('running', a, ''))
@@ -278,7 +278,7 @@ test('a run whose submit is not in the history may be in any state at first, and
   );
 });
 
-test('a client that tried in vain for ever does not make the history undecidable', () => {
+test('a client with endless failed retries does not make the history undecidable', () => {
   const history = new Story();
   for (let i = 0; i < 300; i += 1) history.lost(submit());
   history.whole(submit(), known).whole(strong(), looks('running', ''));
@@ -292,7 +292,7 @@ test('a client that tried in vain for ever does not make the history undecidable
   fails(history.whole(strong(), looks('running', '')), /→ run running/);
 });
 
-test('figures: unknown outcomes are counted, and limits give "unknown"', () => {
+test('counts unknown outcomes, and returns "unknown" at the search limits', () => {
   const history = story().lost(cancel()).lost(submit('k9'));
   assert.deepEqual(
     { ...check(history), visited: 0 },

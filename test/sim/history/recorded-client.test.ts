@@ -61,7 +61,7 @@ const shown = {
   ],
 };
 
-test('answers are told as the specification knows them; what says nothing is an unknown outcome', async () => {
+test("records replies in the model's terms, and inconclusive ones as unknown outcomes", async () => {
   const problem = (status: number, code: string): HttpAnswer => ({ status, body: { code } });
   const answers = [
     { status: 202, body: { runId: RUN, requestKey: 'k1', duplicate: false } },
@@ -115,7 +115,7 @@ test('answers are told as the specification knows them; what says nothing is an 
   );
 });
 
-test('through the client of the command line: any node may answer, so stale reads are sessions of their own', async () => {
+test('each stale read through the CLI client is its own session, because any node may answer', async () => {
   const told: unknown[] = [
     shown,
     new SkeinError('RUN_FINAL', 'too late', { status: 409 }),
@@ -139,7 +139,7 @@ test('through the client of the command line: any node may answer, so stale read
   assert.equal(operations[3]?.answer, undefined);
 });
 
-test('an end that comes after the end is ignored', () => {
+test('ignores a second completion of an operation', () => {
   const story = new Story();
   const pending = story.begin(cancel());
   pending.lost('the client went away');
@@ -147,7 +147,7 @@ test('an end that comes after the end is ignored', () => {
   assert.equal(story.events.length, 2);
 });
 
-test('lines: written and read again they are the same history', () => {
+test('a history round-trips through its line format', () => {
   const text = fc.string({ minLength: 1, maxLength: 8 });
   const anyCall = fc.oneof(
     text.map(submit),
@@ -172,7 +172,7 @@ test('lines: written and read again they are the same history', () => {
   );
 });
 
-test('what is no history is refused with its line or event', () => {
+test('rejects an invalid history and names the line or event', () => {
   const [begin, end] = new Story().whole(cancel(), cancelled).events as [
     HistoryEvent,
     HistoryEvent,
@@ -191,7 +191,7 @@ test('what is no history is refused with its line or event', () => {
   assert.throws(() => operationsOf([end]), /event 1: operation 1 of c1 ends without starting/);
 });
 
-test('several recorders on one clock: by time, what happens at one instant overlaps', () => {
+test('merges recorders by time, and treats simultaneous events as overlapping', () => {
   const [one, other] = [
     new Story().whole(submit(), made).events,
     new Story().whole(strong(), unknownRun).whole(strong(), looks('queued', '')).events,
@@ -209,7 +209,7 @@ test('several recorders on one clock: by time, what happens at one instant overl
   ]);
 });
 
-test('the command: exit codes 0, 2 and 12, and a text that says what is wrong [full]', (t) => {
+test('the command exits with 0, 2 or 12, and explains the problem [full]', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-history-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const check = (...args: string[]): { status: number | null; output: string } => {

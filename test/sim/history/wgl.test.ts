@@ -30,7 +30,7 @@ test('reads overlapping a write may see it or not, but not first the new and the
   assert.equal(verdict(write(1, 0, 1), read(null, 2, 3)), 'violation');
 });
 
-test('what ends at the moment when another begins overlaps it', () => {
+test('an operation that ends as another begins overlaps it', () => {
   assert.equal(verdict(write(1, 0, 2), read(null, 2, 3)), 'ok');
   assert.equal(verdict(write(1, 0, 2), read(null, 2.5, 3)), 'violation');
 });
@@ -43,7 +43,7 @@ test('an unknown outcome may take effect at any later time, once, or never', () 
   assert.equal(verdict(read(1, 0, 1), write(1, 2)), 'violation', 'not before it began');
 });
 
-test('a violation is explained: the longest order, the state after it, and who cannot follow', () => {
+test('a violation shows the longest valid order, its final state and the blocked operations', () => {
   const result = checkLinearizable(register, [
     write(1, 0, 1),
     write(2, 2, 3),
@@ -54,7 +54,7 @@ test('a violation is explained: the longest order, the state after it, and who c
   assert.deepEqual(result.explanation, { prefix: [0, 1], state: '2', blocked: 2 });
 });
 
-test('an order that is given is legal and keeps the order of time', () => {
+test('a returned linearization is legal and respects real-time order', () => {
   const operations = [
     write(1, 0, 10),
     write(2, 0, 10),

@@ -70,7 +70,7 @@ function troubled(seed: string): { readonly cluster: Cluster; readonly workload:
 
 const { cluster: seen, workload: work } = troubled('s23');
 
-test('clients submit, retry, cancel, read and wait; what they saw of a lost leader is linearizable', () => {
+test('submits, retries, cancels, reads and waits are linearizable across a leader loss', () => {
   assert.deepEqual(work.checkHistory().problems, []);
   assert.equal(seen.violation, undefined);
   const operations = operationsOf(work.history);
@@ -100,7 +100,7 @@ test('clients submit, retry, cancel, read and wait; what they saw of a lost lead
 
 type Told = Extract<HistoryEvent, { event: 'return' }>['reply'];
 
-test('one answer of the history changed: it is not linearizable any more', () => {
+test('changing one reply makes the history non-linearizable', () => {
   const operations = operationsOf(work.history);
   const find = (what: string, wanted: (operation: ClientOperation) => boolean): ClientOperation => {
     const found = operations.findLast(wanted);
@@ -151,7 +151,7 @@ test('one answer of the history changed: it is not linearizable any more', () =>
   }
 });
 
-test('a node that is cut off and answers linearizable reads from its own copy is found [full]', () => {
+test('detects a partitioned node that serves linearizable reads from local state [full]', () => {
   const { cluster, workload } = busy('liar');
   const liar = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
   const runtime = liar.runtime!;

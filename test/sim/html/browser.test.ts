@@ -76,7 +76,7 @@ test(
 );
 
 test(
-  'narrow and wide, light and dark: nothing sticks out, text stands out from its ground [full]',
+  'nothing overflows and text has enough contrast, at both widths and in both themes [full]',
   { skip },
   async (t) => {
     const { tab } = await openPage(t, { seed: '6', nodes: 9, minutes: 0.2 });

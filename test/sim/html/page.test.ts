@@ -13,7 +13,7 @@ function dataOf(page: string): ReplayData {
   ) as ReplayData;
 }
 
-test('self-contained: it loads nothing, and says so to the browser', () => {
+test('the page is self-contained, and its security policy forbids loading resources', () => {
   const page = renderPage(data);
   assert.doesNotMatch(
     page.replaceAll('http://www.w3.org/2000/svg', ''),
@@ -25,7 +25,7 @@ test('self-contained: it loads nothing, and says so to the browser', () => {
   assert.ok(page.length < 600_000, `${page.length}`);
 });
 
-test('text in the data cannot leave its place', () => {
+test('escapes text in the embedded data', () => {
   const nasty = '</script><script>alert(1)</script><!-- \u2028 & "';
   const page = renderPage({ ...data, seed: nasty, options: nasty });
   assert.equal(page.match(/<\/script>/g)?.length, 2);
@@ -34,7 +34,7 @@ test('text in the data cannot leave its place', () => {
   assert.equal(JSON.parse(embeddedJson(nasty)), nasty);
 });
 
-test('what it holds is what happened', () => {
+test('the embedded data matches the simulation', () => {
   assert.equal(data.nodes.length, cluster.nodes.length);
   const last = (node: number): readonly number[] =>
     data.nodeChanges.findLast((change) => change[1] === node) ?? [];

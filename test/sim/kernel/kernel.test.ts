@@ -60,7 +60,7 @@ test('a dead process never runs again', () => {
   assert.equal(kernel.queued, 0);
 });
 
-test('a paused process gets everything at once when it resumes, its clock having gone on, and may still cancel timers', () => {
+test('a paused process resumes with an advanced clock and all pending events, and can still cancel timers', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: [string, number][] = [];
@@ -125,7 +125,7 @@ test('the same events give the same hash', () => {
   assert.notEqual(digest('1'), digest('2'));
 });
 
-test('a machine that sleeps: monotonic time and timers stand still, the wall clock goes on, what came is there at once', () => {
+test('a suspend freezes monotonic time and timers but not the wall clock, and delivers events on wake', () => {
   const kernel = new Kernel();
   const machine = new MachineClock();
   const process = new Process(kernel, 'a', EXACT_CLOCK, machine);
@@ -159,7 +159,7 @@ test('a machine that sleeps: monotonic time and timers stand still, the wall clo
   assert.equal(process.slept(), 100, 'a clock that is set is no sleep');
 });
 
-test('clocks that change their rate do not jump; a wall clock that is set does, alone', () => {
+test("changing a clock's rate causes no jump, and setting the wall clock affects no other clock", () => {
   const clock = new MachineClock({ monotonicOffsetMs: 7, wallOffsetMs: 100, rate: 0.5 });
   assert.equal(clock.monotonic(100), 57);
   clock.setRate(100, 2);
@@ -170,7 +170,7 @@ test('clocks that change their rate do not jump; a wall clock that is set does, 
   assert.equal(clock.wall(110), WALL_EPOCH_MS + 100 + 50 + 20 - 1000);
 });
 
-test('on a slow machine each turn takes its time, in order, and what was cancelled meanwhile does not happen', () => {
+test('a slow node runs turns in order with a delay, and skips those cancelled meanwhile', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: [string, number][] = [];
@@ -198,7 +198,7 @@ test('on a slow machine each turn takes its time, in order, and what was cancell
   ]);
 });
 
-test('on a slow machine work that is cut finely costs what it costs in one piece', () => {
+test('on a slow node, sliced work costs the same as unsliced work', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: number[] = [];
@@ -215,7 +215,7 @@ test('on a slow machine work that is cut finely costs what it costs in one piece
   assert.deepEqual(seen, [1, 11, 13, 30, 40]);
 });
 
-test('a slow process that is paused goes on with what waited; one that died does not', () => {
+test('a slow process runs its queued work after a pause, but not after it dies', () => {
   for (const dies of [false, true]) {
     const kernel = new Kernel();
     const process = new Process(kernel, 'a');
@@ -229,7 +229,7 @@ test('a slow process that is paused goes on with what waited; one that died does
   }
 });
 
-test('whoever goes round in circles at one instant of time is a crash, not an endless simulation', () => {
+test('reports a livelock at one instant as a crash', () => {
   const kernel = new Kernel();
   const errors: string[] = [];
   kernel.onCrash = (_, error) => {

@@ -44,7 +44,7 @@ async function runText(t: TestContext, text: string, argv: readonly string[]): P
   };
 }
 
-test('without faults: as long as its critical path [full]', async (t) => {
+test('without faults, a run takes as long as its critical path [full]', async (t) => {
   const { exitCode, row } = await run(t);
   assert.equal(exitCode, EXIT_OK);
   assert.match(row('pipeline'), /^encode: 4 modules on 5 nodes with 2 cpu each/);
@@ -54,7 +54,7 @@ test('without faults: as long as its critical path [full]', async (t) => {
   assert.equal(row('modules'), '4 of 4 recorded, none twice; 4 executions, none repeated');
 });
 
-test('the leader cut off with one other, then healed: later, and every result recorded once', async (t) => {
+test('partitioning the leader and one follower delays the run, and records every result once', async (t) => {
   const { exitCode, row } = await run(
     t,
     '--at',
@@ -72,7 +72,7 @@ test('the leader cut off with one other, then healed: later, and every result re
   );
 });
 
-test('a majority that never comes back: it says so, and why', async (t) => {
+test('reports and explains a permanent loss of quorum', async (t) => {
   const { exitCode, row, lines } = await run(
     t,
     '--at',
@@ -93,7 +93,7 @@ test('a majority that never comes back: it says so, and why', async (t) => {
   );
 });
 
-test('a list in the file is gone over; one that a module makes is known only when it has run', async (t) => {
+test('expands a literal list, while a computed list is unknown until its module runs', async (t) => {
   const text =
     'name: lists\nmodules:\n  each: { foreach: [a, b, c], run: convert }\n  list: { run: ls, outputs: { all: "*" } }\n  made: { needs: [list], foreach: "${{ needs.list.outputs.all }}", run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, []);
@@ -102,7 +102,7 @@ test('a list in the file is gone over; one that a module makes is known only whe
   assert.equal(row('modules'), '6 of 6 recorded, none twice; 5 executions, none repeated');
 });
 
-test('files that come with the run are looked at, not needed; each of them is an item', async (t) => {
+test('submitted files are optional, and each one given becomes an item', async (t) => {
   const text =
     'name: files\nparams: { src: { type: files }, one: { type: file } }\nmodules:\n  each: { foreach: "${{ params.src }}", inputs: { ONE: "${{ params.one }}" }, run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, [
@@ -135,7 +135,7 @@ test('the same seed and script give the same lines [full]', async (t) => {
   assert.ok(first.lines.length > 20);
 });
 
-test('what does not fit is refused before anything is simulated', async (t) => {
+test('rejects invalid input before simulating', async (t) => {
   const errors: string[] = [];
   t.mock.method(process.stderr, 'write', (text: string) => errors.push(text) > 0);
   for (const argv of [

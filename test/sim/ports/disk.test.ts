@@ -52,7 +52,7 @@ diskConformance('simulated', () => {
   };
 });
 
-test('a power cut takes what was not synced: bytes, new names, renames, removals', () => {
+test('a power failure loses unsynced writes, creations, renames and removals', () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('kept', 0, bytes('synced'), done),
@@ -72,7 +72,7 @@ test('a power cut takes what was not synced: bytes, new names, renames, removals
   assert.equal(text(after.read('kept')), 'synced');
 });
 
-test('the synced image is what a power cut leaves at least, and is made once per change', () => {
+test('the synced image is the minimum that survives a power failure, and is built once per change', () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('a', 0, bytes('one'), done),
@@ -152,7 +152,7 @@ test('equal seeds give equal crashes', () => {
   assert.deepEqual(once(), once());
 });
 
-test('faults: an error, a delay, a stall, a flipped bit', () => {
+test('injects errors, delays, stalls and bit flips', () => {
   let fault: DiskFault | undefined;
   const { disk, run } = world('faults', () => fault);
   run((d, done) => d.writeAt('a', 0, bytes('x'), done));
@@ -182,7 +182,7 @@ test('faults: an error, a delay, a stall, a flipped bit', () => {
   assert.equal(text(disk.read('a')), 'c');
 });
 
-test('a failed write may leave a part; a failed sync forgets what it should have written, though it can still be read', () => {
+test('a failed write may be partial, and a failed sync leaves data readable but not durable', () => {
   let failing: string | undefined;
   const { disk, run, next } = world('failures', ({ type }) =>
     type === failing ? { type: 'error', error: new Error('EIO') } : undefined,
@@ -214,7 +214,7 @@ test('a failed write may leave a part; a failed sync forgets what it should have
   assert.equal(text(next().disk.read('f')), 'first');
 });
 
-test('a restored image is all there is, in the cache and on the disk', () => {
+test('restoring an image replaces both the cache and the disk', () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('old', 0, bytes('old'), done),

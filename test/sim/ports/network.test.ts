@@ -84,7 +84,7 @@ test('nodes of one segment find each other and report each peer once', () => {
   assert.deepEqual(lab.peer(b).transport.peers().sort(), [a, c]);
 });
 
-test('a channel keeps order and doubles nothing, whatever the delays', () => {
+test('a channel preserves order and never duplicates, whatever the delays', () => {
   const lab = settled({ delayJitterMs: 50, stallRate: 0.2 });
   const sent = Array.from({ length: 200 }, (_, i) => String(i));
   for (const text of sent) {
@@ -99,7 +99,7 @@ test('a channel keeps order and doubles nothing, whatever the delays', () => {
   assert.ok(lab.network.figures.stalls > 10);
 });
 
-test('nasty channels lose, double and overtake single messages; the others do not', () => {
+test('only unreliable channels drop, duplicate and reorder messages', () => {
   const lab = settled({
     nastyChannels: ['raft'],
     lossRate: 0.2,
@@ -131,7 +131,7 @@ test('nasty channels lose, double and overtake single messages; the others do no
   );
 });
 
-test('a cut stalls first, then both sides notice; a cut that heals before loses nothing', () => {
+test('a partition stalls traffic before it is detected, and loses nothing if it heals first', () => {
   const lab = settled();
   lab.network.cut(a, b);
   lab.network.cut(b, a);
@@ -152,7 +152,7 @@ test('a cut stalls first, then both sides notice; a cut that heals before loses 
   assert.deepEqual(lab.take(b), ['up a boot1']);
 });
 
-test('a one-way cut lets the other direction through until the connection is given up', () => {
+test('a one-way partition passes reverse traffic until the connection times out', () => {
   const lab = settled();
   lab.network.cut(a, b);
   lab.send(a, b, 'stuck');
@@ -220,7 +220,7 @@ test('a paused process answers no dial and gets its messages when it resumes', (
   assert.deepEqual(lab.take(b), ['raft a held']);
 });
 
-test('beacons reach nodes without a direct connection, and none through a cut', () => {
+test('beacons reach indirectly connected nodes, but do not cross a partition', () => {
   const lab = settled({}, 4);
   lab.network.cut(a, c);
   lab.network.cut(c, a);
@@ -230,7 +230,7 @@ test('beacons reach nodes without a direct connection, and none through a cut', 
   assert.deepEqual(lab.take(c), ['down a', 'gossip a one']);
 });
 
-test('a full channel refuses, and an unknown peer too', () => {
+test('sending fails on a full channel or to an unknown peer', () => {
   const lab = settled();
   assert.equal(lab.send(a, nodeId('nobody'), 'x'), false);
   lab.network.cut(a, b);
@@ -245,7 +245,7 @@ test('a full channel refuses, and an unknown peer too', () => {
 });
 
 for (const overflow of ['wait', 'drop'] as const) {
-  test(`a narrow path carries few frames at once; in order and in the end all (${overflow})`, () => {
+  test(`a throttled link limits frames in flight, and delivers all of them in order (${overflow})`, () => {
     const lab = settled({ delayMinMs: 10, delayJitterMs: 5, pathCapacity: 3, overflow });
     const sent = Array.from({ length: 40 }, (_, i) => String(i));
     for (const [i, text] of sent.entries()) {
@@ -272,7 +272,7 @@ for (const overflow of ['wait', 'drop'] as const) {
   });
 }
 
-test('on a nasty channel a full path loses what exceeds it', () => {
+test('an unreliable channel drops messages that overflow the link', () => {
   const lab = settled({
     delayMinMs: 10,
     pathCapacity: 2,
@@ -288,7 +288,7 @@ test('on a nasty channel a full path loses what exceeds it', () => {
   assert.equal(lab.peer(a).transport.queued(b, 'raft'), 0);
 });
 
-test('a path that was narrow and is wide again delivers what waited', () => {
+test('a link delivers its queued messages when throttling ends', () => {
   const lab = settled({ delayMinMs: 50, pathCapacity: 2 });
   for (let i = 0; i < 10; i += 1) {
     lab.send(a, b, String(i));
@@ -313,7 +313,7 @@ test('a clogged path holds up every channel in its direction, at most 5 s', () =
   assert.equal(lab.network.figures.clogs, 1);
 });
 
-test('a machine that sleeps hears nothing until it wakes, and is found gone meanwhile', () => {
+test('a suspended node receives nothing until it wakes, and appears offline meanwhile', () => {
   const lab = settled();
   lab.peer(b).process.pause();
   lab.network.sleep(b);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parseArguments, USAGE } from '../../../sim/runner/arguments.ts';
 
-test('defaults, and every form of an option', () => {
+test('parses the defaults and every form of an option', () => {
   const args = parseArguments([]);
   assert.deepEqual(
     [
@@ -54,7 +54,7 @@ test('defaults, and every form of an option', () => {
   });
 });
 
-test('mistakes', () => {
+test('rejects invalid arguments', () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
     [['--sede', '3'], /unknown argument "--sede", did you mean --seed\?/],
     [['trace'], /unknown argument "trace", did you mean --trace\?/],
@@ -80,7 +80,7 @@ test('mistakes', () => {
   for (const [argv, message] of cases) assert.throws(() => parseArguments(argv), { message });
 });
 
-test('the help names every option that is taken', () => {
+test('the help lists every accepted option', () => {
   for (const name of [
     '--seed',
     '--seeds',

@@ -13,7 +13,7 @@ function both(left: readonly string[], right: readonly string[]): NamedPath[] {
   );
 }
 
-test('shapes of partitions', () => {
+test('describes partition shapes', () => {
   const cases: readonly (readonly [string, readonly NamedPath[]])[] = [
     ['', []],
     ['n1 n2 | n3 n4 n5', both(['n2', 'n1'], ['n5', 'n4', 'n3'])],
@@ -68,7 +68,7 @@ test('a description names each cut path and no other', () => {
   );
 });
 
-test('identities become names, lists of paths become sides', () => {
+test('replaces node IDs with names, and link lists with partition sides', () => {
   assert.equal(
     readable('cut (halves): node-1→node-2 node-2→node-1 node-1→node-3 node-3→node-1'),
     'cut (halves): n1 | n2 n3',

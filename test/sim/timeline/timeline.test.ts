@@ -44,7 +44,7 @@ function tellCrashOfLeader(): {
 let crash: ReturnType<typeof tellCrashOfLeader> | undefined;
 const story = () => (crash ??= tellCrashOfLeader());
 
-test('a crash of the leader: who took over, how long nobody led, which modules moved', () => {
+test('a leader crash shows the successor, the leaderless time and the requeued modules', () => {
   const { events, leader, next } = story();
   const texts = (kind: string): string[] =>
     events.filter((event) => event.kind === kind).map(({ who, text }) => `${who} ${text}`);
@@ -77,7 +77,7 @@ test('a crash of the leader: who took over, how long nobody led, which modules m
   );
 });
 
-test('every line is aligned, begins with its time, and shows how each node stood', () => {
+test("every line is aligned, starts with its time, and shows each node's status", () => {
   const { events, leader } = story();
   const lines = events.map((event) => formatEvent(event));
   for (const line of lines) assert.match(line, /^ *\d+\.\d{4} s {2}[Lvcsw./z-]{5} {2}\S+ +\S+ +\S/);
@@ -91,7 +91,7 @@ test('every line is aligned, begins with its time, and shows how each node stood
   assert.ok(events.every((event, i) => i === 0 || event.time >= (events[i - 1]?.time ?? 0)));
 });
 
-test('the last lines are the last ones, without chatter', () => {
+test("the timeline's tail has the latest lines without noise", () => {
   const last = new LastEvents(3);
   const event = (time: number, kind: TimelineEvent['kind']): TimelineEvent => ({
     time,

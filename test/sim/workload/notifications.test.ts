@@ -99,7 +99,7 @@ test('retries are bounded [full]', async () => {
   assert.equal(api().status().undelivered![0]!.state, 'failed');
 });
 
-test('each alert is sent once across a change of leader, and a shutdown is none [full]', async () => {
+test('each alert is sent once across a leader change, and a shutdown raises no alert [full]', async () => {
   const { scene, api, wait, heard } = stage({ nodes: 5 });
   await wait(api().notifications.add(ops));
   const [first, dead, stopped, full] = scene.five();

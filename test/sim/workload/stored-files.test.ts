@@ -35,7 +35,7 @@ const kinds: readonly (readonly [string, Partial<FaultMix>, (node: SimNode) => b
 ];
 
 for (const [kind, faults, isHarmed] of kinds) {
-  test(`${kind}: where there is no file nothing happens, and where there is one it does`, () => {
+  test(`${kind}: takes effect only if there is a file`, () => {
     for (const files of [0, 1]) {
       const cluster = steadyCluster({ seed: kind });
       const node = cluster.nodes[2]!;
@@ -54,7 +54,7 @@ for (const [kind, faults, isHarmed] of kinds) {
   });
 }
 
-test('a module whose node is lost goes on elsewhere from its checkpoint', () => {
+test('a module resumes from its checkpoint on another node after a node loss', () => {
   const stage = new Stage({ seed: 'moved', mutants: new Set() }, { nodes: 3 });
   stage.form();
   const { cluster } = stage;

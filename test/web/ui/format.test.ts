@@ -22,7 +22,7 @@ test('durations have two parts at most', () => {
   );
 });
 
-test('sizes and ages', () => {
+test('formats sizes and ages', () => {
   assert.deepEqual([0, 999, 1024, 1_500_000, 123_456_789].map(shortSize), [
     '0 B',
     '999 B',

@@ -40,7 +40,7 @@ async function submit(cluster: Cluster, whole: RunSpec): Promise<string> {
 
 const code = (expected: string) => (error: { code?: string }) => error.code === expected;
 
-test('a pause of a run: through one node, seen by all, told to whoever follows, ended through another', async () => {
+test('a run paused through one node is visible to all nodes and watchers, and resumes through another', async () => {
   const cluster = steadyCluster({ seed: 'pause-run', nodes: 3 });
   const apis = cluster.nodes.map(apiOf);
   const runId = await submit(cluster, spec([work('a', 2_000), work('b', 10, [0])]));
@@ -76,7 +76,7 @@ test('a pause of a run: through one node, seen by all, told to whoever follows, 
   await assert.rejects(within(cluster, apis[0]!.pause('nothing')), code('RUN_NOT_FOUND'));
 });
 
-test('a module that outlives its cancelled run tells how much of its grace is left', async () => {
+test('a module of a cancelled run reports its remaining grace period', async () => {
   const cluster = steadyCluster({ seed: 'grace', nodes: 3 });
   const api = apiOf(cluster.nodes[1]!);
   const stubborn = module('a', [], { action: { type: 'run', command: 'late 600000' } });
@@ -91,7 +91,7 @@ test('a module that outlives its cancelled run tells how much of its grace is le
   assert.equal((await within(cluster, api.explain(runId, 'a'))).summary, 'the run was cancelled');
 });
 
-test('a pause of the queue: nothing new is executed, it survives the leader, and status, queue and explanations say so', async () => {
+test('a queue pause blocks new work, survives a leader change and appears in every view', async () => {
   const cluster = steadyCluster({ seed: 'pause-queue', nodes: 3 });
   const [node] = cluster.nodes.filter((other) => other !== leaderOf(cluster));
   const api = apiOf(node!);
@@ -124,7 +124,7 @@ test('a pause of the queue: nothing new is executed, it survives the leader, and
   assert.equal((await within(cluster, api.resumeQueue())).changed, false);
 });
 
-test('a held mutex and nodes that are full, drained and silent, as every node tells it', async () => {
+test('every node explains a held mutex and full, drained or unresponsive nodes', async () => {
   const cluster = steadyCluster({ seed: 'explain', nodes: 5 });
   const apis = cluster.nodes.map(apiOf);
   const { slots } = apis[0]!.nodes()[0]!.capabilities;
@@ -188,7 +188,7 @@ test('a held mutex and nodes that are full, drained and silent, as every node te
   await assert.rejects(within(cluster, apis[0]!.explain(runId, '')), code('MODULE_NOT_FOUND'));
 });
 
-test('without a majority a node tells what it knows, and that nobody leads', async () => {
+test('without a quorum, a node reports its local state and no leader', async () => {
   const cluster = steadyCluster({ seed: 'leaderless', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   const api = apiOf(node!);
@@ -207,7 +207,7 @@ test('without a majority a node tells what it knows, and that nobody leads', asy
   );
 });
 
-test('a run of which all is cached says what it waits for', () => {
+test('a fully cached run explains why it is waiting', () => {
   const cell = new Files('a');
   const cached = [module('m', [], { ...makes([], 'o'), cache: true })];
   cell.done(cell.submit(cached), 0, 'a', left('o'));

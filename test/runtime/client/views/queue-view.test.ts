@@ -23,7 +23,7 @@ const holds = (...limits: { key: string; max: number }[]): ModuleSketch => ({
   policy: { priority: 0, limits, hedgeFactor: 0 },
 });
 
-test('an empty queue', () => {
+test('reports an empty queue', () => {
   assert.deepEqual(queueView(new TestCell().state, start), {
     paused: null,
     runs: 0,
@@ -40,7 +40,7 @@ test('an empty queue', () => {
   });
 });
 
-test('runs that wait for another one of their group, and for which', () => {
+test('lists runs waiting in a concurrency group, and the runs that block them', () => {
   const cell = new TestCell();
   const session = cell.open('x');
   const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'max' } as const;
@@ -72,7 +72,7 @@ test('runs that wait for another one of their group, and for which', () => {
   assert.deepEqual(waits(), []);
 });
 
-test('modules by priority, their own or that of their run; ended ones do not count', () => {
+test("counts unfinished modules by their own or their run's priority", () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const plain = cell.submit([module('a'), module('b', [0])]);
@@ -112,7 +112,7 @@ test('a module is delayed until its next attempt, and has failed only after its 
   assert.deepEqual(counts(), [0, 0, 1]);
 });
 
-test('the oldest is the one that has been ready longest, not the one of the oldest run', () => {
+test("the oldest module is the one that has been ready longest, regardless of its run's age", () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const first = cell.submit([module('a'), module('b', [0])]);
@@ -126,7 +126,7 @@ test('the oldest is the one that has been ready longest, not the one of the olde
   );
 });
 
-test('slots: a drained node offers nothing beyond what it executes', () => {
+test('a drained node contributes only its busy slots', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   cell.open('y');
@@ -137,7 +137,7 @@ test('slots: a drained node offers nothing beyond what it executes', () => {
   assert.deepEqual(queueView(cell.state, cell.now).slots, { total: 1.5, used: 1.5, free: 0 });
 });
 
-test('pauses and limits, with who holds them, also when the run is gone', () => {
+test('lists pauses and limits with their holders, even after the run is removed', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const run = cell.submit([

@@ -13,7 +13,7 @@ import type { RunTable } from '../../../../src/runtime/api.ts';
 import { failed, module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { list, over } from '../../../core/cell/support/foreach-cells.ts';
 
-test('columns say of each module what its view says, and failures come with what they printed', () => {
+test("columns match each module's view, and failures include their output", () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const [first, second] = [cell.open('a'), cell.open('b')];
@@ -64,7 +64,7 @@ test('columns say of each module what its view says, and failures come with what
   );
 });
 
-test('what modules ask of their nodes is told once for all that ask the same', () => {
+test('deduplicates identical module requirements', () => {
   const cell = new TestCell();
   cell.open('a');
   cell.open('b', { capabilities: { labels: { gpu: '' } } });
@@ -87,7 +87,7 @@ test('what modules ask of their nodes is told once for all that ask the same', (
   ]);
 });
 
-test('items come with their names, where they have any', () => {
+test('includes the names of items that have one', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   cell.open('a');
@@ -101,7 +101,7 @@ test('items come with their names, where they have any', () => {
   assert.ok(!('itemNames' in Object(answerQuery(cell.state, unused, 'table', plain.runId))));
 });
 
-test('what runs on a node, and what holds something, is called by its item, too', () => {
+test('running modules and limit holders include their item name', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a');
@@ -113,7 +113,7 @@ test('what runs on a node, and what holds something, is called by its item, too'
   assert.equal(moduleLabel(item), `${item.run.shortId}/test (linux)`);
 });
 
-test('a run that has ended still tells which modules had a condition, and which could fail', () => {
+test('a finished run still shows which modules were conditional or allowed to fail', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a');
@@ -133,7 +133,7 @@ test('a run that has ended still tells which modules had a condition, and which 
   assert.match(explain(cell.state, number, 0), /; this does not fail the run/);
 });
 
-test('made in pieces, it tells of the moment at which it began, and so does its sequence', () => {
+test('an incrementally built table and its sequence number reflect the state at its start', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const number = cell.submit([module('one'), module('two')]);

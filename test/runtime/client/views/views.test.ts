@@ -18,7 +18,7 @@ test('a module names the execution whose result was recorded, even if another on
   assert.deepEqual([view?.fence, view?.node], [earlier, 'node-a']);
 });
 
-test('both copies of a hedged module are seen: with the module, and with their nodes since each began', () => {
+test('both executions of a hedged module appear in module and node views with their start times', () => {
   const cell = new TestCell();
   const [first, second] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -40,7 +40,7 @@ test('both copies of a hedged module are seen: with the module, and with their n
   );
 });
 
-test('a view that is made in pieces tells of one moment, though the run ends between two of them', () => {
+test('an incrementally built view stays consistent if the run ends meanwhile', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const number = cell.submit([module('one'), module('two'), module('three', [1])]);
