@@ -56,6 +56,7 @@ import { notifiedApart } from './automation/notified-apart.ts';
 import { pinsApart } from './merged-runs/pins-apart.ts';
 import { gpusApart } from './merged-runs/gpus-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
+import { placementApart } from './scheduling/placement-apart.ts';
 import { idleCluster } from './membership/idle-cluster.ts';
 import { offlineListed } from './membership/offline-listed.ts';
 import { schedulesApart } from './automation/schedules-apart.ts';
@@ -184,6 +185,7 @@ export const scenarios: readonly Scenario[] = [
   twoApart,
   resumeApart,
   secretsApart,
+  placementApart,
   pinsApart,
   gpusApart,
   resumeAfterFailure,

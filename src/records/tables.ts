@@ -15,7 +15,8 @@ import {
   RECEIVERS_MAX,
   RERUN_EFFECTS_LENGTH_MAX,
 } from './limits.ts';
-import { added, flag, struct, text, whole, type StructShape } from './shape.ts';
+import { PLACEMENT_KEY, placementPolicies } from './placement.ts';
+import { added, choice, flag, struct, text, whole, type StructShape } from './shape.ts';
 import {
   owedValue,
   receiverValue,
@@ -48,6 +49,10 @@ export interface TableDefinition {
   readonly keysMax: number;
   /** Set if a row can be created and deleted, but never edited. */
   readonly isWriteOnce?: true;
+  /** Set if a write replaces all rows of its key, so that it also settles what a merge has left. */
+  readonly isSetting?: true;
+  /** The level from which commands may write the table, if that is later than level 5. */
+  readonly since?: number;
   /** Set if the table has its own routes, and the generic ones must neither show nor change it. */
   readonly isPrivate?: true;
   /**
@@ -267,6 +272,14 @@ export const tables = {
     keysMax: EPOCHS_MAX,
     isPrivate: true,
   },
+  placement: {
+    kind: 'object',
+    key: `the word "${PLACEMENT_KEY}"`,
+    value: struct({ policy: choice(...placementPolicies) }),
+    keysMax: 1,
+    isSetting: true,
+    since: 6,
+  },
 } as const satisfies Readonly<Record<string, TableDefinition>>;
 
 export type TableName = keyof typeof tables;
@@ -278,4 +291,10 @@ export const publicTableNames = tableNames.filter((name) => !('isPrivate' in tab
 
 export function isTableName(name: string): name is TableName {
   return Object.hasOwn(tables, name);
+}
+
+/** Returns the level that a write to this table needs, or 0 if any level with tables will do. */
+export function tableLevel(name: string): number {
+  const definition: TableDefinition | undefined = isTableName(name) ? tables[name] : undefined;
+  return definition?.since ?? 0;
 }

@@ -61,6 +61,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'one-way-link',
   'partition-kill-remove',
   'pins-apart',
+  'placement-apart',
   'power-loss-and-pauses',
   'prevote-deadlock',
   'queue-at-holder',

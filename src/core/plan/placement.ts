@@ -1,6 +1,6 @@
 /**
  * Selects a node for a module. Among the nodes that meet its requirements and have capacity, it
- * prefers the earliest finish and then the lowest load.
+ * prefers the earliest finish, then the placement policy's choice, and then the lowest load.
  */
 import { sessionFits } from '../cell/state/node-capacity.ts';
 import { gpusOn, MILLI, totalMilliCpu, type Requirement } from '../cell/spec/matching.ts';
@@ -46,6 +46,8 @@ export interface NodeCapacity {
    * other node can run.
    */
   readonly isAvoided: boolean;
+  /** The placement policy prefers lower ranks (`NodeRanks`). It never decreases within a call. */
+  rank: number;
   milliCpu: number;
   memory: number;
   /** Undefined if the node has no GPUs. */
@@ -77,6 +79,7 @@ export function capacityOf(
     load: session.load,
     bytesPerSecond: knownSpeed(session.bytesPerSecond ?? 0),
     isAvoided: isAvoided(record.nodeId),
+    rank: 0,
     milliCpu: total - record.milliCpuUsed - (reserved?.milliCpu ?? 0) + (freed?.milliCpu ?? 0),
     memory:
       record.capabilities.memory -
@@ -113,10 +116,11 @@ export function hasFreeGpus({ record, gpus }: NodeCapacity, requirement: Require
 }
 
 /**
- * A total order on nodes: lowest fraction of slots in use, then lowest gossiped load, then oldest
- * session.
+ * A total order on nodes: lowest rank, then lowest fraction of slots in use, then lowest gossiped
+ * load, then oldest session.
  */
-function emptier(a: NodeCapacity, b: NodeCapacity): boolean {
+function isPreferred(a: NodeCapacity, b: NodeCapacity): boolean {
+  if (a.rank !== b.rank) return a.rank < b.rank;
   const difference = a.milliCpu * b.totalMilliCpu - b.milliCpu * a.totalMilliCpu;
   return difference === 0 ? isCalmer(a, b) : difference > 0;
 }
@@ -142,22 +146,24 @@ export interface PlacementCosts {
 
 interface Choice {
   readonly room: NodeCapacity;
-  /** The heap key: the node's free CPU when this entry was last positioned in the heap. */
+  /** The heap key: the node's rank and free CPU when this entry was last positioned in the heap. */
+  rank: number;
   milliCpu: number;
 }
 
 /**
- * Orders heap entries by the free CPU recorded in each entry. The node's current value cannot be
+ * Orders heap entries by the key recorded in each entry. The node's current value cannot be
  * used, because modules with other requirements change it without updating this heap.
  */
 function firstChoice(a: Choice, b: Choice): boolean {
+  if (a.rank !== b.rank) return a.rank < b.rank;
   const difference = a.milliCpu * b.room.totalMilliCpu - b.milliCpu * a.room.totalMilliCpu;
   return difference === 0 ? isCalmer(a.room, b.room) : difference > 0;
 }
 
 function isNearer(a: NodeCapacity, b: NodeCapacity, moves: PlacementCosts): boolean {
   const difference = moves.bytes(a) - moves.bytes(b);
-  return difference === 0 ? emptier(a, b) : difference < 0;
+  return difference === 0 ? isPreferred(a, b) : difference < 0;
 }
 
 /** The nodes that meet one requirement, best first. Valid for one planner call. */
@@ -187,7 +193,7 @@ export class Choices {
     );
     this.heap = new Heap(
       firstChoice,
-      this.open.map((room): Choice => ({ room, milliCpu: room.milliCpu })),
+      this.open.map((room): Choice => ({ room, rank: room.rank, milliCpu: room.milliCpu })),
     );
   }
 
@@ -200,7 +206,7 @@ export class Choices {
 
   /**
    * Returns the best node with capacity. Nodes are compared by fewest failures of this module, then
-   * earliest arrival of the inputs, then fewest bytes to fetch, then lowest load.
+   * earliest arrival of the inputs, then fewest bytes to fetch, then lowest rank and load.
    */
   nearest(moves: PlacementCosts): Offer | undefined {
     let best: NodeCapacity | undefined;
@@ -258,19 +264,20 @@ export class Choices {
    * capacity. Once it returns undefined, it does so until this planner call ends.
    */
   take(): NodeCapacity | undefined {
-    const room = this.emptiest();
+    const room = this.best();
     return room && this.use(room);
   }
 
   /** Returns the node that `take` would choose, without reserving capacity. */
-  emptiest(): NodeCapacity | undefined {
+  best(): NodeCapacity | undefined {
     for (let top = this.heap.peek(); top !== undefined; top = this.heap.peek()) {
       const { room } = top;
       // Capacity only decreases during a planner call, so a full node can be dropped from the heap
       // permanently.
       if (!hasCapacity(room, this.requirement)) this.heap.pop();
-      else if (top.milliCpu === room.milliCpu) return room;
+      else if (top.milliCpu === room.milliCpu && top.rank === room.rank) return room;
       else {
+        top.rank = room.rank;
         top.milliCpu = room.milliCpu;
         this.heap.topChanged();
       }

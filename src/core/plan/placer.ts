@@ -1,10 +1,14 @@
 /**
- * Decides where the next module runs. A module with small inputs goes to the least loaded node. A
- * module with large inputs goes to the node where it finishes soonest, counting the wait for
+ * Decides where the next module runs. A module with small inputs goes to the node that the placement
+ * policy prefers, by default the least loaded one.
+ *
+ * A module with large inputs goes to the node where it finishes soonest, counting the wait for
  * capacity and the time to fetch missing inputs. If that node is full, the module waits up to
  * HOLDER_WAIT_MS_MAX. Other modules are placed in the meantime, so the wait leaves no usable
  * capacity idle. A node that the module's `affinity` prefers goes before all of this.
  */
+import type { PlacementPolicy } from '../../records/placement.ts';
+import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { specOf } from '../cell/state/accessors.ts';
 import { sessionFits } from '../cell/state/node-capacity.ts';
 import type { CellState, ModuleRecord } from '../cell/state/state.ts';
@@ -72,10 +76,11 @@ export interface Placement {
   /** Total size of the module's inputs. */
   readonly inputBytes: number;
   /**
-   * Whether the inputs are large enough to compare nodes by locality. If not, the least loaded node
-   * with capacity is chosen.
+   * Whether the inputs are large enough to compare nodes by locality. If not, `policy` chooses
+   * among the nodes with capacity.
    */
   readonly isCompared: boolean;
+  readonly policy: PlacementPolicy;
   /** The candidate nodes, sorted by total estimated time. Large clusters list only a subset. */
   readonly nodes: readonly NodeEstimate[];
   /** Set if the module has `affinity`. */
@@ -86,6 +91,7 @@ export interface Placement {
 export interface PlanContext {
   readonly state: CellState;
   readonly now: number;
+  readonly policy: PlacementPolicy;
   readonly rooms: readonly NodeCapacity[];
   readonly failing: FailingNodes;
   /**
@@ -130,6 +136,7 @@ export function newPlanContext(
   return {
     state,
     now,
+    policy: placementPolicyOf(state),
     rooms,
     failing,
     avoiding: failing.avoiding(now),
@@ -191,7 +198,7 @@ export class Placer {
     const places = this.placesOf(look, module);
     const compared = isCompared(look, places) || specOf(module).affinity !== undefined;
     if (!compared) {
-      const room = choices.emptiest();
+      const room = choices.best();
       if (room === undefined || costsOn(look, module, places).failures(room) === 0)
         return room && choices.use(room);
     }
@@ -466,6 +473,7 @@ export class Placer {
       waitedMs: since === undefined ? 0 : look.now - since,
       inputBytes: places.totalBytes,
       isCompared: isCompared(look, places),
+      policy: look.policy,
       nodes,
       affinity: decision?.affinity,
     };

@@ -8,6 +8,7 @@ import { queueIsPaused } from '../cell/state/admission.ts';
 import { limitIsFull } from '../cell/state/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type { CellEvent, ClaimItem, Command, ResultItem } from '../cell/spec/types.ts';
+import { placementPolicyOf } from '../cell/tables/placement.ts';
 import { Heap } from '../lib/collections/heap.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
@@ -17,6 +18,7 @@ import type { PlacementSource } from './explain/placement.ts';
 import { FailingNodes, type FailingNode } from './failing-nodes.ts';
 import { FirstClaims, predictedRun, type FirstClaim } from './first-claims.ts';
 import { frontBefore, holdGpus, holdsBack, isStarving, type GpuHold } from './gpus/hold.ts';
+import { NodeRanks } from './node-ranks.ts';
 import { PendingResults } from './pending-results.ts';
 import { HOLDER_RECHECK_MS, SKIPPED_RUNS_MAX } from './limits.ts';
 import {
@@ -43,6 +45,7 @@ interface SharedState {
   readonly unapplied: Unapplied;
   readonly foresight: PendingResults;
   readonly failing: FailingNodes;
+  readonly ranks: NodeRanks;
 }
 
 /** The next queue to serve, and the node chosen for its first module. */
@@ -76,13 +79,19 @@ function agingMatters(fronts: readonly Front[]): boolean {
 
 function newSharedState(): SharedState {
   const unapplied = new Unapplied();
-  return { unapplied, foresight: new PendingResults(unapplied), failing: new FailingNodes() };
+  return {
+    unapplied,
+    foresight: new PendingResults(unapplied),
+    failing: new FailingNodes(),
+    ranks: new NodeRanks(),
+  };
 }
 
 export class Planner {
   private readonly unapplied: Unapplied;
   private readonly foresight: PendingResults;
   private readonly failing: FailingNodes;
+  private readonly ranks: NodeRanks;
   private readonly ready: ReadyModules;
   private readonly arrivals: Arrivals;
   private readonly placer: Placer;
@@ -103,6 +112,7 @@ export class Planner {
     this.unapplied = sight.unapplied;
     this.foresight = sight.foresight;
     this.failing = sight.failing;
+    this.ranks = sight.ranks;
     this.ready = new ReadyModules(this.unapplied, this.foresight);
     this.placer = new Placer(this.proposals, this.ready, this.foresight);
     this.arrivals = new Arrivals(this.ready, this.placer, stepsPerSlice);
@@ -264,8 +274,8 @@ export class Planner {
     if (run === undefined || this.othersCouldBegin(state, submit.now, sessions)) return [];
     // The temporary planner would not know about held capacity.
     if (this.holds.length > 0) return [];
-    const { unapplied, foresight, failing } = this;
-    const scratch = new Planner(Infinity, { unapplied, foresight, failing });
+    const { unapplied, foresight, failing, ranks } = this;
+    const scratch = new Planner(Infinity, { unapplied, foresight, failing, ranks });
     scratch.arrivals.add(state, run);
     const items = scratch.plan(state, submit.now, sessions, max);
     scratch.ready.drop(run.number);
@@ -539,6 +549,7 @@ export class Planner {
     sessions: readonly PlannableSession[],
   ): NodeCapacity[] {
     const rooms: NodeCapacity[] = [];
+    const policy = placementPolicyOf(state);
     const isAvoided = (node: NodeId): boolean => this.failing.avoidsAll(node, now);
     const isEnding = (module: ModuleRecord): boolean => this.foresight.isEnding(module);
     for (const session of sessions) {
@@ -550,7 +561,9 @@ export class Planner {
         this.unapplied.freed.of(session.session),
         isEnding,
       );
-      if (room !== undefined && room.milliCpu >= 0) rooms.push(room);
+      if (room === undefined || room.milliCpu < 0) continue;
+      room.rank = this.ranks.of(policy, room);
+      rooms.push(room);
     }
     return rooms;
   }
@@ -590,6 +603,7 @@ export class Planner {
     const session = room.record.id;
     const item: ClaimItem = { run: module.run.number, module: module.index, session };
     this.placer.placed(seen, module, room);
+    this.ranks.placed(seen.policy, room);
     const tried = this.failing.placed(room.record.nodeId, module.run.spec.name, now);
     if (tried === 'all') closeCapacity(room);
     if (tried !== undefined) {

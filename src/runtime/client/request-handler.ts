@@ -7,6 +7,7 @@ import { LEVEL, featureLevels } from '../../core/cell/spec/level.ts';
 import { ok } from '../../core/cell/spec/reply.ts';
 import type { Command, Json, Reply } from '../../core/cell/spec/types.ts';
 import { jsonPieces } from '../../core/lib/json-pieces.ts';
+import { tableLevel } from '../../records/tables.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { requestRow } from '../../protocol/client-request.ts';
@@ -263,7 +264,8 @@ function levelOf(request: ClientRequest): number {
     if (request.keepFailed === true) return featureLevels.keepFailed;
     if (request.modules.length > 0) return featureLevels.moduleReruns;
   }
-  return requestRow(request).since;
+  const { since } = requestRow(request);
+  return 'table' in request ? Math.max(since, tableLevel(request.table)) : since;
 }
 
 export const tooOld: Reply = {

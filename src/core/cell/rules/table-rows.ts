@@ -1,7 +1,9 @@
 /** The log commands `put` and `delete`, and the import of another cell's tables. */
+import { PLACEMENT_KEY } from '../../../records/placement.ts';
 import {
   isTableName,
   PAUSE_KEY,
+  tableLevel,
   tableNames,
   tables,
   type TableDefinition,
@@ -30,7 +32,8 @@ type Delete = Omit<CommandOf<'delete'>, 'type' | 'now'>;
 
 export function put(state: CellState, command: Put): Applied {
   const { table: name, key, value } = command;
-  if (!isWritable(name) || !supports(state.level, 'tables')) return unknownTable(name);
+  if (!isWritable(state, name) || !supports(state.level, 'tables'))
+    return unknownTable(state, name);
   if (name === 'nodes') return invalid('a node is added to this table by joining the cluster');
   if (name.startsWith('trigger')) return invalid(`${name} is written by the command \`trigger\``);
   if (!isValidKey(name, key))
@@ -52,7 +55,7 @@ export function put(state: CellState, command: Put): Applied {
  */
 export function putRow(
   table: Table,
-  { kind, keysMax, isWriteOnce }: TableDefinition,
+  { kind, keysMax, isWriteOnce, isSetting }: TableDefinition,
   { key, row: id, value, write }: Required<Omit<Put, 'table' | 'reseals'>>,
   now: number,
 ): Reply {
@@ -60,6 +63,10 @@ export function putRow(
   const [first] = rows;
   if (first === undefined && table.rows.size >= keysMax)
     return refuse('LIMIT_EXCEEDED', `the table is full: it holds at most ${keysMax} keys`);
+  if (isSetting === true) {
+    createRow(table, key, write, value, now);
+    return ok;
+  }
   if (id === '' && (first === undefined || kind === 'flag')) {
     createRow(table, key, write, first?.versions[0].value ?? value, first?.at ?? now);
     return ok;
@@ -79,7 +86,8 @@ export function putRow(
 }
 
 export function remove(state: CellState, { table: name, key, row }: Delete): Applied {
-  if (!isWritable(name) || !supports(state.level, 'tables')) return unknownTable(name);
+  if (!isWritable(state, name) || !supports(state.level, 'tables'))
+    return unknownTable(state, name);
   if (name === 'nodes' && state.sessionOfNode.has(key as NodeId)) {
     const message = `${state.nodeNames.get(key as NodeId) ?? key} is online, or was a few seconds ago`;
     return rejected('NODE_ONLINE', message);
@@ -162,20 +170,20 @@ const LEVEL_6_TABLES = [
   'triggerHolds',
 ];
 
-/** No command writes the tables that nodes of level 5 do not know. */
-function isWritable(name: string): name is TableName {
-  return isTableName(name) && !LEVEL_6_TABLES.includes(name);
+/** No command writes a table that some member may not know, or that only the reducer writes. */
+function isWritable({ level }: CellState, name: string): name is TableName {
+  return isTableName(name) && !LEVEL_6_TABLES.includes(name) && level >= tableLevel(name);
 }
 
 function isValidKey(name: TableName, key: string): boolean {
   if (name === 'pauses') return key === PAUSE_KEY;
+  if (name === 'placement') return key === PLACEMENT_KEY;
   return key !== '' && key.length <= NAME_LENGTH_MAX && key.isWellFormed();
 }
 
-function unknownTable(name: string): Applied {
-  return invalid(
-    `there is no table ${JSON.stringify(name)}; tables: ${tableNames.filter(isWritable).join(', ')}`,
-  );
+function unknownTable(state: CellState, name: string): Applied {
+  const known = tableNames.filter((one) => isWritable(state, one));
+  return invalid(`there is no table ${JSON.stringify(name)}; tables: ${known.join(', ')}`);
 }
 
 function invalid(message: string): Applied {

@@ -65,6 +65,7 @@
  *      functions report the types of an output NAME as the output `#types:NAME`.
  *    - Modules store `noteCodes` beside their notes.
  *    - A merge reports discarded items, and an order of runs that rests on clocks.
+ *    - The table `placement` holds the placement policy.
  */
 export const LEVEL = 6;
 

@@ -20,7 +20,8 @@ export interface Version {
 export interface Row {
   readonly id: string;
   /**
-   * When the row was created, in wall-clock ms. It is only displayed, and never decides a merge.
+   * When the row was created, in wall-clock ms. It orders the rows of a key, but never decides
+   * which rows survive a merge.
    */
   readonly at: number;
   /** The first version is the current one. Any others are conflicting edits that a merge found. */

@@ -109,8 +109,14 @@ function withAffinity({ affinity }: Placement, usual: string): string {
   return `${usual}; \`affinity\` is not met, because ${obstacle}`;
 }
 
+const policyReasons: Readonly<Record<Placement['policy'], string>> = {
+  'least-loaded': 'it is the least loaded node with free capacity',
+  'round-robin': 'it is the next node with free capacity in round-robin placement',
+  packed: 'it is the first node with free capacity in packed placement',
+};
+
 function why(
-  { waits, waitedMs, hasFailed, isCompared, inputBytes, nodes, nodeId }: Placement,
+  { waits, waitedMs, hasFailed, isCompared, policy, inputBytes, nodes, nodeId }: Placement,
   chosen: NodeEstimate | undefined,
 ): string {
   if (chosen === undefined) return 'no node meets the requirements of the module';
@@ -120,8 +126,8 @@ function why(
       : 'the module has failed on every node with free capacity, and no other node will be free soon';
   if (!isCompared)
     return inputBytes === 0
-      ? 'it is the least loaded node with free capacity, and the module has no input files'
-      : 'it is the least loaded node with free capacity, and the inputs are too small to affect placement';
+      ? `${policyReasons[policy]}, and the module has no input files`
+      : `${policyReasons[policy]}, and the inputs are too small to affect placement`;
   const others = nodes.filter((one) => one.nodeId !== nodeId && Number.isFinite(one.sumMs));
   const [next] = others;
   const against =
