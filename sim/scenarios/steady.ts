@@ -10,6 +10,8 @@ import { Workload } from '../workload/workload.ts';
 export interface SteadyInit {
   readonly seed: string;
   readonly nodes?: number;
+  /** The protocol level of all nodes, by default the newest. */
+  readonly level?: number;
   readonly profile?: ProfileName;
   readonly network?: Partial<NetworkOptions>;
   readonly print?: (line: string) => void;
@@ -22,6 +24,7 @@ export function steadyCluster({
   nodes = 5,
   profile = 'default',
   network = {},
+  level,
   print,
   mutants,
 }: SteadyInit): Cluster {
@@ -35,7 +38,10 @@ export function steadyCluster({
     ...(print === undefined ? {} : { print }),
     ...(mutants === undefined ? {} : { mutants }),
   });
-  for (const node of cluster.nodes) cluster.bootNode(node);
+  for (const node of cluster.nodes) {
+    node.level = level ?? node.level;
+    cluster.bootNode(node);
+  }
   if (!cluster.runUntil(() => isFormed(cluster, cluster.nodes), FORMATION_MS))
     throw new Error(
       `the cluster did not form: ${cluster.violation?.message ?? cluster.trace.last(20).join('\n')}`,

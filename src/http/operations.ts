@@ -23,6 +23,7 @@ import { linkOperations } from './routes/links.ts';
 import { logOperations } from './routes/logs.ts';
 import { metricsOperations } from './routes/metrics.ts';
 import { nodeOperations } from './routes/node.ts';
+import { placementOperations } from './routes/placement.ts';
 import { queueOperations } from './routes/queue.ts';
 import { runOperations } from './routes/runs.ts';
 import { sessionOperations } from './routes/session.ts';
@@ -48,6 +49,7 @@ export const operations = [
   ...fileOperations,
   ...specOperations,
   ...queueOperations,
+  ...placementOperations,
   ...triggerOperations,
   ...nodeOperations,
   ...linkOperations,

@@ -31,3 +31,25 @@ test('rows are written and read over HTTP, and bad requests say what is wrong', 
   assert.match(await send('PUT', '/drains/nobody', {}), /^404 .*full id of a node/);
   assert.match(await send('DELETE', `/drains/${'x'.repeat(300)}`), /^400 .*1 to 200/);
 });
+
+for (const [level, written, policy] of [
+  [6, /^200 {"policy":"packed"}/, 'packed'],
+  [5, /^503 .*placement policies need protocol level 6/, 'least-loaded'],
+] as const)
+  test(`the placement policy is ${policy} after a request to pack at level ${level}`, async () => {
+    const cluster = steadyCluster({ seed: 'placement', nodes: 1, level });
+    const { request } = testServer({ api: createNodeApi(cluster.nodes[0]!.runtime!) });
+    const send = async (method: 'GET' | 'PUT', payload?: object): Promise<string> => {
+      const pending = request({
+        method,
+        url: '/api/v1/queue/placement',
+        ...(payload && { payload }),
+      });
+      while ((await Promise.race([pending, setImmediate()])) === undefined) cluster.run(20);
+      const { statusCode, body } = await pending;
+      return `${statusCode} ${body.trim()}`;
+    };
+    assert.match(await send('PUT', { policy: 'random' }), /^400 /);
+    assert.match(await send('PUT', { policy: 'packed' }), written);
+    assert.equal(await send('GET'), `200 {"policy":"${policy}"}`);
+  });

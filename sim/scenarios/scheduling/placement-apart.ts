@@ -30,7 +30,9 @@ export const placementApart: Scenario = {
     demandPolicy(scene, 'packed');
 
     scene.until('a snapshot with the policy', () =>
-      scene.cluster.nodes.every((node) => node.log.snapshotIndex >= chosenAt),
+      scene.cluster.nodes.every(
+        (node) => node.synced(scene.replica(node).cell).snapshotIndex >= chosenAt,
+      ),
     );
     scene.blackout();
     scene.bootAll();

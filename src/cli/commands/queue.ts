@@ -1,9 +1,11 @@
-/** `skein queue [stats|pause|resume]`: inspects and pauses the cluster-wide queue. */
+/** `skein queue [stats|pause|resume|placement]`: inspects and controls the cluster-wide queue. */
 import type { Command } from 'commander';
 import { shortSpan } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { QueueJson } from '../../http/views/queue.ts';
+import { SkeinError } from '../../errors.ts';
+import { placementPolicies } from '../../records/placement.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
 import { hasColour, line } from '../io.ts';
 import type { Paint } from '../output/render.ts';
@@ -62,11 +64,41 @@ const resume = defineCommand({
   },
 });
 
+const placement = defineCommand({
+  usage: 'placement [policy]',
+  summary: 'Show or set how the cluster chooses a node for each module',
+  details: [
+    '`least-loaded`, the default, chooses the node with the largest share of free slots. `round-robin` uses the nodes in turn. `packed` fills one node before the next, so that idle nodes can sleep. Requirements, `affinity` and large inputs take precedence, and running modules stay where they are.',
+  ],
+  arguments: { policy: '`least-loaded`, `round-robin` or `packed`' },
+  examples: [
+    ['Show the policy', 'skein queue placement'],
+    ['Use as few nodes as possible', 'skein queue placement packed'],
+  ],
+  options: writeOptions,
+  async run({ client, write, print }, given) {
+    const policy = placementPolicies.find((one) => one === given);
+    if (given !== undefined && policy === undefined)
+      throw new SkeinError(
+        'OPTION_INVALID',
+        `there is no placement policy ${JSON.stringify(given)}`,
+        {
+          hint: `Use one of ${placementPolicies.join(', ')}.`,
+        },
+      );
+    const answer =
+      policy === undefined
+        ? await client.call('GET /api/v1/queue/placement')
+        : await write('PUT /api/v1/queue/placement', { body: { policy } });
+    print(answer, answer.policy, `the placement policy is ${answer.policy}`);
+  },
+});
+
 export const queueCommand = defineCommand({
   usage: 'queue',
   summary: 'Inspect, pause and resume the cluster-wide queue',
   details: ['Without a subcommand, this runs `skein queue stats`.'],
-  subcommands: [stats, pause, resume],
+  subcommands: [stats, pause, resume, placement],
 });
 
 function stateOf({ paused }: Pick<QueueJson, 'paused'>): string {

@@ -70,7 +70,7 @@ export const tableOperations = [
     summary: 'List the replicated tables and their schemas',
     role: 'viewer',
     description:
-      'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
+      'Replicated tables hold cluster-wide state that survives takeovers and merges. `drains` has the value `{}` under the full ID of each drained node. `pauses` has `{"reason": "…"}` under the key `queue` while the queue is paused. `nodes` has a row for each node that has joined; its rows can be deleted but not written. `placement` has the placement policy under the key `policy`. Row operations fail with 503 `VERSION_MISMATCH` until all members support tables.',
     answer: tableListSchema,
     handle: () => ({
       count: publicTableNames.length,
@@ -123,7 +123,7 @@ export const tableOperations = [
   }),
 ];
 
-function hasTables({ api }: Services): boolean {
+export function hasTables({ api }: Services): boolean {
   return 'listRows' in api && 'getRows' in api && 'putRow' in api && 'deleteRows' in api;
 }
 

@@ -8,6 +8,7 @@ const subjects = {
   secrets: 'secrets',
   notifications: 'notifications',
   triggers: 'triggers',
+  placement: 'placement policies',
 } satisfies Partial<Record<Feature, string>>;
 
 export type NamedFeature = keyof typeof subjects;

@@ -128,3 +128,17 @@ test('repeating exec, runs rm or secret rm with its request key changes nothing 
   }
   assert.deepEqual(await skein('secret list -o name'), ['A']);
 });
+
+test('queue placement sets the policy, and ignores a repeated request key [full]', async (t) => {
+  const bed = new TestBed(t);
+  await startNode(t, bed.env);
+  const placement = async (...words: string[]): Promise<string> => {
+    const { stdout, stderr } = await bed.run(['queue', 'placement', ...words], { now: Date.now });
+    return stdout + stderr;
+  };
+  assert.equal(await placement(), 'the placement policy is least-loaded\n');
+  assert.match(await placement('pack'), /no placement policy "pack".*round-robin, packed/s);
+  assert.equal(await placement('packed', '--request-key', 'a', '-o', 'name'), 'packed\n');
+  await placement('round-robin');
+  assert.equal(await placement('packed', '--request-key', 'a', '-o', 'name'), 'round-robin\n');
+});

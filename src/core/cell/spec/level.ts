@@ -180,6 +180,8 @@ export const featureLevels = {
   tokenIds: 6,
   /** A leader answers the query `dryRun`. */
   dryRun: 6,
+  /** The table `placement`. */
+  placement: 6,
 };
 
 export type Feature = keyof typeof featureLevels;

@@ -1,0 +1,60 @@
+/** Routes to show and set the cluster's placement policy. */
+import * as z from 'zod';
+import { isSkeinError } from '../../errors.ts';
+import { PLACEMENT_DEFAULT, PLACEMENT_KEY, placementPolicies } from '../../records/placement.ts';
+import type { RowView } from '../../runtime/api.ts';
+import { unavailable } from '../../runtime/client/unavailable.ts';
+import { operation } from '../server/operation.ts';
+import { warningShape } from '../views/common.ts';
+import { hasTables } from './tables.ts';
+
+const choiceSchema = z
+  .strictObject({ policy: z.enum(placementPolicies) })
+  .meta({ examples: [{ policy: 'packed' }] });
+const answer = z
+  .strictObject({ ...choiceSchema.shape, ...warningShape })
+  .meta({ id: 'PlacementPolicy' });
+
+export const placementOperations = [
+  operation('GET /api/v1/queue/placement', {
+    summary: 'Show the placement policy',
+    role: 'viewer',
+    isServed: hasTables,
+    answer,
+    async handle({ api }) {
+      try {
+        return choiceIn(await api.getRows!('placement', PLACEMENT_KEY, { consistency: 'strong' }));
+      } catch (error) {
+        if (lacksTable(error)) return choiceIn([]);
+        throw error;
+      }
+    },
+  }),
+  operation('PUT /api/v1/queue/placement', {
+    summary: 'Set the placement policy of the whole cluster',
+    role: 'admin',
+    description:
+      'Running modules stay where they are. Fails with 503 `VERSION_MISMATCH` until all members support placement policies.',
+    isServed: hasTables,
+    isWrite: true,
+    body: choiceSchema,
+    answer,
+    async handle({ api }, { body, write }) {
+      try {
+        return choiceIn(await api.putRow!('placement', PLACEMENT_KEY, body, write));
+      } catch (error) {
+        throw lacksTable(error) ? unavailable('placement') : error;
+      }
+    },
+  }),
+];
+
+/** If a merge left several rows, the newest one applies. */
+function choiceIn(rows: readonly RowView[]): z.infer<typeof choiceSchema> {
+  return choiceSchema.parse(rows.at(-1)?.value ?? { policy: PLACEMENT_DEFAULT });
+}
+
+/** Whether the cluster's level is too low, or an older leader has rejected the table's name. */
+function lacksTable(error: unknown): boolean {
+  return isSkeinError(error, 'VERSION_MISMATCH') || isSkeinError(error, 'REQUEST_INVALID');
+}
