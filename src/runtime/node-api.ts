@@ -30,6 +30,7 @@ function resources(runtime: NodeRuntime) {
 }
 
 /** The methods that resources have beyond the library's interface. */
+// oxlint-disable-next-line typescript/no-generated-empty-object-type -- There may be none.
 type Unpublished = Omit<ReturnType<typeof resources>, keyof NodeApi>;
 
 export type RuntimeNodeApi = Required<NodeApi> & Unpublished;

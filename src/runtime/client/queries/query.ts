@@ -54,6 +54,7 @@ export function query<Argument, Result>(
 }
 
 /** Declares the type of an argument that the answering function checks itself, or ignores. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- T types the callers.
 export function unchecked<T>(_value: unknown): _value is T {
   return true;
 }
