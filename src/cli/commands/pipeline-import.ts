@@ -14,7 +14,6 @@ import { line, type CliIo } from '../io.ts';
 import { readAll, textOf } from '../read-text.ts';
 import { defineCommand } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
-import { targetOf } from '../../api/target.ts';
 
 const options = {
   '--scale <factor>': {

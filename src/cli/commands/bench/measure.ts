@@ -14,7 +14,6 @@ import { byTransport, chooseNodes, measureLinks } from './links.ts';
 import { measureModules } from './modules.ts';
 import { reportText, type BenchReport } from './report.ts';
 import type { BenchSession } from './session.ts';
-import { duration } from '../../options.ts';
 
 interface BenchFlags extends EndpointFlags {
   readonly json?: string;

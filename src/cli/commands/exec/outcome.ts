@@ -12,7 +12,6 @@ import { oneLine } from '../../output/format.ts';
 import { mentionedPaths } from './mentioned-paths.ts';
 import { nameOf, type Delivery, type EndedTask } from './results.ts';
 import { STDOUT, type Invocation } from './script.ts';
-import { writer } from '../../client/write.ts';
 
 const FAILURES_SHOWN_MAX = 10;
 /** The exit code of a shell that did not find the program. */

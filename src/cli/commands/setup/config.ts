@@ -18,7 +18,7 @@ import type { ConfigFile } from '../../../options/config-values.ts';
 import { definitions, type OptionDefinition } from '../../../options/definitions.ts';
 import { expandPath } from '../../../options/normalise.ts';
 import { line, type CliIo } from '../../io.ts';
-import { outputOption, repeatable } from '../../options.ts';
+import { outputOption } from '../../options.ts';
 import { printData } from '../../output/output.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
