@@ -1,4 +1,7 @@
-/** Goal: what the house style says about files is true of every file. Each rule is one test; ARCHITECTURE and CONTRIBUTING say why. */
+/**
+ * Goal: every file follows the house style. Each rule is one test; docs/architecture.md and
+ * CONTRIBUTING.md give the reasons.
+ */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';

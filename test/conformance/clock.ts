@@ -36,7 +36,7 @@ export function clockConformance(kind: string, create: () => ClockHarness): void
     assert.equal(fired, false);
   });
 
-  run('what is deferred comes first, then what settles, then the next event', async (harness) => {
+  run('runs deferred callbacks, then settle callbacks, then the next event', async (harness) => {
     const { clock, pass } = harness;
     const order: string[] = [];
     clock.setTimer(0, () => {
@@ -48,7 +48,7 @@ export function clockConformance(kind: string, create: () => ClockHarness): void
     assert.deepEqual(order, ['event', 'deferred', 'settled']);
   });
 
-  run('awake, both clocks go on and no sleep is counted', async ({ clock, pass }) => {
+  run('both clocks advance while awake, and no suspend is counted', async ({ clock, pass }) => {
     const before = { now: clock.now(), wall: clock.wall(), slept: clock.slept() };
     await pass(30);
     assert.ok(clock.now() - before.now >= 29);

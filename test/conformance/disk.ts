@@ -30,7 +30,7 @@ export function diskConformance(kind: string, create: () => DiskHarness): void {
     });
   };
 
-  run('a new one is empty', async ({ disk }) => {
+  run('a new disk is empty', async ({ disk }) => {
     assert.deepEqual(disk.list(), []);
     assert.throws(() => disk.read('missing'));
   });
@@ -49,7 +49,7 @@ export function diskConformance(kind: string, create: () => DiskHarness): void {
     assert.deepEqual([...disk.read('a')], [0, 0, 120]);
   });
 
-  run('truncate cuts, and what is written after it stands alone', async ({ disk }, ok) => {
+  run('truncate discards data, and later writes do not bring it back', async ({ disk }, ok) => {
     await ok((done) => disk.writeAt('a', 0, bytes('abcdef'), done));
     await ok((done) => disk.truncate('a', 2, done));
     assert.equal(text(disk.read('a')), 'ab');
@@ -88,7 +88,7 @@ export function diskConformance(kind: string, create: () => DiskHarness): void {
     assert.deepEqual(disk.list(), []);
   });
 
-  run('callbacks never come from inside the call', async ({ disk, settle }) => {
+  run('callbacks are never synchronous', async ({ disk, settle }) => {
     let inside = true;
     await settle((done) => {
       disk.writeAt('a', 0, bytes('x'), (error) => {
@@ -99,7 +99,7 @@ export function diskConformance(kind: string, create: () => DiskHarness): void {
     });
   });
 
-  run('many files are written at a time', async ({ disk }, ok) => {
+  run('writes many files concurrently', async ({ disk }, ok) => {
     const names = Array.from({ length: 40 }, (_, i) => `file-${String(i).padStart(2, '0')}`);
     await Promise.all(names.map((name) => ok((done) => disk.writeAt(name, 0, bytes(name), done))));
     await Promise.all(names.map((name) => ok((done) => disk.sync(name, done))));
@@ -107,24 +107,21 @@ export function diskConformance(kind: string, create: () => DiskHarness): void {
     for (const name of names) assert.equal(text(disk.read(name)), name);
   });
 
-  run(
-    'what was stored is there for the next instance, and its name may go on',
-    async (harness, ok) => {
-      const { disk } = harness;
-      await ok((done) => disk.store('a', 0, bytes('hello'), done));
-      await ok((done) => disk.store('a', 5, bytes(' world'), done));
-      await ok((done) => disk.rename('a', 'b', done));
-      await ok((done) => disk.store('a', 0, bytes('anew'), done));
-      await ok((done) => disk.store('b', 0, bytes('J'), done));
-      await ok((done) => disk.syncFolder(done));
-      const next = harness.reopen();
-      assert.deepEqual(next.list(), ['a', 'b']);
-      assert.equal(text(next.read('a')), 'anew');
-      assert.equal(text(next.read('b')), 'Jello world');
-    },
-  );
+  run('a stored file survives reopening, and can be renamed', async (harness, ok) => {
+    const { disk } = harness;
+    await ok((done) => disk.store('a', 0, bytes('hello'), done));
+    await ok((done) => disk.store('a', 5, bytes(' world'), done));
+    await ok((done) => disk.rename('a', 'b', done));
+    await ok((done) => disk.store('a', 0, bytes('anew'), done));
+    await ok((done) => disk.store('b', 0, bytes('J'), done));
+    await ok((done) => disk.syncFolder(done));
+    const next = harness.reopen();
+    assert.deepEqual(next.list(), ['a', 'b']);
+    assert.equal(text(next.read('a')), 'anew');
+    assert.equal(text(next.read('b')), 'Jello world');
+  });
 
-  run('what was synced is there for the next instance', async (harness, ok) => {
+  run('synced data survives reopening', async (harness, ok) => {
     const { disk } = harness;
     const large = new Uint8Array(3_000_000).map((_, i) => i * 7);
     await ok((done) => disk.writeAt('a', 0, large, done));

@@ -153,7 +153,7 @@ function linkTests(check: Check, pair: Pair): void {
   });
 
   check(
-    'two that dial each other at once come up once each and keep order',
+    'peers that dial each other simultaneously connect once and keep message order',
     async (world, start) => {
       const [a, b] = [await start('a'), await start('b')];
       a.learn(b);
@@ -204,7 +204,7 @@ function linkTests(check: Check, pair: Pair): void {
     },
   );
 
-  check('each knows what the other understands, as long as it is there', async (world, start) => {
+  check("reports a peer's protocol level while it is connected", async (world, start) => {
     const [a, newer] = [await start('a'), await start('b', LEVEL + 1)];
     const level = (of: Witness, peer: Witness): number =>
       of.call((transport) => transport.levelOf(peer.id));
@@ -255,7 +255,7 @@ function linkTests(check: Check, pair: Pair): void {
 }
 
 function messageTests(check: Check, pair: Pair): void {
-  check('order is kept and nothing doubled, on every channel', async (world, start) => {
+  check('every channel preserves order without duplicates', async (world, start) => {
     const [a, b] = await pair(world, start);
     const count = 600;
     for (let i = 0; i < count; i++) {
@@ -269,7 +269,7 @@ function messageTests(check: Check, pair: Pair): void {
     assert.ok(b.messages.every((message) => message.from === a.id));
   });
 
-  check('an empty message arrives as one', async (world, start) => {
+  check('delivers an empty message', async (world, start) => {
     const [a, b] = await pair(world, start);
     for (const channel of channels) assert.ok(a.send(b, channel, new Uint8Array(0)));
     await world.until(() => b.messages.length === 3, 'all arrived');
@@ -306,7 +306,7 @@ function messageTests(check: Check, pair: Pair): void {
   );
 
   check(
-    'a full queue refuses, keeps what it took, and takes more once it ran empty',
+    'a full queue rejects new messages, keeps queued ones, and accepts more once drained',
     async (world, start) => {
       const [a, b] = await pair(world, start);
       const size = 256 * 1024;
@@ -384,28 +384,25 @@ function redialTests(check: Check, pair: Pair): void {
 }
 
 function gossipTests(check: Check): void {
-  check(
-    'gossip reaches everybody, also those without a direct connection',
-    async (world, start) => {
-      const [a, b, c] = [await start('a'), await start('b'), await start('c')];
-      a.learn(b);
-      c.learn(b);
-      await world.until(() => a.isUp(b) && b.isUp(a) && b.isUp(c) && c.isUp(b), 'the line is up');
-      const beacon = new TextEncoder().encode('a is well');
-      const heardBy = (witness: Witness): boolean =>
-        witness.beacons.some(
-          (heard) => heard.from === a.id && Buffer.from(beacon).equals(heard.bytes),
-        );
-      // Beacons are repeated for ever; any single one may be lost.
-      for (let round = 0; round < 50 && !(heardBy(b) && heardBy(c)); round++) {
-        a.call((transport) => transport.publish(beacon));
-        await world.settle();
-      }
-      assert.ok(heardBy(b), 'the neighbour heard it');
-      assert.ok(heardBy(c), 'the one behind it heard it');
-      assert.equal(a.beacons.length, 0, 'nobody hears itself');
-    },
-  );
+  check('gossip reaches all nodes, including indirectly connected ones', async (world, start) => {
+    const [a, b, c] = [await start('a'), await start('b'), await start('c')];
+    a.learn(b);
+    c.learn(b);
+    await world.until(() => a.isUp(b) && b.isUp(a) && b.isUp(c) && c.isUp(b), 'the line is up');
+    const beacon = new TextEncoder().encode('a is well');
+    const heardBy = (witness: Witness): boolean =>
+      witness.beacons.some(
+        (heard) => heard.from === a.id && Buffer.from(beacon).equals(heard.bytes),
+      );
+    // Beacons are repeated for ever; any single one may be lost.
+    for (let round = 0; round < 50 && !(heardBy(b) && heardBy(c)); round++) {
+      a.call((transport) => transport.publish(beacon));
+      await world.settle();
+    }
+    assert.ok(heardBy(b), 'the neighbour heard it');
+    assert.ok(heardBy(c), 'the one behind it heard it');
+    assert.equal(a.beacons.length, 0, 'nobody hears itself');
+  });
 }
 
 /** `index` in front, then a pattern that depends on it. */

@@ -204,15 +204,15 @@ const refused: readonly (readonly [
   number,
   string,
 ])[] = [
-  ['a name that is none', { url: '/api/v1/blobs/hello' }, 400, 'BLOB_INVALID'],
+  ['an invalid CID', { url: '/api/v1/blobs/hello' }, 400, 'BLOB_INVALID'],
   [
-    'a path in place of a name',
+    'a path instead of a CID',
     { url: '/api/v1/blobs/..%2f..%2fetc%2fpasswd/content' },
     400,
     'BLOB_INVALID',
   ],
   [
-    'a blob that is not here',
+    'a missing blob',
     {
       method: 'DELETE',
       url: '/api/v1/blobs/bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq',
@@ -231,7 +231,7 @@ const refused: readonly (readonly [
     415,
     'REQUEST_INVALID',
   ],
-  ['an upload that nobody began', { url: '/api/v1/uploads/12345678' }, 404, 'BLOB_NOT_FOUND'],
+  ['an unknown upload', { url: '/api/v1/uploads/12345678' }, 404, 'BLOB_NOT_FOUND'],
   [
     'an upload whose name is a path',
     { url: '/api/v1/uploads/..%2f..%2fetc' },
@@ -251,7 +251,7 @@ const refused: readonly (readonly [
     'REQUEST_INVALID',
   ],
   [
-    'an offset that is no number',
+    'a non-numeric offset',
     {
       method: 'POST',
       url: '/api/v1/blobs?upload=12345678&offset=-1',

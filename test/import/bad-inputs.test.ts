@@ -19,9 +19,13 @@ async function faults(text: string): Promise<string[]> {
 
 const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[] = [
   ['nothing', '', ['1:1 not valid JSON | found the end of the text']],
-  ['half a document', '{"workflow": {\n "x": [1,, 2] }}', ['2:10 not valid JSON | found `,`']],
+  ['a truncated document', '{"workflow": {\n "x": [1,, 2] }}', ['2:10 not valid JSON | found `,`']],
   ['a list', '[]', ['1:1 the document must be a map | found a list of 0']],
-  ['something else', '{"name": "x"}', ['1:1 `workflow` must be a map | found nothing']],
+  [
+    'a document without a workflow',
+    '{"name": "x"}',
+    ['1:1 `workflow` must be a map | found nothing'],
+  ],
   [
     'a later version',
     document([{ id: 'a' }], { schemaVersion: '2.1' }),
@@ -55,19 +59,19 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
     ],
   ],
   [
-    'parents that are no names',
+    'non-string parents',
     '{"workflow": {"tasks": [\n{"name": "a", "parents": [3]}]}}',
     ['2:27 `workflow.tasks[0].parents[0]` must be a string | found the number `3`'],
   ],
   [
-    'a parent that is not there',
+    'a missing parent',
     '{"workflow": {"tasks": [{"name": "fetch"},\n{"name": "b", "parents": ["fetsh"]}]}}',
     [
       '2:27 task `b`: the parent `fetsh` does not exist | allowed the id of a task | did you mean `fetch`?',
     ],
   ],
   [
-    'one name twice',
+    'a duplicate task name',
     '{"workflow": {"tasks": [{"name": "a"},\n{"name": "a"}]}}',
     [
       '2:1 two tasks are named `a`: `workflow.tasks[0]` and `workflow.tasks[1]` | allowed a unique name for each task',
@@ -80,14 +84,14 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
   ],
   ['itself', '{"workflow": {"tasks": [{"name": "a", "parents": ["a"]}]}}', [/cycle: a → a/]],
   [
-    'measured, but not in the graph',
+    'an execution record without a task',
     '{"workflow": {"specification": {"tasks": [{"id": "align_1"}]}, "execution": {"tasks": [\n{"id": "alignn_1"}]}}}',
     [
       '2:8 task `alignn_1` has an execution record but is not in `workflow.specification.tasks` | did you mean `align_1`?',
     ],
   ],
   [
-    'measured twice',
+    'a duplicate execution record',
     '{"workflow": {"specification": {"tasks": [{"id": "a"}]}, "execution": {"tasks": [{"id": "a"},\n{"id": "a"}]}}}',
     [
       '2:1 `workflow.execution.tasks[1]`: task `a` has two execution records | allowed one record per task',

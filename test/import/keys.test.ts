@@ -193,7 +193,7 @@ const github: Words = [
   ],
 ];
 
-test('GitHub Actions', () => everyKeyCounts(github));
+test('handles the keys of GitHub Actions', () => everyKeyCounts(github));
 
 const gitlabJob: Place = (line) =>
   `other: { stage: build, script: ls, artifacts: { paths: [a] } }\na:\n  script: ls\n  ${line}\n`;
@@ -333,7 +333,7 @@ const gitlab: Words = [
   ],
 ];
 
-test('GitLab CI', () => everyKeyCounts(gitlab));
+test('handles the keys of GitLab CI', () => everyKeyCounts(gitlab));
 
 const argoWith =
   (spec: string, template: string, task: string, more: string): Place =>
@@ -496,4 +496,4 @@ const argo: Words = [
   ],
 ];
 
-test('Argo', () => everyKeyCounts(argo));
+test('handles the keys of Argo', () => everyKeyCounts(argo));

@@ -327,7 +327,7 @@ test('warns only about environment variables that look mistyped', () => {
   assert.deepEqual(suspectVariables({ SKEIN_ENTIRELY_OTHER_THING: 'x' }), []);
 });
 
-test('validates programmatic options by name and type', () => {
+test('validates library options by name and type', () => {
   const given = { ...defaultOptions(), modules: {}, observer: {}, http: true };
   assert.deepEqual(checkLibraryOptions(given), given);
   assert.deepEqual(checkLibraryOptions({ name: undefined, slots: 2 }), { slots: 2 });

@@ -218,7 +218,7 @@ test('handles deep nesting [full]', async () => {
   );
 });
 
-test('prototype keys are ordinary names and never resolve to inherited properties', async () => {
+test('rejects prototype keys as names without polluting the prototype', async () => {
   const messages = (
     await problemsOf(
       'env: { __proto__: x }\nparams: { constructor: {} }\nmodules: { __proto__: { run: a }, b: { __proto__: { run: x } } }',

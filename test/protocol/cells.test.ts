@@ -1,6 +1,7 @@
 /**
- * Goal: the log of a cell that has parted or merged under a released version comes to the state that this version came to.
- * `node test/protocol/cells.test.ts --record COMMIT`, in a checkout of that commit, makes `released/COMMIT.cells.gz`.
+ * Goal: the log of a cell that was partitioned or merged under a released version replays to that
+ * version's state. `node test/protocol/cells.test.ts --record COMMIT`, in a checkout of that
+ * commit, creates `released/COMMIT.cells.gz`.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Goal: what only a later version understands comes with a higher level, so that no older node is given it. */
+/** Goal: every protocol addition has a higher level, so that older nodes never receive it. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';

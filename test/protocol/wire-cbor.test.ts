@@ -1,4 +1,4 @@
-/** Goal: CBOR that is read item by item is taken or refused as it is at once, and what is written in slices has the same bytes. */
+/** Goal: incremental CBOR encoding and decoding give the same results as a single pass. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decode, encode } from 'cborg';

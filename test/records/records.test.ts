@@ -1,4 +1,7 @@
-/** Goal: what is made of a declaration is what released versions wrote by hand, and a field that is added hurts none of them. */
+/**
+ * Goal: declared records match the hand-written encodings of released versions, and added fields
+ * stay compatible with them.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';

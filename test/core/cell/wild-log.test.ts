@@ -137,7 +137,7 @@ for (const [conditions, level, title] of [
   [true, 0, ', with conditions'],
   [true, LEVEL, ', with conditions and per-item cache keys'],
 ] as const)
-  test(`S15: a cell that was restored goes on as the one that was not, whatever is taken over, made again or run again${title} [full]`, () => {
+  test(`S15: a restored cell matches the original through reuse, rebuilds and reruns${title} [full]`, () => {
     const seen = new Map<string, number>();
     const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
     fc.assert(

@@ -1,4 +1,6 @@
-/** Goal: the pieces, joined, are what JSON.stringify gives, and long lists take more than one slice. */
+/**
+ * Goal: the joined pieces equal the output of JSON.stringify, and long lists take several slices.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { jsonPieces, MappedList } from '../../../src/core/lib/json-pieces.ts';

@@ -1,4 +1,4 @@
-/** Goal: whoever prints a number gets what was written, whoever computes gets the number, and nothing else changes. */
+/** Goal: a number keeps its spelling when printed and its value in computations. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,7 @@
-/** Goal: what takes files that nobody has who is there is not given to anybody, and stands in nobody's way; within a moment when somebody is. */
+/**
+ * Goal: a module whose inputs are only on offline nodes waits without blocking others, and is
+ * scheduled as soon as they are available.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';

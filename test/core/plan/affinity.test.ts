@@ -73,7 +73,7 @@ test('a module goes to the node of its dependency, also under a new leader', () 
   assert.equal(bed.why, 'build ran there (`affinity`)');
 });
 
-test('it follows a result that is only proposed', () => {
+test('a module with affinity follows a result that is only proposed', () => {
   const bed = new Bed([module('build'), follower()]);
   const fence = bed.claim(bed.run, 0, bed.sessions.get('c')!);
   bed.plan();
@@ -83,7 +83,7 @@ test('it follows a result that is only proposed', () => {
   assert.deepEqual(bed.plan(), [{ run: bed.run, module: 1, session: bed.sessions.get('c') }]);
 });
 
-test('it waits for a busy node, while other modules use the free ones', () => {
+test('a module with affinity waits for a busy node, while other modules use the free ones', () => {
   const bed = afterBuild();
   const free = bed.occupy('c');
   assert.equal(bed.placed(), '');
@@ -100,7 +100,7 @@ test('it waits for a busy node, while other modules use the free ones', () => {
   assert.equal(bed.placed(), 'c');
 });
 
-test('it waits for a node that is reserved for a run whose submission is not applied yet', () => {
+test('a module with affinity waits for a node that is reserved for a run whose submission is not applied yet', () => {
   const bed = new Bed([module('build'), follower()]);
   const fence = bed.claim(bed.run, 0, bed.sessions.get('c')!);
   bed.apply({ type: 'runPause', run: bed.run, on: true, reason: '' });
@@ -114,7 +114,7 @@ test('it waits for a node that is reserved for a run whose submission is not app
   assert.equal(bed.placed(), '');
 });
 
-test('it runs elsewhere when the wait is over', () => {
+test('a module with affinity runs elsewhere when the wait is over', () => {
   const bed = afterBuild();
   bed.occupy('c');
   assert.equal(bed.placed(), '');
@@ -125,7 +125,7 @@ test('it runs elsewhere when the wait is over', () => {
   assert.match(bed.why, /`affinity` is not met, because the node where build ran stayed busy$/);
 });
 
-test('it does not wait for a node that is drained, unsuitable or offline', () => {
+test('a module with affinity does not wait for a node that is drained, unsuitable or offline', () => {
   const drained = afterBuild();
   drained.apply({ type: 'nodeDrain', node: nodeId('c'), on: true });
   assert.equal(drained.placed(), 'a');
@@ -143,7 +143,7 @@ test('a retry avoids the preferred node after a failure there', () => {
   assert.match(bed.why, /the module failed or was lost on the node where build ran$/);
 });
 
-test('it follows a failed dependency, and a cached one to the node that produced the result', () => {
+test('a module with affinity follows a failed dependency, and a cached one to the node that produced the result', () => {
   const cleanup = new Bed([module('build', [], { continueOnError: true }), follower()]);
   cleanup.execute('build', 'b', failed());
   assert.equal(cleanup.placed(), 'b');

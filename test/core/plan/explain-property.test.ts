@@ -1,4 +1,7 @@
-/** Goal: whatever happened, an explanation says that nothing keeps a module exactly when the reducer would grant its claim to some node, and somebody has its inputs. */
+/**
+ * Goal: a module is explained as unblocked exactly when the reducer would grant its claim and its
+ * inputs are available.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { runToCompletion } from '../../../src/core/lib/slice.ts';

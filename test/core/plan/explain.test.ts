@@ -1,4 +1,4 @@
-/** Goal: for every reason why a module is not running there is a sentence that names what would help, and a word for each node. */
+/** Goal: every wait reason has an explanation with a remedy, and a status for each node. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { ALL_STATUSES_MASK } from '../../../src/core/cell/spec/limits.ts';

@@ -1,4 +1,6 @@
-/** Goal: a node that fails what others execute well gets little to fail, comes back when it is well, and a wrong pipeline closes no node. */
+/**
+ * Goal: a faulty node gets little work until it recovers, and a broken pipeline excludes no node.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';

@@ -1,4 +1,7 @@
-/** Goal: what is said of the loss of a node is what the reducer then does, and costs a look at each module. */
+/**
+ * Goal: the predicted effect of a node loss matches the reducer, and takes time linear in the
+ * number of modules.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { Outcome } from '../../../src/core/cell/spec/types.ts';

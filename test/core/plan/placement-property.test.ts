@@ -1,4 +1,4 @@
-/** Goal: whatever runs where, and whoever has what, each module goes to the node of the least sum: the same as trying them all. */
+/** Goal: each module is placed on the cheapest node, as an exhaustive search would place it. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';

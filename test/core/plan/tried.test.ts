@@ -1,4 +1,6 @@
-/** Goal: what failed on one node is tried on another, if that can be had soon, and never waits for ever. */
+/**
+ * Goal: a failed module is retried on another node if one is free soon, and never waits forever.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { SessionId } from '../../../src/core/lib/ids.ts';

@@ -316,30 +316,35 @@ test('an input can also be an output [full]', async (t) => {
 });
 
 const wrong: readonly (readonly [what: string, script: string, pattern: string, says: RegExp])[] = [
-  ['nothing there', 'true', 'out/*', /output "o": no file matches "out\/\*"/],
-  ['only an empty folder', 'mkdir out', 'out', /no file matches/],
+  ['a missing file', 'true', 'out/*', /output "o": no file matches "out\/\*"/],
+  ['only an empty directory', 'mkdir out', 'out', /no file matches/],
   [
-    'a link to a folder',
+    'a symlink to a directory',
     'mkdir a; printf x > a/b; ln -s a out',
     'ou*',
     /output "o": "out" is a symlink to a directory that is outside the output or contains the link: replace it/,
   ],
-  ['the whole work folder gone', 'rm -r "$PWD"', 'out', /the module deleted its working directory/],
   [
-    'a link out of the folder',
+    'a deleted working directory',
+    'rm -r "$PWD"',
+    'out',
+    /the module deleted its working directory/,
+  ],
+  [
+    'a symlink out of the working directory',
     'ln -s /etc/passwd out',
     'out',
     /points outside the working directory/,
   ],
-  ['a link to nothing', 'ln -s nowhere out', 'out', /a broken symlink/],
+  ['a dangling symlink', 'ln -s nowhere out', 'out', /a broken symlink/],
   [
-    'a folder that is a link',
+    'a symlinked directory',
     'ln -s / out',
     'out/etc/passwd',
     /points outside the working directory/,
   ],
   ['a pipe', 'mkfifo out', 'out', /neither a regular file nor a symlink/],
-  ['a path out of the folder', 'true', '../output', /is not a valid output path/],
+  ['a path outside the working directory', 'true', '../output', /is not a valid output path/],
   ['an absolute path', 'true', '/etc/passwd', /is not a valid output path/],
   [
     'a name that is not UTF-8',

@@ -127,7 +127,7 @@ const resetBlip = blip('reset-blip', 'all connections of a worker are reset', (w
 );
 const halfOpenBlip = blip(
   'half-open-blip',
-  'all connections of a worker break for itself, unnoticed by the others,',
+  'all connections of a worker break on its side only',
   (world, worker) => world.lan.forget(world.home(worker)),
 );
 

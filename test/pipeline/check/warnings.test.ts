@@ -22,7 +22,7 @@ async function doubted(words: string, p = ''): Promise<string> {
   return doubtsIn(await load(text), { p });
 }
 
-test('warns about an unknown result, a retry without attempts, and a list in place of a string', async () => {
+test('warns about an unknown result, a retry without attempts, and a misspelt matrix key', async () => {
   assert.match(
     await doubted(`if: "needs.a.result == 'failed'"`),
     /`failed` is not a module result/,

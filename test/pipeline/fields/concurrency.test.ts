@@ -34,13 +34,13 @@ test('a concurrency group is a name or a map, with expressions over parameters',
   assert.deepEqual(await of(written, { target: 'live' }), { ...plain, group: 'site-live-3.10' });
 });
 
-test('a group name that contains the run ID is unique to the run', async () => {
+test('a group name that contains the run ID creates no group', async () => {
   const written = 'ci-${{ params.target || run.id }}';
   assert.equal((await of(written))?.group, 'ci-test');
   assert.equal(await of(written, { target: '' }), undefined);
 });
 
-test('handles parameters that evaluate to an invalid group', async () => {
+test('rejects parameters that evaluate to an invalid group', async () => {
   const refused = { code: 'PARAM_INVALID' };
   await assert.rejects(of('${{ params.target }}', { target: ' ' }), refused);
   await assert.rejects(of('${{ params.target }}', { target: 'x'.repeat(201) }), refused);

@@ -171,7 +171,7 @@ test('prints a graph as JSON', () => {
   });
 });
 
-test('formats durations and sizes', () => {
+test('parses durations and sizes', () => {
   const durations = {
     '500ms': 500,
     '10s': 10_000,

@@ -204,7 +204,7 @@ modules: { x: { run: x } }`,
   assert.match(await said('round.yaml'), /cycle: round\.yaml → back\.yaml → round\.yaml/);
 });
 
-test('an omitted parameter keeps its text value, also in a condition', async (t) => {
+test('an omitted parameter takes its default, also in a condition', async (t) => {
   const pipeline = await loaded(t, 'modules: { p: { uses: ./part.yaml } }', {
     'part.yaml': `params: { branch: { default: master }, size: { type: integer, default: 3 } }
 modules:

@@ -19,13 +19,13 @@ function utf16(text: string, order: 'le' | 'be'): Buffer {
 const savings: readonly (readonly [string, Uint8Array])[] = [
   ['UTF-8', Buffer.from(sample)],
   ['a byte-order mark', Buffer.from(`\ufeff${sample}`)],
-  ['line ends of Windows', Buffer.from(sample.replaceAll('\n', '\r\n'))],
-  ['line ends of old Macs', Buffer.from(sample.replaceAll('\n', '\r'))],
+  ['Windows line endings', Buffer.from(sample.replaceAll('\n', '\r\n'))],
+  ['classic Mac line endings', Buffer.from(sample.replaceAll('\n', '\r'))],
   ['UTF-16', utf16(`\ufeff${sample}`, 'le')],
-  ['UTF-16, the other order', utf16(`\ufeff${sample}`, 'be')],
-  ['UTF-16 without a mark', utf16(sample, 'le')],
-  ['UTF-16 without a mark, the other order', utf16(sample, 'be')],
-  ['empty lines around', Buffer.from(`\n\n${sample}\n\n`)],
+  ['big-endian UTF-16', utf16(`\ufeff${sample}`, 'be')],
+  ['UTF-16 without a byte-order mark', utf16(sample, 'le')],
+  ['big-endian UTF-16 without a byte-order mark', utf16(sample, 'be')],
+  ['surrounding blank lines', Buffer.from(`\n\n${sample}\n\n`)],
 ];
 
 for (const [name, bytes] of savings)

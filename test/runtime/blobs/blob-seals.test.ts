@@ -5,7 +5,7 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import { file, Lab, MIB } from './blob-lab.ts';
 
 for (const harm of ['written to', 'taken out of the store'] as const) {
-  test(`refetches a file that was ${harm} before using it`, () => {
+  test(`refetches a file that someone has ${harm} before using it`, () => {
     const lab = new Lab(harm, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
     const one = file(5 * MIB);

@@ -88,7 +88,7 @@ test('a node fetches a missing submitted file before accepting the run, and all 
   lab.until('the run to end', () => lab.succeeded(), 20_000);
 });
 
-test('submitted files replicate to two more nodes, and survive the loss of the uploading nodes', () => {
+test('submitted files replicate to other nodes, and survive the loss of the uploading node', () => {
   const lab = new Lab('copies', 5);
   const [origin] = lab.others(lab.leader) as [SimNode];
   const inside = lab.put(origin, bytes);

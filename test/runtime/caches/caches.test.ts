@@ -23,16 +23,11 @@ function seen(key: string, ageMs: number, more: Partial<SeenCache> = {}): SeenCa
 }
 
 const choices: readonly (readonly [what: string, keys: string, seen: string, found: string])[] = [
-  ['the very key, however old', 'npm-1', 'npm-12 npm-1 npm-2', 'npm-1!'],
-  ['else the newest that begins with the key', 'npm-1', 'npm-2 npm-12 npm-13', 'npm-12'],
-  [
-    'else the first of the others for which there is one',
-    'npm-1 x- npm- n',
-    'n npm-3 npm-2',
-    'npm-3',
-  ],
-  ['of each the very key comes first', 'npm-1 npm-', 'npm-2 npm-', 'npm-'],
-  ['nothing begins so', 'npm-1 npm-', 'yarn-1 np', ''],
+  ['an exact key match, however old', 'npm-1', 'npm-12 npm-1 npm-2', 'npm-1!'],
+  ['otherwise the newest prefix match', 'npm-1', 'npm-2 npm-12 npm-13', 'npm-12'],
+  ['otherwise the first restore key that matches', 'npm-1 x- npm- n', 'n npm-3 npm-2', 'npm-3'],
+  ['an exact match comes first for each restore key', 'npm-1 npm-', 'npm-2 npm-', 'npm-'],
+  ['no prefix matches', 'npm-1 npm-', 'yarn-1 np', ''],
 ];
 for (const [what, keys, there, found] of choices)
   test(`a cache is chosen as GitHub does: ${what}`, () => {

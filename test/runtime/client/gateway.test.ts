@@ -404,7 +404,7 @@ test('scans a large submit incrementally in a mixed-version cluster', () => {
   assert.equal(fixture.take('forward')[0]?.to, two);
 });
 
-test('a level 0 log omits submitted files that its members do not support', () => {
+test('a level 0 log omits file attributes that its members do not support', () => {
   const fixture = new Fixture();
   const commands: Command[] = [];
   fixture.leader = {

@@ -1,4 +1,7 @@
-/** Goal: a node gets exactly the image that it needs, or a failure that says whose it is. */
+/**
+ * Goal: a node gets exactly the image that it needs, or an error attributed to the module or the
+ * node.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ModuleSpec } from '../../../src/core/cell/spec/types.ts';

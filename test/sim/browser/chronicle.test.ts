@@ -1,4 +1,4 @@
-/** Goal: somebody who has never heard of a lease can read what happened, and each line is worth reading. */
+/** Goal: the event descriptions are concise and need no knowledge of consensus. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory } from '../../../sim/browser/story-link.ts';

@@ -1,7 +1,7 @@
 /**
- * Goal: a seed decides the same history in the page's engine as in that of Node.js, so that a story that is shared shows the
- * same to everybody. The two have different versions of V8: what the engine may choose, such as the last bit of a logarithm,
- * would show here.
+ * Goal: a seed gives the same history in the browser and in Node.js, so a shared scenario replays
+ * identically. Their V8 versions differ, which exposes engine-dependent results such as the last
+ * bit of a logarithm.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';

@@ -1,4 +1,4 @@
-/** Goal: a cluster that is driven by hand has one history for one story, however it is looked at. */
+/** Goal: an interactive scenario has the same history however it is played back. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { decodeStory, encodeStory } from '../../../sim/browser/story-link.ts';

@@ -1,4 +1,7 @@
-/** Goal: a node of the first release that is sent what it cannot read is noticed, and a level that should not have risen. */
+/**
+ * Goal: the checker reports data that a first-release node cannot read, and a level that rose too
+ * early.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';

@@ -1,4 +1,4 @@
-/** Goal: S38 speaks when a retry goes back though another node is idle, and only then. */
+/** Goal: S38 is reported exactly when a retry returns to the same node while another is idle. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { RetryChecker } from '../../../sim/checkers/scheduling/retries.ts';

@@ -235,7 +235,7 @@ test('disks are lost only while a majority can repair the cell', () => {
   assert.equal(canLose(cluster, second), false);
 });
 
-test('violations after a rollback are counted as excused, and an uninjected disk failure is a crash', () => {
+test('violations after a rollback are counted as excused, and a spontaneous disk failure is a crash', () => {
   const cluster = steadyCluster({ seed: 'excuse', nodes: 3 });
   cluster.excuse = 'a disk was rolled back';
   cluster.report('S3', 'something is gone');

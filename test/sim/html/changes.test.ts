@@ -1,4 +1,4 @@
-/** Goal: a recording that is full forgets its oldest part, and still knows how everything stood where it begins. */
+/** Goal: a full recording drops its oldest changes, but keeps the complete state at its start. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';

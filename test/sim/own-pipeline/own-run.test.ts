@@ -1,4 +1,4 @@
-/** Goal: somebody sees what a partition does to their own pipeline: how much later it ends, what was executed again. */
+/** Goal: users can see how a partition delays their pipeline, and which modules run again. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -102,7 +102,7 @@ test('expands a literal list, while a computed list is unknown until its module 
   assert.equal(row('modules'), '6 of 6 recorded, none twice; 5 executions, none repeated');
 });
 
-test('submitted files are optional, and each one given becomes an item', async (t) => {
+test('each submitted file becomes an item, and its content is not needed', async (t) => {
   const text =
     'name: files\nparams: { src: { type: files }, one: { type: file } }\nmodules:\n  each: { foreach: "${{ params.src }}", inputs: { ONE: "${{ params.one }}" }, run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, [

@@ -1,4 +1,4 @@
-/** Goal: a fault script says what happens when, and a slip of the pen gets an error that says what would be right. */
+/** Goal: a fault script schedules faults, and a typo gives an error with the valid forms. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';

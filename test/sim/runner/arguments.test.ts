@@ -1,4 +1,4 @@
-/** Goal: a mistyped command line is refused with what was meant. */
+/** Goal: a mistyped command line is rejected with a suggestion. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parseArguments, USAGE } from '../../../sim/runner/arguments.ts';

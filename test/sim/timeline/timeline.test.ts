@@ -1,4 +1,6 @@
-/** Goal: whoever reads the timeline knows who led, what was broken and where each module went; telling it changes nothing. */
+/**
+ * Goal: the timeline shows leaders, faults and module placement without affecting the simulation.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Recording } from '../../../sim/html/recording.ts';

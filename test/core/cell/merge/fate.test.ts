@@ -153,19 +153,23 @@ const cases: Record<
   'two sides overrule one failure each': [fanIn, '|fail 0, fail 1|ok 0|start 1', 'succeeded'],
   'a cancel outranks a failure': [chain, '|fail 0|cancel|start 0', 'cancelled'],
   'a joint success outranks a cancel': [pair, '|ok 0|ok 1|cancel', 'succeeded'],
-  'items that succeeded apart outrank a cancel': [list, 'ok 0 2|ok 2|ok 3|cancel', 'succeeded'],
+  'items that succeeded on different sides outrank a cancel': [
+    list,
+    'ok 0 2|ok 2|ok 3|cancel',
+    'succeeded',
+  ],
   'an empty list completes a cancelled run': [
     [...list, module('other')],
     '|ok 0 2, ok 2, cancel|ok 0 0, cancel|ok 0',
     'succeeded',
   ],
-  'the further of two results completes a cancelled run': [
+  'the result with more progress completes a cancelled run': [
     [...chain, module('other')],
     '|ok 0 2, ok 2, cancel|ok 0, ok 1|',
     'succeeded',
     'further-result-dropped',
   ],
-  'fail-fast is taken back': [
+  'a merge reverts fail-fast': [
     list,
     'ok 0 3|fail 2|ok 2, fail 3|start 3',
     'succeeded',

@@ -1,4 +1,4 @@
-/** Goal: after a merge, the record of a run tells what happened on both sides. */
+/** Goal: after a merge, a run's record reflects what happened on both sides. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { orderWarning } from '../../../../src/core/cell/rules/requests/group-order.ts';

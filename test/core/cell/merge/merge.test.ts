@@ -1,4 +1,7 @@
-/** Goal: whatever two halves of a cluster did, nothing answered is lost when they meet, and nothing that only one may do is done twice. */
+/**
+ * Goal: merging the sides of a partition loses no acknowledged write and repeats no exclusive
+ * module.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRun } from '../../../../src/core/cell/state/accessors.ts';

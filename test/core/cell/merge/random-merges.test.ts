@@ -1,4 +1,7 @@
-/** Goal: whatever the sides of a partition did, a merge keeps the truth, and any command can be sent twice. */
+/**
+ * Goal: a merge preserves the results of both sides of any partition, and every command is
+ * idempotent.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -36,7 +36,7 @@ const refusals: readonly (readonly [
 ])[] = [
   ['an unknown run', (_, run, session) => ({ run: run + 50, module: 0, session })],
   ['a module out of range', (_, run, session) => ({ run, module: 99, session })],
-  ['a module number that is none', (_, run, session) => ({ run, module: 0.5, session })],
+  ['an invalid module index', (_, run, session) => ({ run, module: 0.5, session })],
   ['an unknown session', (_, run, session) => ({ run, module: 0, session: session + 50 })],
   ['a module whose parents are not done', (_, run, session) => ({ run, module: 1, session })],
   [
@@ -102,7 +102,7 @@ const refusals: readonly (readonly [
     }),
   ],
   [
-    'more cpu than there is',
+    'more CPU than the node has',
     (cell, _, session) => ({
       run: cell.submit([module('g', [], { requires: { cpu: 5 } })]),
       module: 0,
@@ -110,7 +110,7 @@ const refusals: readonly (readonly [
     }),
   ],
   [
-    'more memory than there is',
+    'more memory than the node has',
     (cell, _, session) => ({
       run: cell.submit([module('g', [], { requires: { memory: 8_001 } })]),
       module: 0,

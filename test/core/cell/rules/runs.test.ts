@@ -285,10 +285,10 @@ const badSpecs: readonly (readonly [string, string, RunSpec])[] = [
   ['no name', 'PIPELINE_INVALID', spec([module0], '')],
   ['a cycle', 'PIPELINE_INVALID', spec([module('a', [1]), module('b', [0])])],
   ['a module that needs itself', 'PIPELINE_INVALID', spec([module('a', [0])])],
-  ['a need that is not there', 'PIPELINE_INVALID', spec([module('a', [7])])],
-  ['a need that is no position', 'PIPELINE_INVALID', spec([module('a'), module('b', [0.5])])],
-  ['a need twice', 'PIPELINE_INVALID', spec([module('a'), module('b', [0, 0])])],
-  ['one name twice', 'PIPELINE_INVALID', spec([module('a'), module('a')])],
+  ['a missing dependency', 'PIPELINE_INVALID', spec([module('a', [7])])],
+  ['an invalid dependency index', 'PIPELINE_INVALID', spec([module('a'), module('b', [0.5])])],
+  ['a duplicate dependency', 'PIPELINE_INVALID', spec([module('a'), module('b', [0, 0])])],
+  ['a duplicate name', 'PIPELINE_INVALID', spec([module('a'), module('a')])],
   [
     'too many modules',
     'LIMIT_EXCEEDED',
@@ -305,19 +305,19 @@ const badSpecs: readonly (readonly [string, string, RunSpec])[] = [
   ],
   ['a long name', 'REQUEST_TOO_LARGE', spec([module('x'.repeat(limits.NAME_LENGTH_MAX + 1))])],
   ['half a surrogate pair', 'PIPELINE_INVALID', spec([module('\ud800')])],
-  [
-    'cpu that is no number',
-    'PIPELINE_INVALID',
-    spec([module('a', [], { requires: { cpu: NaN } })]),
-  ],
+  ['a non-numeric cpu', 'PIPELINE_INVALID', spec([module('a', [], { requires: { cpu: NaN } })])],
   ['negative memory', 'PIPELINE_INVALID', spec([module('a', [], { requires: { memory: -1 } })])],
   [
     'endless backoff',
     'PIPELINE_INVALID',
     spec([module('a', [], { retry: { backoffMs: Infinity } })]),
   ],
-  ['half an attempt', 'PIPELINE_INVALID', spec([module('a', [], { retry: { attempts: 1.5 } })])],
-  ['params that are no JSON', 'PARAM_INVALID', { ...spec([module0]), params: { p: NaN } }],
+  [
+    'a fractional attempt count',
+    'PIPELINE_INVALID',
+    spec([module('a', [], { retry: { attempts: 1.5 } })]),
+  ],
+  ['non-JSON params', 'PARAM_INVALID', { ...spec([module0]), params: { p: NaN } }],
 ];
 
 for (const [what, code, bad] of badSpecs) {

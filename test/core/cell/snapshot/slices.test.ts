@@ -1,4 +1,6 @@
-/** Goal: a Submit that is applied in slices does what it does at once, and nobody sees half of it. */
+/**
+ * Goal: a Submit has the same effect in slices as in one step, and is never visible half-applied.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** Goal: what happened to a module is told execution by execution, and takes a bounded amount of memory. */
+/** Goal: a module's history lists each execution and uses bounded memory. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';

@@ -1,4 +1,4 @@
-/** Goal: items are called by what they are, also files, long lists and runs that have ended. */
+/** Goal: items are named after their value or file, also in long lists and finished runs. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { fileNames } from '../../../../src/core/cell/spec/file-names.ts';

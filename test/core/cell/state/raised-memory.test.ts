@@ -1,4 +1,4 @@
-/** Goal: who was killed for want of memory gets more, as far as there is any, and keeps it. */
+/** Goal: a module that ran out of memory is retried with more, up to what the nodes offer. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';

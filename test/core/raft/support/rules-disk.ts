@@ -213,7 +213,7 @@ const joint: Rule[] = [
   },
   {
     rule: 'raft: membership',
-    name: 'who loses its vote gets the final configuration only once it is committed',
+    name: 'a demoted voter receives the final configuration only after it is committed',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.change('A', 'A', 'BC');
@@ -234,7 +234,7 @@ const joint: Rule[] = [
   },
   {
     rule: 'raft: membership',
-    name: 'nobody becomes a voter before it acked the last index, synced, within E',
+    name: 'a member is promoted only if it acknowledged the synced last index within an election timeout',
     check(mutants) {
       const cell = led('ABC', mutants, 'D');
       cell.isolate('D');
@@ -313,7 +313,7 @@ const logs: Rule[] = [
   },
   {
     rule: 'Raft §7',
-    name: 'a snapshot of a prefix that the log has keeps the acked entries after it; an old one is answered all the same',
+    name: 'a snapshot of an existing prefix keeps later acknowledged entries, and a stale snapshot is still acknowledged',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.propose('A', 'x', 'y', 'z');
@@ -345,7 +345,7 @@ const logs: Rule[] = [
   },
   {
     rule: 'ReadIndex',
-    name: 'a read is confirmed by answers to what was sent after it was asked, never by older ones',
+    name: 'a read is confirmed only by replies to messages sent after it',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.now = cell.raft('A').nextTickAt;
@@ -372,7 +372,7 @@ const logs: Rule[] = [
   },
   {
     rule: 'planner lease',
-    name: 'a leader that nobody answers plans no more once the lease is over',
+    name: 'a leader without replies stops planning when its lease expires',
     check(mutants) {
       const cell = led('ABC', mutants);
       assert.ok(cell.raft('A').mayPlan(cell.now));
@@ -383,7 +383,7 @@ const logs: Rule[] = [
   },
   {
     rule: 'S26',
-    name: 'a follower that answers nothing is sent no more than its window',
+    name: 'an unresponsive follower is sent at most its in-flight window',
     check(mutants) {
       const cell = led('ABC', mutants);
       for (let i = 0; i < 2 * INFLIGHT_APPENDS_MAX; i += 1) cell.propose('A', 'x');

@@ -10,7 +10,7 @@ const E = TIMING.electionMs;
 const fastPath: Rule[] = [
   {
     rule: 'rule 8',
-    name: 'a crash that everybody sees is over within 100 ms',
+    name: 'failover takes at most 100 ms if all members detect the crash',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.crash('A');
@@ -46,7 +46,7 @@ const fastPath: Rule[] = [
   },
   {
     rule: 'rule 8',
-    name: 'one broken link disrupts nobody',
+    name: 'one broken link does not disrupt the cell',
     check(mutants) {
       const cell = led('ABC', mutants);
       const { term } = cell.raft('A');
@@ -77,7 +77,7 @@ const fastPath: Rule[] = [
   },
   {
     rule: 'rule 8',
-    name: 'a PreVote that waits for the redial is rejected when the leader speaks, and not many wait',
+    name: 'PreVotes waiting for a redial are bounded, and are rejected if the leader responds',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.link('C', 'A', 'down');
@@ -123,7 +123,7 @@ const fastPath: Rule[] = [
 const membership: Rule[] = [
   {
     rule: 'rule 9',
-    name: 'a member that is no voter in its own configuration never campaigns',
+    name: 'a member that is not a voter in its own configuration never campaigns',
     check(mutants) {
       const cell = led('ABC', mutants, 'D');
       for (const id of 'ABC') cell.crash(id);
@@ -172,7 +172,7 @@ const membership: Rule[] = [
   },
   {
     rule: 'rule 10',
-    name: 'an Append is acknowledged as far as that message goes, not as far as the own log goes',
+    name: 'a follower acknowledges the last index of the Append, not of its own log',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.isolate('A');
@@ -202,7 +202,7 @@ const membership: Rule[] = [
 const turns: Rule[] = [
   {
     rule: 'rule 11',
-    name: 'the followers of a silent leader stand in turns, and none before that leader would have stepped down',
+    name: 'followers of a silent leader campaign in turn, and only after it would have stepped down',
     check(mutants) {
       const cell = led('ABCDE', mutants);
       cell.elect('C');
@@ -221,7 +221,7 @@ const turns: Rule[] = [
   },
   {
     rule: 'rule 11',
-    name: 'when the first in turn lacks entries, the next one leads a turn later',
+    name: 'if the first candidate lacks entries, the next is elected one turn later',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.cut('A', 'B');

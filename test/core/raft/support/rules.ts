@@ -73,7 +73,7 @@ export function vote(
 const elections: Rule[] = [
   {
     rule: 'rule 1',
-    name: 'a voter that was cut off comes back without a new term',
+    name: 'a partitioned voter rejoins without raising the term',
     check(mutants) {
       const cell = led('ABC', mutants);
       const { term } = cell.raft('A');
@@ -87,7 +87,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 1',
-    name: 'PreVote is answered with a rejection while a leader is heard, and the answer echoes its term',
+    name: 'PreVote is rejected while the leader is in contact, and the reply echoes its term',
     check(mutants) {
       const cell = led('ABC', mutants);
       const { term } = cell.raft('B');
@@ -133,7 +133,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 2',
-    name: 'a transfer completes at once, without PreVote, although everybody hears the old leader',
+    name: 'a transfer completes immediately without PreVote, although the old leader is in contact',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.transfer('A', 'B');
@@ -147,7 +147,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 2',
-    name: 'while it hands over a leader appends nothing and has no planner lease, and goes on if the target does not answer',
+    name: 'during a transfer the leader neither appends nor plans, and resumes if the target does not respond',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.cut('A', 'B');
@@ -168,7 +168,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 2',
-    name: 'a leader that gave a transfer up does not plan before a majority has answered it once more: the target may lead',
+    name: 'after an aborted transfer, the leader plans only once a majority has responded again',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.cut('A', 'B');
@@ -212,7 +212,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 3',
-    name: 'Vote is ignored for E after the last word of a leader, its term too',
+    name: 'a Vote and its term are ignored for an election timeout after leader contact',
     check(mutants) {
       const cell = led('ABC', mutants);
       const { term } = cell.raft('B');

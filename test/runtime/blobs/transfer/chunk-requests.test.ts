@@ -53,7 +53,7 @@ class Fixture {
   }
 }
 
-test('responses queue behind each other on a slow link', () => {
+test('a request does not time out while it waits behind another response', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('second');

@@ -145,14 +145,14 @@ test('sends files uncompressed if either node lacks compression [full]', () => {
 
 /** Corruptions that a sender applies to each compressed piece. */
 const hostile: Readonly<Record<string, (piece: Piece & { rawBytes: number }) => Piece>> = {
-  'other bytes': (piece) => ({ ...piece, bytes: piece.bytes.map((byte) => byte ^ 1) }),
-  'no compressed bytes': (piece) => ({
+  'the wrong bytes': (piece) => ({ ...piece, bytes: piece.bytes.map((byte) => byte ^ 1) }),
+  'invalid compressed data': (piece) => ({
     ...piece,
     bytes: new Uint8Array(randomBytes(piece.bytes.byteLength)),
   }),
-  'only a part': (piece) => ({ ...piece, bytes: piece.bytes.subarray(0, 10) }),
-  'more than it says': (piece) => ({ ...piece, rawBytes: piece.rawBytes - 1 }),
-  'compressed bytes as they are': (piece) => ({ ...piece, rawBytes: null }),
+  'truncated data': (piece) => ({ ...piece, bytes: piece.bytes.subarray(0, 10) }),
+  'more data than declared': (piece) => ({ ...piece, rawBytes: piece.rawBytes - 1 }),
+  'compressed data marked as raw': (piece) => ({ ...piece, rawBytes: null }),
 };
 
 for (const [what, change] of Object.entries(hostile)) {
