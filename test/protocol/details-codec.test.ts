@@ -1,4 +1,6 @@
-/** What is known of files besides their list: what goes in comes out, and no bytes put anything outside of its folder. */
+/**
+ * Tests that file metadata round-trips, and that no input decodes to a path outside its directory.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

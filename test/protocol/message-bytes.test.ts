@@ -1,4 +1,4 @@
-/** Messages that share memory are what they would be alone, and stay so. */
+/** Tests that messages which share a buffer do not affect each other. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encode } from 'cborg';

@@ -1,4 +1,4 @@
-/** Packs of small files: what goes in comes out, and nothing else does. */
+/** Tests that packs of small files round-trip, and how corrupt packs are decoded. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';

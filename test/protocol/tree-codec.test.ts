@@ -1,4 +1,4 @@
-/** Lists of files: what goes in comes out, and no bytes whatever name a place outside of a folder. */
+/** Tests that file lists round-trip, and that no input decodes to a path outside its directory. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from 'fast-check';

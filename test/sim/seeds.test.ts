@@ -1,6 +1,6 @@
 /**
- * A fixed set of whole simulations: the corpus of seeds that once failed, a few more, and that a seed decides everything.
- * The corpus says for each what it found.
+ * Tests the regression seeds, a few more whole simulations, and determinism. The corpus describes
+ * the bug that each seed found.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** When there will be room: what runs leaves it, and those that wait already come first. */
+/** Tests the prediction of free capacity from running and waiting modules. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';

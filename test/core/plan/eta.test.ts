@@ -1,4 +1,4 @@
-/** How long a module, and a run, may still take: what is said counts, then what was measured, then nothing is claimed. */
+/** Tests time estimates, which use reported progress first and measured durations second. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { moduleEtaMs, runEtaMs } from '../../../src/core/plan/explain/eta.ts';

@@ -1,6 +1,6 @@
 /**
- * Modules with large inputs go where they are done first: the wait for room, plus what has to come over what the node
- * receives in a second. They may wait for a node without room, but nobody else does so for them, and not for long.
+ * Tests that modules with large inputs are placed by the sum of wait and transfer time. Waiting
+ * for a busy node is bounded and blocks no other module.
  */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';

@@ -1,4 +1,4 @@
-/** Plan on append, act on commit: what is planned on results that are not committed yet, and what if they come to nothing. */
+/** Tests planning on uncommitted results, and the rollback if they are rejected. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** What people are told of how safe the queue is. */
+/** Tests how fault tolerance is reported to users. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { safetyOf, type ClusterCounts } from '../../../src/core/plan/explain/safety.ts';

@@ -1,4 +1,4 @@
-/** Second copies: of what, when, where, and when not. */
+/** Tests which modules are hedged, when, and on which node. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import type { ClaimItem } from '../../../src/core/cell/spec/types.ts';

@@ -1,4 +1,6 @@
-/** What one frame need not carry. The storm applies it to every frame. */
+/**
+ * Tests the removal of redundant messages from a frame. The stress test applies it to every frame.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { coalesce } from '../../../src/core/raft/coalesce.ts';

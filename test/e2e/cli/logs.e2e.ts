@@ -1,4 +1,7 @@
-/** What a module prints reaches whoever follows, through any node, past the death of the node that executes it; and it outlives the nodes. */
+/**
+ * Tests that logs can be followed through any node, and survive the loss of the node that wrote
+ * them.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A bit that flips in the middle of a log: the disk is lost, the node is not, and nobody votes on what it cannot read. */
+/** Tests that a node with a corrupt log stays up but does not vote with that log. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** One of three machines has a small disk: whoever fills it ends no node, and its modules are executed where there is room. */
+/**
+ * Tests a cluster in which one of three disks fills up. No node exits, and modules move to nodes
+ * with space.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

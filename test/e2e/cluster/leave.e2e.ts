@@ -1,4 +1,4 @@
-/** Nodes that are given no more work, and nodes that go in good order, until nobody is left. */
+/** Tests draining and graceful shutdown, down to the last node. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

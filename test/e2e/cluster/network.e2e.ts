@@ -1,4 +1,4 @@
-/** Nodes that nobody told where the others are: plain starts, no option at all, mDNS. */
+/** Tests that nodes without any options discover each other by mDNS. */
 import assert from 'node:assert/strict';
 import { spawnSync, type ChildProcess } from 'node:child_process';
 import { createSocket } from 'node:dgram';

@@ -1,4 +1,4 @@
-/** Who does not belong to the cluster: nodes with another key, and whoever sends bytes to its ports. */
+/** Tests nodes with the wrong key, and malformed input on a node's ports. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';

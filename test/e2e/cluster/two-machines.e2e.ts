@@ -1,4 +1,4 @@
-/** Two machines, of which either may die: the other one goes on with everything, and takes it back. */
+/** Tests that either of two nodes takes over when the other dies, and lets it rejoin. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

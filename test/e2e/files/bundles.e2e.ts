@@ -1,4 +1,4 @@
-/** Functions whose bundle is a blob: on a node that never saw who submitted, with the lines of the source in errors, and again. */
+/** Tests functions whose bundle is a blob: remote execution, source lines in errors, and reruns. */
 import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Results that stand for executions: across runs, nodes and the death of a leader; reruns of what failed. */
+/** Tests result caching across runs, nodes and leader changes, and reruns of failed modules. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A module that is lost goes on elsewhere from its last checkpoint. */
+/** Tests that a lost module resumes on another node from its last checkpoint. */
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Files from module to module on machines that share nothing: right bytes whoever makes them, and whoever dies. */
+/** Tests that artifacts pass intact between nodes without shared storage, even when nodes die. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

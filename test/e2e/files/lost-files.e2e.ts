@@ -1,4 +1,7 @@
-/** Files whose holders die: what is lost and needed is made again, what a run gives outlives its maker. */
+/**
+ * Tests that lost artifacts are rebuilt when needed, and that final artifacts outlive their
+ * producer.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

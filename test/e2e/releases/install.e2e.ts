@@ -1,6 +1,6 @@
 /**
- * Skein as people have it who never see the repository: packed, installed elsewhere, started from a folder of their own.
- * npm takes the binary that bundles TypeScript from its cache, or from the registry.
+ * Tests the packed package, installed and started outside the repository. npm takes the binary
+ * that bundles TypeScript from its cache, or from the registry.
  */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';

@@ -1,4 +1,7 @@
-/** What released versions stored opens whole: `test/protocol/released` has a data directory of each (support/recorded.ts). */
+/**
+ * Tests that the data of released versions loads completely. `test/protocol/released` has a data
+ * directory of each (support/recorded.ts).
+ */
 import assert from 'node:assert/strict';
 import { record, recordings, told, unpack } from '../support/recorded.ts';
 import { scenario } from '../support/scenario.ts';

@@ -1,4 +1,4 @@
-/** What others do to the processes of one node costs no module an attempt. */
+/** Tests that killing a node's processes from outside does not use up a module's attempts. */
 import assert from 'node:assert/strict';
 import type { Cluster } from '../support/cluster.ts';
 import { HeldRun, lossesOf } from '../support/held-run.ts';

@@ -1,4 +1,7 @@
-/** A mutex on a real cluster when its holder does not end in good order: nobody begins while somebody may still use what it protects. */
+/**
+ * Tests that a mutex on a real cluster stays held while a cancelled or lost holder may still be
+ * running.
+ */
 import assert from 'node:assert/strict';
 import { runCli } from '../support/cli.ts';
 import type { Cluster } from '../support/cluster.ts';

@@ -1,4 +1,4 @@
-/** What happened when, over HTTP and on the page: executions of a module, machines that come and go, who led. */
+/** Tests the history of executions, nodes and leaders, over HTTP and in the web UI. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The simulator on the page of a real node: what somebody can do who has never heard of a lease. */
+/** Tests the simulator in the web UI of a real node, as a newcomer would use it. */
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { assertAccessible, assertFits, noBrowser, openPage } from '../support/browser.ts';

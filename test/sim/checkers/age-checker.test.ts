@@ -1,4 +1,4 @@
-/** S34 and S35: what a clock that is set may not stop, and a wrong one not forget. */
+/** Tests S34 and S35: a clock change must not look like a suspend or expire runs early. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { AgeChecker } from '../../../sim/checkers/ages.ts';

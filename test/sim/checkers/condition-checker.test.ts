@@ -1,4 +1,4 @@
-/** S39 and S40 fire on what is done against a condition, and not on what it says. */
+/** Tests that S39 and S40 report exactly the executions and skips that violate a condition. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { FAILURE } from '../../../src/core/cell/state/conditions.ts';

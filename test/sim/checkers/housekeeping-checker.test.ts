@@ -1,4 +1,4 @@
-/** S32 and L11: what a sweep may not remove, and what it has to. */
+/** Tests S32 and L11: which blobs a sweep must keep, and which it must remove. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RunRecord } from '../../../src/core/cell/state/state.ts';

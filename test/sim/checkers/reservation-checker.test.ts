@@ -1,4 +1,4 @@
-/** S33: room that is given back twice, or never. */
+/** Tests S33: capacity must be released exactly once. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ReservationChecker } from '../../../sim/checkers/scheduling/reservations.ts';

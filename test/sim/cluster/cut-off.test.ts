@@ -1,4 +1,4 @@
-/** What a node shows while it hears no majority: what it last knew, and of when that is. */
+/** Tests that a node without a quorum shows its last known state and the age of that state. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { SimNode } from '../../../sim/sim-node.ts';

@@ -1,4 +1,4 @@
-/** Nodes that leave in good order (docs/internals/raft.md) and what becomes of them afterwards. */
+/** Tests nodes that leave gracefully (docs/internals/raft.md), and their return. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cluster } from '../../../sim/cluster.ts';

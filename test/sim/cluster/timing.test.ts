@@ -1,4 +1,4 @@
-/** T1, L8 and L10: what uniform random faults cannot tell from bad luck. */
+/** Tests T1, L8 and L10, whose violations random faults cannot distinguish from bad luck. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { failoverMs, transferMs } from '../../../sim/scenarios/failover.ts';

@@ -1,4 +1,7 @@
-/** Real clients' histories: what answers of the HTTP API mean, the lines that are written, and the command that reads them. */
+/**
+ * Tests the histories of real clients: how HTTP responses are recorded, the file format, and the
+ * command that checks it.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** S23 on a simulated cluster: what its clients did, that it is checked, and that a node which answers with the past is found. */
+/** Tests S23 on a simulated cluster: client histories are checked, and stale reads are detected. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { isRunFinal } from '../../../src/core/cell/state/state.ts';

@@ -1,4 +1,7 @@
-/** Files over time: rot, writes and small disks happen to whoever has files, and a module that moves goes on from its checkpoint. */
+/**
+ * Tests faults on stored files (corruption, writes and small disks), and resuming from a
+ * checkpoint on another node.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { NO_FAULTS, type FaultMix } from '../../../sim/faults/faults.ts';

@@ -1,4 +1,4 @@
-/** What a rerun says about the results that it takes over from a resumed run. */
+/** Tests how a rerun reports the results that it reuses from a resumed run. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Client } from '../../../../src/cli/client/client.ts';

@@ -1,4 +1,4 @@
-/** What the reducer owes to whom, and how much of it it keeps. */
+/** Tests which notifications the reducer queues for each receiver, and the limits of that queue. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { waitModule } from '../../../../sim/workload/waits.ts';

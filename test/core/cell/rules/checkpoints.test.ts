@@ -1,4 +1,4 @@
-/** What an execution had got goes to the next one, and to nobody else. */
+/** Tests that a checkpoint passes only to the next execution of its module. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { checkpointFor } from '../../../../src/core/cell/rules/checkpoints.ts';

@@ -1,4 +1,7 @@
-/** Groups of `concurrency`: at most one run is under way, who waits, who is replaced, and when the next one begins. */
+/**
+ * Tests concurrency groups: one run is in progress at a time, and the others are queued or
+ * superseded.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { claimProblem } from '../../../../src/core/cell/rules/claims.ts';

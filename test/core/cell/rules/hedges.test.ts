@@ -1,4 +1,4 @@
-/** Two copies of one module: what becomes of them, case by case. The model in oracle.test.ts has all of it at once. */
+/** Tests hedged executions case by case. The model in oracle.test.ts covers them in combination. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import { hedgeProblem } from '../../../../src/core/cell/rules/hedges.ts';

@@ -1,4 +1,7 @@
-/** What an execution began with is lost and made again while it goes on: its result counts if that is the same, or not there yet. */
+/**
+ * Tests inputs that are lost and rebuilt during an execution. Its result is accepted if the new
+ * inputs are identical or still pending.
+ */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { checkpointFor } from '../../../../src/core/cell/rules/checkpoints.ts';

@@ -1,4 +1,4 @@
-/** Request keys and Submits in parts: one run per key, nothing kept for ever. */
+/** Tests request keys and multipart Submits: one run per key, with bounded retention. */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import * as limits from '../../../../src/core/cell/spec/limits.ts';

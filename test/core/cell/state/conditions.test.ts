@@ -1,4 +1,4 @@
-/** Modules that say when they are executed, and what the others of their run see of them. */
+/** Tests conditional modules, and how their outcomes appear to other modules. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CANCELLED, FAILURE, SUCCESS } from '../../../../src/core/cell/state/conditions.ts';

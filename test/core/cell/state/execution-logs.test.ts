@@ -1,4 +1,7 @@
-/** What stopped executions printed: it changes nothing of how a module ended, and is kept once, with the run. */
+/**
+ * Tests that the log of a stopped execution is stored once with its run, and does not affect the
+ * outcome.
+ */
 import { strict as assert } from 'node:assert';
 import test from 'node:test';
 import {

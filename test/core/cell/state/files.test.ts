@@ -1,4 +1,4 @@
-/** Files in the log: what is declared, what is reported, and what becomes of both. */
+/** Tests how the reducer validates and stores declared and reported files. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { submittedFiles } from '../../../../src/core/cell/spec/files.ts';

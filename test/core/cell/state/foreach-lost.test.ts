@@ -1,4 +1,4 @@
-/** Modules with `foreach` and files that are lost: a list is made again, or one item, and the rest waits or goes on. */
+/** Tests `foreach` modules whose list or item artifacts are lost and rebuilt. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { digestsOfFiles } from '../../../../src/core/cell/spec/files.ts';

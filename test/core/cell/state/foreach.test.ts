@@ -1,4 +1,4 @@
-/** Modules with `foreach`: what their list is, what becomes of the items, and what those behind them get. */
+/** Tests `foreach` modules: their lists, their items, and the outputs that dependents receive. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { digestsOfFiles } from '../../../../src/core/cell/spec/files.ts';
