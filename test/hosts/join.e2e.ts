@@ -84,7 +84,7 @@ class User {
 }
 
 test(
-  'a host joins once, and doctor finds what is in its way',
+  'a host joins once, and doctor diagnoses connection problems',
   { skip, timeout: TEST_MS_MAX },
   async (t) => {
     const lan = makeLan(2);

@@ -96,7 +96,7 @@ test('the job of a silent agent goes to another, and its late result is refused 
   assert.deepEqual([beat.statusCode, beat.body], [200, '']);
 });
 
-test('nobody takes a job by accident or for the agent of another token [full]', async () => {
+test("a job cannot be claimed by accident or for another token's agent [full]", async () => {
   const call = accessCluster('compat-guards', 1).servers[0]!;
   const [own, other] = [
     await createToken(call, 'own', 'worker'),

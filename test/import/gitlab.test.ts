@@ -138,7 +138,7 @@ later: { script: ls }`);
   });
 });
 
-test('a run asks for the values that decide what it does', () => {
+test("parameters that control a run's behaviour are required", () => {
   const required = (keys: string): string[] =>
     Object.entries((imported(`a:\n  ${keys}`)['params'] ?? {}) as Record<string, Keys>)
       .filter(([, spec]) => !('default' in spec) && spec['required'] !== false)

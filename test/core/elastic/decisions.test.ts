@@ -92,7 +92,7 @@ function sleeper(wakes = 0, more: Partial<Sleeper['wakeable']> = {}): Sleeper {
   return { name: 'n', phase: 'asleep', idle: '', at: 0, wakes, wakeable };
 }
 
-test('no more nodes are woken than the backlog fills, and none against its options', () => {
+test('wakes only as many nodes as the backlog needs, and respects their options', () => {
   const plan = (wanted: Demand, first: Sleeper, second = sleeper()): string => {
     const offline = [[a, first] as const, [b, second] as const];
     const { waking, left } = planWakes([wanted], offline, 0);

@@ -210,22 +210,25 @@ scenario('traces', { skip }, async (cluster, step, t) => {
     assert.equal(traceparent, `00-${traceId}-${spanId}-01`);
   });
 
-  await step('a new leader sends what the old one could not, with the same IDs', async () => {
-    writeFileSync(down, '');
-    const failed = await run('fails.yaml');
-    await cluster.kill(await cluster.leader());
-    await cluster.leader();
-    rmSync(down);
-    const spans = await traceOf(failed);
-    assert.deepEqual(
-      spans.map(
-        ({ attributes }) =>
-          attributes['cicd.pipeline.task.run.result'] ?? attributes['cicd.pipeline.result'],
-      ),
-      ['failure', 'timeout'],
-    );
-    for (const each of [first, failed]) assert.equal(rootsOf(each).length, 1);
-  });
+  await step(
+    "a new leader exports the previous leader's unsent traces with the same IDs",
+    async () => {
+      writeFileSync(down, '');
+      const failed = await run('fails.yaml');
+      await cluster.kill(await cluster.leader());
+      await cluster.leader();
+      rmSync(down);
+      const spans = await traceOf(failed);
+      assert.deepEqual(
+        spans.map(
+          ({ attributes }) =>
+            attributes['cicd.pipeline.task.run.result'] ?? attributes['cicd.pipeline.result'],
+        ),
+        ['failure', 'timeout'],
+      );
+      for (const each of [first, failed]) assert.equal(rootsOf(each).length, 1);
+    },
+  );
 
   await step('runs continue while the collector is down, and their traces follow', async () => {
     writeFileSync(down, '');

@@ -151,7 +151,7 @@ scenario('open pages follow takeovers', { size: 2, skip: noBrowser }, async (clu
   });
 });
 
-scenario('a node that is cut off', { size: 2, skip: noBrowser }, async (cluster, step) => {
+scenario('web UI: a partitioned node', { size: 2, skip: noBrowser }, async (cluster, step) => {
   // With this variable, local browsers must log in too, so they can have a lesser role.
   const node = await cluster.launch('n2', { env: { SKEIN_HTTP_TOKEN: ADMIN_TOKEN } });
   await cluster.ready();

@@ -15,7 +15,7 @@ test('slots beyond the limit of open files or of processes are not offered', () 
   assert.equal(slotsAllowed(0, 20, 20).slots, 0, 'none were asked for');
 });
 
-test('launchers get only what the slots leave', () => {
+test('launchers use only the resources left over by slots', () => {
   assert.equal(launchersAllowed(64, 256, Infinity), 0);
   assert.equal(launchersAllowed(18, 20_000, 100), 0);
   assert.equal(launchersAllowed(1, 20, 20), 0);

@@ -172,7 +172,7 @@ test('an older node prevents a rotation, even a forced one', async (t) => {
   assert.deepEqual(world.keys, [OLD]);
 });
 
-test('nobody switches if one node cannot store the key', async (t) => {
+test('no node switches keys if one cannot store the new key', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   t.mock.method(c.keyring, 'prepare', () => assert.fail('no space left'));

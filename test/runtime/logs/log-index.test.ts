@@ -34,7 +34,7 @@ function shown(events: readonly LogEvent[]): string {
   return events.map(show).join('');
 }
 
-test('every line gets its time and every boundary its place, however the log is cut into pieces', () => {
+test('indexes line times and step boundaries regardless of chunking', () => {
   const entry = fc.record({
     isStep: fc.boolean(),
     name: fc.string({ unit: 'grapheme', maxLength: 8 }),

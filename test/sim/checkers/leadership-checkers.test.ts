@@ -253,7 +253,7 @@ test('T1: reports a late or missing claim or election', () => {
   }).only('T1');
 });
 
-test('S23: a read is confirmed at an index that is older than what was committed before it was asked for', () => {
+test('S23: reports a read index older than the commit index at request time', () => {
   const read = (index: number | undefined): Reports => {
     const reports = new Reports();
     const logs = new Logs(reports.report);

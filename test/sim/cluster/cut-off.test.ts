@@ -43,7 +43,7 @@ function read(
   return found;
 }
 
-test('a leader that is cut off names no leader, instead of the one before it', () => {
+test('a partitioned leader reports no leader instead of its predecessor', () => {
   const scene = new Scene({ seed: 'cut off', mutants: new Set() }, { nodes: 3 });
   scene.form();
   const first = scene.newLeader();
@@ -74,7 +74,7 @@ test('a takeover names only the nodes that cannot be reached', () => {
   );
 });
 
-test('a voter that is cut off shows what it last knew, and how old that is', () => {
+test('a partitioned voter shows its last known state and its age', () => {
   const stage = withOneRun(3);
   const [voter] = stage.others(stage.leader) as [SimNode];
   assert.equal(apiOf(voter).status().asOf, undefined);
@@ -100,7 +100,7 @@ test('a voter that is cut off shows what it last knew, and how old that is', () 
   assert.equal(apiOf(voter).status().quorum, true);
 });
 
-test('a node without a log knows who votes and how many runs there are, also when it is cut off', () => {
+test('a node without a log reports the voters and run count, even when partitioned', () => {
   const stage = withOneRun(9);
   const worker = stage.cluster.nodes.find(({ replica }) => replica === undefined)!;
   const known = (): unknown[] => {

@@ -58,7 +58,7 @@ function pathsOf(text: string): Set<string> {
   return found;
 }
 
-test('a description names each cut path and no other', () => {
+test('a partition description covers exactly the broken links', () => {
   const name = fc.integer({ min: 1, max: 6 }).map((index) => `n${index}`);
   const path = fc.tuple(name, name).filter(([a, b]) => a !== b);
   fc.assert(

@@ -17,7 +17,7 @@ const invitation = {
 };
 const word = encodeInvitation(invitation);
 
-test('an invitation is read from the word, the whole line, or a wrapped line', () => {
+test('parses an invitation on its own, in a whole command line, or wrapped across lines', () => {
   const wrapped = `$ skein join ${word.slice(0, 50)}\r\n  ${word.slice(50)}\n`;
   for (const text of [word, `skein join ${word}\n`, wrapped])
     assert.deepEqual(decodeInvitation(text), invitation);

@@ -201,7 +201,7 @@ test('an execution that began before a replacement does not overwrite it', () =>
   assert.equal(answer(cell, 'fresh'), 'new');
 });
 
-test('an earlier replacement that ends last does not bring back what it read', () => {
+test('an earlier replacement that finishes last does not restore an outdated result', () => {
   const cell = newCell();
   const slow = submit(cell, work, { noCache: true });
   const fence = cell.claim(slow, 0, lastSession(cell));

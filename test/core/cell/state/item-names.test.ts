@@ -75,7 +75,7 @@ test('discards item names that do not match their files', () => {
   assert.deepEqual(titles(cell, run), ['encode[0]', 'encode[1]']);
 });
 
-test('equal values are told apart, and a long list keeps names when its run has ended', () => {
+test('items with equal values get distinct names, and a long list keeps its names after the run', () => {
   const values = Array.from({ length: 3000 }, (_, at) =>
     at < 2 ? 'same' : `${at} ${'y'.repeat(40)}`,
   );

@@ -78,7 +78,7 @@ test('a command sees the same environment with and without a launcher', { skip }
   assert.ok(second?.includes(`TEXT=${env.TEXT}\n`) && second.includes('no-identifier.1=kept\n'));
 });
 
-test('signals and exit codes are told apart [full]', { skip }, async (t) => {
+test('distinguishes signals from exit codes [full]', { skip }, async (t) => {
   const lab = bench(t);
   const direct = bench(t, { maxLaunchers: 0 });
   for (const [script, message, exitCode] of [
