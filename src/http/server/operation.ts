@@ -35,6 +35,7 @@ export interface Declared<Name extends string, Types, S> extends Servable<S> {
 export function operation<
   Name extends `${Method} /${string}`,
   A extends Operation['answer'],
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It keeps literals in results from widening.
   const R extends Result<A>,
   Q extends Operation['query'] = undefined,
   B extends Operation['body'] = undefined,

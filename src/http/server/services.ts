@@ -8,7 +8,6 @@ import type { WebhookReceiver } from '../../io/webhooks/receiver.ts';
 import type { ServedApi } from '../../runtime/node-api.ts';
 import type { EventStream } from '../streams/event-stream.ts';
 import type { Authenticator } from '../auth/authenticator.ts';
-import { isAdmitted } from '../auth/guard.ts';
 import type { Sessions } from '../auth/sessions.ts';
 import type { EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { CompileText } from '../../io/submissions/compile-text.ts';
