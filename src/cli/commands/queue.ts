@@ -5,7 +5,7 @@ import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { QueueJson } from '../../http/views/queue.ts';
 import { SkeinError } from '../../errors.ts';
-import { placementPolicies } from '../../records/placement.ts';
+import { placementPolicies } from '../../core/cell/spec/policy.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
 import { hasColour, line } from '../io.ts';
 import type { Paint } from '../output/render.ts';

@@ -3,6 +3,7 @@ import { GRACE_MS } from '../../../records/limits.ts';
 import type { ModulePolicy, ModuleSpec, RunPolicy, RunSpec } from './types.ts';
 
 export { PRIORITY_MAX, PRIORITY_MIN } from '../../../records/limits.ts';
+export { placementPolicies } from '../../../records/placement.ts';
 export const PRIORITY_DEFAULT = 5;
 
 export const ordinaryRun: RunPolicy = {
