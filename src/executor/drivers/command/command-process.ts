@@ -200,7 +200,8 @@ function spawned(
  */
 function watchExit(child: ChildProcess, pipe: OutputPipe, onEnd: (end: CommandEnd) => void): void {
   let fatal = 0;
-  pipe.onRead(() => (fatal = fatalSignalOf(child.pid!)));
+  // The end of the output may be read only after the exit, so every chunk needs a check.
+  if (process.platform === 'linux') pipe.onRead(() => (fatal = fatalSignalOf(child.pid!)));
   child.once('exit', (code, signal) => {
     const isRealTime = code === 0 && fatal >= FIRST_REAL_TIME_SIGNAL;
     onEnd({ code: isRealTime ? 128 + fatal : code, signal, isAlone: false });
