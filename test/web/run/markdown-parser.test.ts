@@ -17,7 +17,10 @@ test('Markdown is parsed into elements, and HTML and unsafe links stay text', ()
     ['```sh\n# a\n```\n> b\n\n---', 'pre(# a)blockquote(p(b))hr()'],
     ['| a | b |\n|--|-:|\n| 1 | 2\\|3 |', 'table(thead(tr(th(a)th(b)))tbody(tr(td(1)td(2|3))))'],
     ['- [x] a < b & `<c>`', 'ul(li(p([x] a < b & code(<c>))))'],
-    ['<javascript:a> [b][c]\n\n[c]: javascript:d', 'p(javascript:a b)'],
+    ['<javascript:a> [b][c]\n\n[c]: javascript:d', 'p(javascript:a [b][c])p([c]: javascript:d)'],
+    ['[ERROR]: failed', 'p([ERROR]: failed)'],
+    ['~5 s, or 7~8 s', 'p(~5 s, or 7~8 s)'],
+    ['<details>\n# a\n**b**', 'p(<details>)h1(a)p(strong(b))'],
     ['<script>a</script>', 'p(<script>a</script>)'],
     ['[a](https://a.test) [b](javascript:b) [c](/api) ![d](https://a.test/d.png)', 'p(a(a) b c d)'],
   ] as const)

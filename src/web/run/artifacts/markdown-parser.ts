@@ -2,7 +2,7 @@
  * Parses GitHub Flavored Markdown into a tree of elements. HTML in the source stays text, and images
  * become their description. This file has no side effects.
  */
-import { Lexer, type MarkedToken, type Token, type Tokens } from 'marked';
+import { Lexer, Tokenizer, type MarkedToken, type Token, type Tokens } from 'marked';
 
 export type MarkdownNode =
   | string
@@ -17,9 +17,23 @@ export type MarkdownNode =
 const DEPTH_MAX = 24;
 const COLUMNS_MAX = 50;
 
+/** Switches off the rules that would hide or garble the text of a program's report. */
+class ReportTokenizer extends Tokenizer {
+  /** A line such as `[ERROR]: failed` would vanish as the definition of a link. */
+  override def(): undefined {}
+
+  /** A tag such as `<details>` would leave the Markdown after it unparsed. */
+  override html(): undefined {}
+
+  /** A single tilde usually means "about". */
+  override del(...args: Parameters<Tokenizer['del']>): Tokens.Del | undefined {
+    return args[0].startsWith('~~') ? super.del(...args) : undefined;
+  }
+}
+
 export function parseMarkdown(text: string): MarkdownNode[] {
   try {
-    return nodesOf(Lexer.lex(text), 0);
+    return nodesOf(Lexer.lex(text, { gfm: true, tokenizer: new ReportTokenizer() }), 0);
   } catch {
     // Thousands of nested quotes or lists exhaust the lexer's stack.
     return [{ tag: 'pre', children: [text] }];
@@ -45,7 +59,6 @@ function nodeOf(token: MarkedToken, depth: number): MarkdownNode | MarkdownNode[
   });
   switch (token.type) {
     case 'space':
-    case 'def':
       return [];
     case 'hr':
     case 'br':
@@ -82,8 +95,6 @@ function nodeOf(token: MarkedToken, depth: number): MarkdownNode | MarkdownNode[
       if (!/^https?:\/\//i.test(href)) return nodesOf(tokens, depth + 1);
       return { tag: 'a', href, children: text === '' ? [href] : nodesOf(tokens, depth + 1) };
     }
-    case 'html':
-      return token.block ? { tag: 'p', children: [token.text] } : token.text;
     default:
       return 'text' in token ? token.text : token.raw;
   }
