@@ -97,7 +97,9 @@ test('writes of secrets, tokens, receivers, triggers and workers send --request-
     });
     const advice = command.startsWith('worker')
       ? /Check `skein worker list`/
-      : /Repeat the command with --request-key k1 /;
+      : command.startsWith('token create')
+        ? /If `skein token list` shows a, revoke it/
+        : /Repeat the command with --request-key k1 /;
     assert.match(stderr, advice, command);
     const sent = request.mock.calls.map((call) => call.arguments[2]?.headers);
     assert.deepEqual(sent, [{ 'idempotency-key': 'k1' }], command);

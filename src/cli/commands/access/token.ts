@@ -18,11 +18,14 @@ const create = defineCommand({
   options: {
     '--role <role>': { help: 'Set what the token may do', choices: roles, required: true },
     ...writeOptions,
+    '--request-key <key>': 'Send this key; unlike other writes, a repeat fails if the name exists',
   },
   async run({ io, write, flags, print }, name) {
     const token = newClusterToken();
     const made = await write('POST /api/v1/tokens', {
       body: { name, role: flags.role, sha256: digestOf(token) },
+      // Running the command again generates another token, whatever its request key.
+      advice: `If \`skein token list\` shows ${name}, revoke it before you repeat the command.`,
     });
     print({ ...made, token }, token, token);
     if (isHumanReadable(flags.output))
