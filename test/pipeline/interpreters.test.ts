@@ -3,9 +3,9 @@ import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 
-test('the compiler, the importers and the executor share one list of interpreters', () => {
+test('the source has only one list of interpreters', () => {
   const cwd = path.join(import.meta.dirname, '../../src');
-  const lists = globSync('{pipeline,import,executor}/**/*.ts', { cwd }).filter((file) =>
+  const lists = globSync('**/*.ts', { cwd }).filter((file) =>
     /\bba\|da\b|'ksh'|\bRscript\b/.test(readFileSync(path.join(cwd, file), 'utf8')),
   );
   assert.deepEqual(lists, [path.join('pipeline', 'shell', 'interpreters.ts')]);

@@ -11,6 +11,7 @@ const EXEMPT = {
   'missing-sources': ['ash', 'bun', 'deno', 'mksh', 'nodejs', 'pypy'],
   'github-code': ['ash', 'bun', 'deno', 'fish', 'julia', 'lua', 'mksh', 'nodejs', 'pypy', 'tclsh'],
   'argo-code': ['fish', 'mksh', 'tclsh'],
+  'exec-script': ['mksh', ...OTHERS.split(' ')],
 };
 
 /** The names of the POSIX-style shells, as the source of a regular expression. */

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
 import { SkeinError } from '../../../errors.ts';
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
+import { interpreterPattern } from '../../../pipeline/shell/interpreters.ts';
 import { EXEC_FAILED } from '../../exit-codes.ts';
 
 export const FILES = 'files';
@@ -42,7 +43,7 @@ export interface Invocation {
 }
 
 const PLACEHOLDER = /(\{\.?\})/;
-const SHELLS = /^(?:a|ba|da|k|z)?sh$/;
+const SHELLS = new RegExp(`^${interpreterPattern('exec-script')}$`);
 
 export function hasPlaceholder(word: string): boolean {
   return PLACEHOLDER.test(word);
