@@ -58,6 +58,8 @@ test('determines the context of an expression in a script', () => {
     "bash -ec '@' @; eval a @": 'single code, none argument, none code',
     "cat <<-A; python3 - <<'B'\n@\n\tA\n@\nB\n@":
       'document argument, quoted-document code, none program',
+    'bash -e <a @; sh 2>&1 -c @': 'none argument, none code',
+    'a $B\\\n@': 'none syntax',
     'python3 a.py <<A\n@\nA': 'document argument',
   };
   for (const [script, expected] of Object.entries(cases)) {

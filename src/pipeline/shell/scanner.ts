@@ -143,6 +143,7 @@ class Scanner {
         // The descriptor and the target of a redirection are not arguments.
         const isDescriptor = /^\d+$/.test(word) && /[<>]/.test(this.#peek());
         if (!isRedirecting && !isDescriptor) this.#addWord(command, word);
+        command.endsInRedirection = isRedirecting;
         isRedirecting = false;
       } else {
         this.#at++;
@@ -329,7 +330,9 @@ class Scanner {
     const isExpanded = quoting !== 'single' && quoting !== 'quoted-document';
     for (let at = start; at < end; at++) {
       if (!ends.has(at) || places.has(at)) continue;
-      const before = text.slice(Math.max(0, at - CONTEXT_LENGTH), at).replaceAll(/\\[^]/g, '.');
+      const before = text
+        .slice(Math.max(0, at - CONTEXT_LENGTH), at)
+        .replaceAll(/\\[^]/g, (pair) => (pair === '\\\n' ? '' : '.'));
       const isSyntax = isExpanded && /(?:\$\{?(?:[A-Za-z_]\w*)?|\\)$/.test(before);
       places.set(at, { quoting, role: isSyntax ? 'syntax' : (role ?? this.#roleAt(at)) });
     }

@@ -37,6 +37,8 @@ export class SimpleCommand {
   /** Whether the program is a shell, or starts one that inherits the environment variables. */
   isShell = false;
   lastWord = '';
+  /** Whether a redirection follows `lastWord`. */
+  endsInRedirection = false;
   /** Whether a shell or `envsubst` has an argument other than options, such as a script file. */
   hasOperand = false;
   /** Whether a shell's arguments tell it to run its standard input. */
@@ -88,8 +90,10 @@ export class SimpleCommand {
    * @param next The character after the text.
    */
   roleIn(before: string, next: string): Role {
-    const { launched, lastWord } = this;
-    if (launched === 'eval' || (INTERPRETER.test(launched) && CODE_OPTION.test(lastWord)))
+    const { launched } = this;
+    // Released versions import `bash -e <input VALUE`, so it must not count as code.
+    const option = this.endsInRedirection ? '' : this.lastWord;
+    if (launched === 'eval' || (INTERPRETER.test(launched) && CODE_OPTION.test(option)))
       return 'code';
     if (launched !== '') return UNSPLIT.has(launched) ? 'word' : 'argument';
     // A part of a path selects a file, like any argument.
