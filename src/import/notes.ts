@@ -9,8 +9,11 @@ import { textOf, unread, type Unread } from './yaml-access.ts';
 import type { Sources } from './sources.ts';
 
 export interface ImportNote {
-  /** `attention` if it could change what runs, in which case the pipeline has a `todo` for it. */
-  readonly level: 'attention' | 'info';
+  /**
+   * `attention` if it could change what runs, in which case the pipeline has a `todo` for it.
+   * `check` also fails `--strict`, but adds no `todo`.
+   */
+  readonly level: 'attention' | 'check' | 'info';
   /** The included file that the note refers to, or '' for the main workflow file. */
   readonly file: string;
   /** The line number in that file, starting at 1. */
@@ -58,6 +61,11 @@ export class Notes {
   /** Reports something that could change what runs. Returns a short text for a comment. */
   attention(node: Located, what: string, instead: string): string {
     return this.#add('attention', node, what, instead);
+  }
+
+  /** Reports a difference that matters only in some projects, and so must not stop the module. */
+  check(node: Located, what: string, instead: string): void {
+    this.#add('check', node, what, instead);
   }
 
   /** Reports a difference that cannot change what runs. Returns a short text for a comment. */

@@ -5,11 +5,12 @@ import type { ImportNote } from './notes.ts';
 const headings: Readonly<Record<ImportNote['level'], string>> = {
   attention:
     'Needs your attention. The modules concerned fail until you edit them and delete their `todo`:',
+  check: 'Check these. The modules concerned run, but may behave differently:',
   info: 'For information:',
 };
 
 export function reportOf(files: readonly ImportedFile[]): string[] {
-  return (['attention', 'info'] as const).flatMap((level) => {
+  return (['attention', 'check', 'info'] as const).flatMap((level) => {
     const lines = files.flatMap(({ file, notes }) =>
       linesOf(
         file,

@@ -310,11 +310,16 @@ test('a PowerShell script is not run in bash', () => {
   assert.ok(!stops('docker push app-$ENV:latest'));
 });
 
-test('a lowercase variable that a script tests but does not set becomes a parameter', () => {
-  const paramsOf = (script: string): string[] =>
-    Object.keys(imported(JSON.stringify({ a: { script } }))['params'] ?? {});
-  assert.deepEqual(paramsOf('if [ "$dry_run" != true ]; then deploy; fi'), ['dry_run']);
-  assert.deepEqual(paramsOf('case ${dryRun:-no} in no) deploy;; esac'), ['dryRun']);
+test('a lowercase variable that a script tests but does not set is reported', () => {
+  const reported = (script: string): string[] =>
+    importPipeline(
+      JSON.stringify({ a: { script } }),
+      'ci.yml',
+      () => undefined,
+      'app',
+    )[0]!.notes.flatMap(({ level, what }) => (level === 'check' ? what.split('`')[1]! : []));
+  assert.deepEqual(reported('if [ "$dry_run" != true ]; then deploy; fi'), ['dry_run']);
+  assert.deepEqual(reported('case ${dryRun:-no} in no) deploy;; esac'), ['dryRun']);
   for (const script of [
     'n=1; [ $n = 1 ]',
     'while IFS=: read -r a b; do [ -n "$b" ]; done < list',
@@ -325,5 +330,5 @@ test('a lowercase variable that a script tests but does not set becomes a parame
     '# [ "$old" = 1 ]\nmake',
     '$count = 1\nWrite-Host $count',
   ])
-    assert.deepEqual(paramsOf(script), [], script);
+    assert.deepEqual(reported(script), [], script);
 });

@@ -144,8 +144,7 @@ async function importWritten(
       : await problemOf(first, resolve(io.cwd, out ?? 'pipeline.yaml'));
   if (problem !== undefined) line(io.stderr, `\n${problem}`);
   const needsAttention =
-    problem !== undefined ||
-    files.some(({ notes }) => notes.some(({ level }) => level === 'attention'));
+    problem !== undefined || files.some(({ notes }) => notes.some(({ level }) => level !== 'info'));
   return strict && needsAttention ? exitCodes.runFailed : exitCodes.ok;
 }
 

@@ -63,7 +63,7 @@ export function artifactsOf(owner: Job, receivers: readonly Job[], names: Module
         const output = asOutput(path);
         if (kind === 'files' && mayBeNestedFile(path)) nested.set(name, path);
         if (/(?:^|\/)(?:\?|\[[!^]|\*\*(?![/{}]))/.test(output.replaceAll(EXPRESSION, 'x')))
-          read.notes.info(
+          read.notes.check(
             item,
             `${quote(path)} may leave out hidden files and directories`,
             'a run names those that it leaves out; name the directory without a wildcard to keep them',

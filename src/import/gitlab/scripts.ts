@@ -83,7 +83,15 @@ export function secretsOf(
     if (variables.has(name) || received.has(name) || SHELL_VARIABLES.test(name)) continue;
     const hasDefault = preset !== undefined && text.includes(`\${${name}${preset}`);
     if (assigned.has(name) && !isPredefined(name) && !kept.has(name)) continue;
-    if (isSecret(name) && (!hasDefault || isTested(match))) secrets.add(name);
+    // A lowercase name often comes from a sourced file or the node, so a run must not require it.
+    if (/[a-z]/.test(name)) {
+      if (isTested(match) && !variables.parameters.declared.has(name))
+        variables.read.notes.check(
+          place,
+          `the script tests ${quote(name)}, which the file does not set`,
+          'if the project or the runner did, add it to `env` or `secrets`',
+        );
+    } else if (isSecret(name) && (!hasDefault || isTested(match))) secrets.add(name);
     else if (!isSecret(name) && (isPredefined(name) || isTested(match)))
       variables.parameters.variable(name, place, false);
     else unset.add(name);

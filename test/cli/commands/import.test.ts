@@ -240,3 +240,26 @@ test('--out never replaces a workflow, and warns about a subdirectory [full]', a
   assert.match(await into('.github/ci.yaml'), /only the files in \.github, .* to \.\.\n/);
   assert.doesNotMatch(await into('ci.yaml'), /warning/);
 });
+
+test('a possible difference fails --strict, but leaves the pipeline ready to run', async (t) => {
+  const bed = new TestBed(t);
+  for (const job of [
+    { script: '[ -z "$http_proxy" ] || echo proxied' },
+    { script: '[ -z "$my_TOKEN" ] || echo known' },
+    ...['out/?a.txt', '[!a]*.txt', 'out/**.txt'].map((path) => ({
+      script: 'make',
+      artifacts: { paths: [path] },
+    })),
+  ]) {
+    const stdin = JSON.stringify({ a: job });
+    const { code, stdout, stderr } = await bed.run(['pipeline', 'import', '-'], { stdin });
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stdout, /todo|params|secrets/);
+    assert.match(stderr, /^Check these/m);
+    assert.equal(
+      (await bed.run(['pipeline', 'import', '-', '--strict'], { stdin })).code,
+      1,
+      stdin,
+    );
+  }
+});
