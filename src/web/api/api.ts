@@ -95,10 +95,15 @@ export function apiUrl<P extends Path<'GET'>>(path: P, fields: Fields<'GET', P>)
   return urlOf(path, fields);
 }
 
-/** Fields that the path does not name become the query, unless they are empty. */
+/** Omits the query parameters whose value is ''. */
+export function nonEmpty<T extends object>(query: T): Partial<T> {
+  return Object.fromEntries(Object.entries(query).filter(([, value]) => value !== '')) as T;
+}
+
+/** Fields that the path does not name become the query. */
 export function urlOf(path: string, fields: object): string {
   const query = Object.entries(fields).filter(
-    ([name, value]) => value !== '' && name !== 'body' && !path.includes(`{${name}}`),
+    ([name]) => name !== 'body' && !path.includes(`{${name}}`),
   );
   return targetOf(`GET /api/v1/${path}`, { params: fields, query: Object.fromEntries(query) }).path;
 }

@@ -4,7 +4,7 @@
  */
 import { signal } from '@preact/signals';
 import type { LogEventJson } from '../../http/views/events.ts';
-import { apiFetch, ApiError, apiUrl, type Fields } from '../api/api.ts';
+import { apiFetch, ApiError, apiUrl, nonEmpty, type Fields } from '../api/api.ts';
 import { EventParser } from '../api/event-parser.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { LogWindow, type Execution, type LogBlock } from './log-window.ts';
@@ -189,5 +189,9 @@ function textOf(error: unknown): string {
 type LogQuery = Partial<Fields<'GET', 'runs/{run}/modules/{module}/log'>>;
 
 export function logUrl({ run, module, service }: LogSource, query: LogQuery = {}): string {
-  return apiUrl('runs/{run}/modules/{module}/log', { run, module, service, ...query });
+  return apiUrl('runs/{run}/modules/{module}/log', {
+    ...nonEmpty({ service, ...query }),
+    run,
+    module,
+  });
 }

@@ -26,7 +26,7 @@ export function LogSearch({ source: { run, module, service } }: { source: LogSou
     const wanted = new AbortController();
     const look = async (): Promise<void> => {
       try {
-        const fields = { run, module, service, text };
+        const fields = { run, module, service: service || undefined, text };
         const hits = await get('runs/{run}/modules/{module}/log/hits', fields, wanted.signal);
         found.value = hits;
         const last = hits.places.at(-1);

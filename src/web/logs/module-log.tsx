@@ -86,7 +86,7 @@ function useOutline(run: string, module: string, isRunning: boolean): LogOutline
     let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = async (): Promise<void> => {
       try {
-        const fields = { run, module, after };
+        const fields = { run, module, after: after || undefined };
         const found = await get('runs/{run}/modules/{module}/log/outline', fields, wanted.signal);
         const all = after === '' ? found.events : [...events, ...found.events];
         events = [...new Map(all.map((event) => [JSON.stringify(event), event])).values()];

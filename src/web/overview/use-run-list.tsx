@@ -2,7 +2,7 @@
 import { effect, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { RunListJson } from '../../http/views/run-lists.ts';
-import { ApiError, nodeNow, errorText, get, type Fields } from '../api/api.ts';
+import { ApiError, nodeNow, errorText, get, type Fields, nonEmpty } from '../api/api.ts';
 import { runs } from '../api/cluster.ts';
 
 /** The pause between two requests is at least this many times as long as the last one took. */
@@ -39,7 +39,7 @@ export function useRunList(
         const began = performance.now();
         const since = periodMs > 0 ? new Date(nodeNow() - periodMs).toISOString() : undefined;
         try {
-          loaded.value = { list: await get('runs', { ...filter, since }, ended.signal) };
+          loaded.value = { list: await get('runs', nonEmpty({ ...filter, since }), ended.signal) };
         } catch (error) {
           if (ended.signal.aborted) return;
           const isRefused = error instanceof ApiError && error.status < 500;
