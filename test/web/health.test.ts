@@ -101,3 +101,18 @@ test('a problem says what happened and what still works', () => {
     ],
   );
 });
+
+test('the banner of a degraded cluster shows node conditions beside other advice', () => {
+  const facts = { problems: ['a has a problem'], leftOut: ['c'] };
+  const trouble = {
+    nodeId: 'a',
+    name: 'a',
+    code: 'disk-full',
+    text: 'the disk is full',
+    forMs: 0,
+  } as const;
+  assert.match(
+    described('ab', '', { facts, status: { troubles: [trouble] } }),
+    /\|a: the disk is full\. The cluster key was rotated without c,/,
+  );
+});

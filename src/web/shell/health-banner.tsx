@@ -40,11 +40,11 @@ export function StaleBanner() {
 }
 
 /** Shows the sentences of the health report, and each suggested action on a line of its own. */
-export function HealthText({ fallback = '' }: { fallback?: string }) {
+export function HealthText() {
   const { text, actions = [] } = health.value;
   return (
     <>
-      <InlineCodeText text={text || fallback} />
+      <InlineCodeText text={text} />
       {actions.map((action) => (
         <span key={action} class="sub">
           <InlineCodeText text={action} />
@@ -86,10 +86,9 @@ export function HealthBanner(props: {
   if (heading === dismissed.value) return null;
   if (major && known.health.code === 'node-offline')
     return <Outage status={known} blocked={blocked} />;
-  const troubles = known.troubles?.map((one) => `${one.name}: ${one.text}.`).join(' ') ?? '';
   return (
     <Banner state={state} title={heading} actions={actions ?? <Actions status={known} />}>
-      <HealthText fallback={troubles} />
+      <HealthText />
     </Banner>
   );
 }

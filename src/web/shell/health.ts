@@ -10,7 +10,7 @@ import { clock } from '../ui/format.ts';
 
 export type HealthStatus = Pick<
   StatusJson,
-  'health' | 'asOf' | 'apart' | 'lossesTolerated' | 'standbys' | 'replication'
+  'health' | 'asOf' | 'apart' | 'lossesTolerated' | 'standbys' | 'replication' | 'troubles'
 >;
 type Health = NonNullable<StatusJson['health']>;
 type HealthNode = Pick<NodeJson, 'name' | 'state' | 'away'> &
@@ -69,6 +69,8 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
   const [title, note] = sidebarLines(status, health, nodes);
   const { sentences, actions } = splitDetails(health.details);
   if (code === 'no-quorum' || code === 'cut-off') sentences.push(dataFrom(status.asOf));
+  if (code === 'degraded')
+    sentences.unshift(...(status.troubles ?? []).map((one) => `${one.name}: ${one.text}.`));
   const state = severity === 'error' ? 'offline' : 'warning';
   const text = sentences.join(' ').trim();
   return { state, title, note, heading: summary, text, actions, isStale: code === 'no-quorum' };
