@@ -133,3 +133,17 @@ export class SkeinError extends Error {
 export function isSkeinError(error: unknown, code?: ErrorCode): error is SkeinError {
   return error instanceof SkeinError && (code === undefined || error.code === code);
 }
+
+/** Returns the message of a thrown value, which need not be an `Error`. */
+export function errorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Returns the result of the synchronous function `read`, or `fallback` if it throws. */
+export function tryOr<T>(read: () => T, fallback: T): T {
+  try {
+    return read();
+  } catch {
+    return fallback;
+  }
+}

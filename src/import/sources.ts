@@ -2,6 +2,7 @@
  * Reads and parses the files of an import: the main workflow and the files that it includes from
  * the same repository.
  */
+import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
 import { isSkeinError } from '../errors.ts';
 import { readText, type InputEntry, type InputNode } from '../pipeline/text/input.ts';
 import { PIPELINE_FILE_BYTES_MAX } from '../pipeline/limits.ts';
@@ -55,11 +56,7 @@ export class Sources {
     const changed = change(text);
     chargePipeline(STEPS_PER_INCLUDE + changed.length, `including ${quote(file)}`);
     const key = `${file}\n${changed}`;
-    const known = this.#known.get(key);
-    if (known !== undefined) return known;
-    const found = this.#readNew(file, changed);
-    this.#known.set(key, found);
-    return found;
+    return getOrCreate(this.#known, key, () => this.#readNew(file, changed));
   }
 
   placeOf(offset: number): { readonly file: string; readonly line: number } {

@@ -8,6 +8,8 @@ import { readFile } from 'node:fs/promises';
 import { isIPv4, isIPv6, type Socket } from 'node:net';
 import { endianness } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
+import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
+import { tryOr } from '../errors.ts';
 
 export type SocketEnds = Pick<
   Socket,
@@ -54,12 +56,7 @@ export class PeerUsers {
    * Linux.
    */
   userOf(socket: SocketEnds): Promise<number | undefined> {
-    let known = this.#known.get(socket);
-    if (known === undefined) {
-      known = this.#ask(socket);
-      this.#known.set(socket, known);
-    }
-    return known;
+    return getOrCreate(this.#known, socket, () => this.#ask(socket));
   }
 
   #ask(socket: SocketEnds): Promise<number | undefined> {
@@ -160,11 +157,7 @@ export function listeningUsers(port: number): number[] {
 }
 
 function linesOf(file: string): string[] {
-  try {
-    return readFileSync(file, 'latin1').split('\n');
-  } catch {
-    return [];
-  }
+  return tryOr(() => readFileSync(file, 'latin1').split('\n'), []);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Reads the resource limits of a process (`ulimit`). They are available only on Linux. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '../errors.ts';
 
 export interface Limit {
   /** The effective limit, which the process may raise up to `hard`. Infinity means unlimited. */
@@ -60,9 +61,5 @@ function threadsOf(user: number): number {
 
 /** Returns the content of a file, or '' if it cannot be read. */
 export function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'latin1');
-  } catch {
-    return '';
-  }
+  return tryOr(() => readFileSync(file, 'latin1'), '');
 }

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { posix } from 'node:path';
+import { tryOr } from '../errors.ts';
 
 /** Returns the content of a file, or '' if it cannot be read. */
 type ReadText = (file: string) => string;
@@ -20,11 +21,7 @@ export interface MemoryLimit {
 }
 
 function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
+  return tryOr(() => readFileSync(file, 'utf8'), '');
 }
 
 /** Returns the number of whole cores that this process may use, which is at least 1. */

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Plugin } from 'esbuild';
+import { errorMessage } from '../errors.ts';
 import { programPath } from '../programs.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { bundleFailed } from './files/bundle.ts';
@@ -113,7 +114,7 @@ async function importMapped(target: string, file: string): Promise<unknown> {
 }
 
 function errorText(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = errorMessage(error);
   const missing = /does not provide an export named '(\w+)'/.exec(text)?.[1];
   return missing === undefined
     ? text

@@ -1,7 +1,7 @@
 /** Loads a pipeline from a file, a directory, text, or the result of `definePipeline`. */
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { SkeinError } from '../errors.ts';
+import { errorMessage, SkeinError } from '../errors.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { checkPipeline, type CheckOptions } from './check/check.ts';
 import type { CommonSource } from './fields/pipeline/field.ts';
@@ -303,10 +303,7 @@ async function callModules(
     return await make(params);
   } catch (error) {
     if (error instanceof SkeinError) throw error;
-    return refuse(
-      file,
-      `the \`modules\` function threw an error: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    return refuse(file, `the \`modules\` function threw an error: ${errorMessage(error)}`);
   }
 }
 

@@ -8,7 +8,7 @@ import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';
 import { isSoundMarks, specialMode } from '../core/cell/spec/files.ts';
 import { Hasher } from '../core/lib/hash.ts';
 import type { Slice } from '../core/lib/slice.ts';
-import { SkeinError } from '../errors.ts';
+import { errorMessage, SkeinError } from '../errors.ts';
 import { PATH_LENGTH_MAX, TREE_BYTES_MAX } from './limits.ts';
 import { invalid, type Reader } from './reader.ts';
 import { SlicedReader } from './sliced-reader.ts';
@@ -126,7 +126,7 @@ export function* decodeDetailsInSlices(
   } catch (error) {
     throw new SkeinError(
       'BLOB_INVALID',
-      `cannot read the metadata of a file list: ${error instanceof Error ? error.message : String(error)}`,
+      `cannot read the metadata of a file list: ${errorMessage(error)}`,
       {},
       { cause: error },
     );

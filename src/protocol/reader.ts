@@ -5,7 +5,7 @@
  * peer's keys cannot pollute a prototype.
  */
 import { decode } from 'cborg';
-import { SkeinError } from '../errors.ts';
+import { errorMessage, SkeinError } from '../errors.ts';
 import type { Json } from '../core/cell/spec/types.ts';
 import { wireCbor } from './wire-cbor.ts';
 import { JSON_DEPTH_MAX, LIST_LENGTH_MAX, NAME_LENGTH_MAX, TEXT_LENGTH_MAX } from './limits.ts';
@@ -46,7 +46,7 @@ export function decodeWire(bytes: Uint8Array, surplus?: Surplus): Reader {
   try {
     value = decode(bytes, { ...wireCbor, tokenizer: new NameTokenizer(bytes, wireCbor) });
   } catch (error) {
-    throw invalid(`not CBOR: ${error instanceof Error ? error.message : String(error)}`);
+    throw invalid(`not CBOR: ${errorMessage(error)}`);
   }
   return new Reader(value, surplus);
 }

@@ -5,6 +5,7 @@
 import { decode, encode } from 'cborg';
 import type { EncodedValue } from '../core/lib/encoded-value.ts';
 import type { Slice } from '../core/lib/slice.ts';
+import { errorMessage } from '../errors.ts';
 import { invalid } from './reader.ts';
 import { SlicedWriter } from './sliced-writer.ts';
 
@@ -60,7 +61,7 @@ export function decodeSnapshotValue(bytes: Uint8Array): EncodedValue {
   try {
     value = decode(bytes, { useMaps: true, allowUndefined: false, allowIndefinite: false });
   } catch (error) {
-    throw invalid(`not CBOR: ${error instanceof Error ? error.message : String(error)}`);
+    throw invalid(`not CBOR: ${errorMessage(error)}`);
   }
   if (!isPlain(value))
     throw invalid('expected only lists, strings, numbers, booleans, null and bytes');

@@ -4,7 +4,7 @@
  */
 import type { BlobFile } from '../core/cell/spec/types.ts';
 import { runToCompletion, type Slice } from '../core/lib/slice.ts';
-import { SkeinError } from '../errors.ts';
+import { errorMessage, SkeinError } from '../errors.ts';
 import { FILES_COUNT_MAX } from '../core/cell/spec/limits.ts';
 import { readCid } from './cid.ts';
 import { BLOB_BYTES_MAX, PATH_LENGTH_MAX, TREE_BYTES_MAX } from './limits.ts';
@@ -91,7 +91,7 @@ export function* decodeTreeInSlices(
   } catch (error) {
     throw new SkeinError(
       'BLOB_INVALID',
-      `cannot read a file list: ${error instanceof Error ? error.message : String(error)}`,
+      `cannot read a file list: ${errorMessage(error)}`,
       {},
       { cause: error },
     );

@@ -1,6 +1,6 @@
 /** The CBOR decoding options of the wire protocol, and an incremental decoder. */
 import { tokensToObject, Tokenizer, type DecodeOptions } from 'cborg';
-import { SkeinError } from '../errors.ts';
+import { errorMessage, SkeinError } from '../errors.ts';
 
 /**
  * Maps are decoded as `Map`, so that a peer's keys cannot pollute a prototype. Integers outside the
@@ -61,9 +61,6 @@ function cbor<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw new SkeinError(
-      'FRAME_INVALID',
-      `not CBOR: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    throw new SkeinError('FRAME_INVALID', `not CBOR: ${errorMessage(error)}`);
   }
 }

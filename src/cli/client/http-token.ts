@@ -5,6 +5,7 @@
  */
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
+import { tryOr } from '../../errors.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import { defaultKeyFile } from '../../io/key/cluster-key.ts';
 import { HTTP_TOKEN_FILE, readHttpToken } from '../../io/key/http-token.ts';
@@ -28,11 +29,7 @@ export function httpTokenFor(url: URL, env: CliIo['env']): string {
  * nodes need no token.
  */
 function tokenIn(file: string): string {
-  try {
-    return readHttpToken(file) ?? '';
-  } catch {
-    return '';
-  }
+  return tryOr(() => readHttpToken(file) ?? '', '');
 }
 
 function isThisMachine(host: string): boolean {

@@ -1,4 +1,5 @@
 /** Streams the output of several modules of a run concurrently, for `skein logs` and `--logs`. */
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { LogEventJson, RunEventJson } from '../../http/views/events.ts';
@@ -169,11 +170,11 @@ export function namedLines(
   const all = new Map<string, LogLines>();
   return (name, event, service) => {
     const key = service === undefined ? name : `${name}\0${service}`;
-    let lines = all.get(key);
-    if (lines === undefined)
-      all.set(
-        key,
-        (lines = new LogLines({
+    const lines = getOrCreate(
+      all,
+      key,
+      () =>
+        new LogLines({
           io,
           name: titles?.titleOf(name) ?? known.get(name) ?? name,
           service,
@@ -181,8 +182,8 @@ export function namedLines(
           colour: logColours[(positions.get(name) ?? 0) % logColours.length]!,
           tail,
           timestamps,
-        })),
-      );
+        }),
+    );
     lines.take(event);
     if (event.type === 'end') all.delete(key);
   };

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { formatCount } from '../../core/text/count.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError, tryOr } from '../../errors.ts';
 import type { ImportedFile } from '../../import/import-definition.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
@@ -216,11 +216,7 @@ function besideOf(workflow: string): (file: string) => string | undefined {
 }
 
 function readWhole(path: string): string | undefined {
-  try {
-    return statSync(path).isFile() ? readFileSync(path, 'utf8') : undefined;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => (statSync(path).isFile() ? readFileSync(path, 'utf8') : undefined), undefined);
 }
 
 async function readBytes(path: string, file: string): Promise<Uint8Array> {

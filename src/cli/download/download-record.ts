@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import { tryOr } from '../../errors.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import type { CliIo } from '../io.ts';
 
@@ -37,11 +38,7 @@ export function downloadedInto(env: CliIo['env'], folder: string): (file: string
 }
 
 function readStamps(env: CliIo['env'], folder: string): string[] {
-  try {
-    return fs.readFileSync(recordOf(env, folder), 'utf8').split('\n');
-  } catch {
-    return [];
-  }
+  return tryOr(() => fs.readFileSync(recordOf(env, folder), 'utf8').split('\n'), []);
 }
 
 function recordOf(env: CliIo['env'], folder: string): string {

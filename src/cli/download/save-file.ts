@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError } from '../../errors.ts';
 import { writeStream } from '../../io/disk/sparse-files.ts';
 import { secondsOf } from '../../io/file-metadata.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
@@ -211,7 +211,7 @@ function unwritable(file: string, cause: unknown): SkeinError {
   if (isSkeinError(cause)) return cause;
   return new SkeinError(
     'OPTION_INVALID',
-    `${file} could not be written: ${cause instanceof Error ? cause.message : String(cause)}`,
+    `${file} could not be written: ${errorMessage(cause)}`,
     {},
     { cause },
   );

@@ -3,6 +3,7 @@ import type { Outcome } from '../cell/spec/types.ts';
 import { moduleName, specOf } from '../cell/state/accessors.ts';
 import { itemKey, itemsOf, listedFile } from '../cell/state/foreach.ts';
 import type { Expansion, ModuleRecord } from '../cell/state/state.ts';
+import { getOrCreate } from '../lib/collections/get-or-create.ts';
 import type { NodeId } from '../lib/ids.ts';
 
 export interface Preference {
@@ -64,13 +65,10 @@ function sameItem(
 }
 
 function indexOf(named: ModuleRecord, expansion: Expansion): ItemIndex {
-  let index = indexes.get(named.outcome ?? named);
-  if (index === undefined) {
+  return getOrCreate(indexes, named.outcome ?? named, () => {
     const items = itemsOf(named.run, expansion);
-    index = { nodes: nodesOf(items), byKey: new Map(items.map((item) => [itemKey(item), item])) };
-    indexes.set(named.outcome ?? named, index);
-  }
-  return index;
+    return { nodes: nodesOf(items), byKey: new Map(items.map((item) => [itemKey(item), item])) };
+  });
 }
 
 function nodesOf(modules: readonly ModuleRecord[]): ReadonlySet<NodeId> {

@@ -4,6 +4,7 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errorMessage } from '../../errors.ts';
 import { clashText, findOverwrites, foldsNames } from '../../pipeline/files/name-clashes.ts';
 import { removeTree } from '../../io/disk/remove-tree.ts';
 import type { JobHead } from '../shared/messages.ts';
@@ -108,7 +109,7 @@ class CachesHook implements Hook {
       );
     } catch (error) {
       over.throwIfAborted();
-      const why = error instanceof Error ? error.message : String(error);
+      const why = errorMessage(error);
       for (const cache of suspects)
         this.#refuse(cache, 'broken', `the archive could not be unpacked: ${why}`);
       return false;

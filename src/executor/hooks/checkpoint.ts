@@ -8,6 +8,7 @@ import { access, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
+import { errorMessage } from '../../errors.ts';
 import { isWithin, linkTarget } from '../../pipeline/files/links.ts';
 import { isSafePath } from '../../protocol/tree-codec.ts';
 import { copyWithHoles } from '../../io/disk/sparse-files.ts';
@@ -156,7 +157,7 @@ export class Checkpoints {
     // ENOENT means that a file was renamed or deleted during the copy.
     if (error instanceof Changed || (error as NodeJS.ErrnoException).code === 'ENOENT')
       return 'changed';
-    const problem = error instanceof Error ? error.message : String(error);
+    const problem = errorMessage(error);
     if (problem !== this.#problem && !this.#stopped) this.#init.taken({ files: [], problem });
     this.#problem = problem;
     return 'failed';

@@ -13,7 +13,7 @@ import type {
   Outcome,
 } from '../../core/cell/spec/types.ts';
 import type { Cid } from '../../core/lib/ids.ts';
-import { isSkeinError, type ErrorCode } from '../../errors.ts';
+import { errorMessage, isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { ExecutionInput, Execution } from '../../ports/executor.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { encodeDetailsInSlices } from '../../protocol/details-codec.ts';
@@ -177,7 +177,7 @@ export async function recordAll(
     observer.notify({
       level: 'warn',
       event: 'log-not-kept',
-      message: `could not store a module's log, so only its last lines are kept: ${messageOf(log.reason)}`,
+      message: `could not store a module's log, so only its last lines are kept: ${errorMessage(log.reason)}`,
     });
   if (files.status === 'fulfilled')
     return files.value === undefined ? whole : { ...whole, files: files.value };
@@ -185,7 +185,7 @@ export async function recordAll(
   // files.
   if (!outcome.ok) return whole;
   const code = codeOfFailure(files.reason);
-  const message = clipText(messageOf(files.reason), ERROR_MESSAGE_BYTES_MAX);
+  const message = clipText(errorMessage(files.reason), ERROR_MESSAGE_BYTES_MAX);
   return {
     ...whole,
     ok: false,
@@ -218,7 +218,7 @@ export async function recordCaches(
     const takes = shelf().takeFiles([archive]);
     await takes.then(
       ([named]) => told?.kept(named!, isSubstitute),
-      (error: unknown) => told?.failed(messageOf(error)),
+      (error: unknown) => told?.failed(errorMessage(error)),
     );
     await rm(archive, { force: true }).catch(() => undefined);
   }
@@ -231,10 +231,6 @@ function leftOf(
   taken: readonly StagedFile[],
 ): readonly ResolvedOutput[] {
   return ok ? outputs : outputs.filter(({ name }) => taken.some(({ output }) => output === name));
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Moves the supervisor's copy of a checkpoint into the blob store. */
 import type { FilesRef } from '../../core/cell/spec/types.ts';
+import { errorMessage } from '../../errors.ts';
 import type { Execution } from '../../ports/executor.ts';
 import type { Note } from '../../ports/observer.ts';
 import { recordCheckpoint, type BlobFileStore } from './files.ts';
@@ -28,7 +29,7 @@ export async function storeCheckpoint<T extends Checkpointed>(
     const files = await recordCheckpoint(line, active && shelf);
     if (files !== undefined && active !== undefined) kept(active, files);
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     notify({
       level: 'warn',
       event: 'checkpoint-not-kept',

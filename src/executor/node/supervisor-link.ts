@@ -12,6 +12,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import module from 'node:module';
 import { Socket } from 'node:net';
+import { errorMessage } from '../../errors.ts';
 import type { Note } from '../../ports/observer.ts';
 import { LINE_LENGTH_MAX } from '../shared/limits.ts';
 import { LineReader, LineWriter } from '../shared/lines.ts';
@@ -172,7 +173,7 @@ export class SupervisorLink {
       return true;
     } catch (error) {
       this.#failed();
-      this.problem = `the supervisor could not be started: ${error instanceof Error ? error.message : String(error)}`;
+      this.problem = `the supervisor could not be started: ${errorMessage(error)}`;
       this.#init.notify({ level: 'error', event: 'supervisor-not-started', message: this.problem });
       return false;
     }

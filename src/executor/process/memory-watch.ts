@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import { tryOr } from '../../errors.ts';
 import { textOf } from '../../io/process-limits.ts';
 import { oomKillCounter } from './oom-kills.ts';
 import { ProcessTable, type ProcessRow, type TreeQuery } from './process-table.ts';
@@ -119,7 +120,7 @@ export class MemoryWatch {
   }
 
   #look(): void {
-    const table = processesNow();
+    const table = tryOr(() => new ProcessTable(), undefined);
     if (table === undefined) return;
     const kills = this.#countKills();
     const { rows, kills: killsBefore } = this.#before ?? { rows: [], kills };
@@ -164,15 +165,6 @@ function withMost(before: readonly ProcessRow[], now: readonly ProcessRow[]): Pr
     const earlier = known.get(row.pid);
     return earlier?.startedAt === row.startedAt && earlier.memory > row.memory ? earlier : row;
   });
-}
-
-/** Returns the process table, or undefined if it cannot be read. */
-function processesNow(): ProcessTable | undefined {
-  try {
-    return new ProcessTable();
-  } catch {
-    return undefined;
-  }
 }
 
 function goneSince(before: readonly ProcessRow[], now: readonly ProcessRow[]): ProcessRow[] {

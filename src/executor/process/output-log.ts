@@ -18,6 +18,7 @@ import {
   type StepEnd,
 } from '../../core/lib/log-index.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
+import { errorMessage } from '../../errors.ts';
 import type { LogPiece } from '../../ports/executor.ts';
 import {
   LOG_END_BYTES,
@@ -329,7 +330,7 @@ export class OutputLog {
   }
 
   #giveUp(error: unknown): undefined {
-    this.#problem = error instanceof Error ? error.message : String(error);
+    this.#problem = errorMessage(error);
     this.#discardPending();
     this.#pendingBytes = 0;
   }

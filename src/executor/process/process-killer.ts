@@ -1,5 +1,6 @@
 /** Sends SIGKILL to whole process trees, including daemons that left their group and session. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { tryOr } from '../../errors.ts';
 import { ProcessTable } from './process-table.ts';
 import type { ProcessRow, TreeQuery } from './process-table.ts';
 import { WindowsKiller } from './windows-killer.ts';
@@ -88,19 +89,11 @@ export class ProcessKiller {
  * the table, and killing them frees resources for the next attempt.
  */
 function look(): ProcessTable | undefined {
-  try {
-    return new ProcessTable();
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => new ProcessTable(), undefined);
 }
 
 function treeIn(table: ProcessTable | undefined, query: TreeQuery): ProcessRow[] | undefined {
-  try {
-    return table?.findTree(query);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => table?.findTree(query), undefined);
 }
 
 /**

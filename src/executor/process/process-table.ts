@@ -4,6 +4,7 @@
  */
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { runProgramSync } from '../../process/run-program.ts';
 import { MARKER_VARIABLE } from '../shared/messages.ts';
 import { isOutOfDescriptors, withSpareDescriptors } from './spare-descriptors.ts';
@@ -47,11 +48,7 @@ export class ProcessTable {
 
   constructor(rows: readonly ProcessRow[] = readProcesses()) {
     this.rows = rows;
-    for (const row of rows) {
-      const siblings = this.#children.get(row.ppid);
-      if (siblings === undefined) this.#children.set(row.ppid, [row]);
-      else siblings.push(row);
-    }
+    for (const row of rows) getOrCreate(this.#children, row.ppid, () => []).push(row);
   }
 
   /**
@@ -60,9 +57,7 @@ export class ProcessTable {
    */
   mark(pid: number): string {
     if (process.platform !== 'linux') return (this.#listedMarks ??= listMarks()).get(pid) ?? '';
-    let mark = this.#marks.get(pid);
-    if (mark === undefined) this.#marks.set(pid, (mark = readMark(pid)));
-    return mark;
+    return getOrCreate(this.#marks, pid, () => readMark(pid));
   }
 
   /**

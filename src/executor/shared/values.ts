@@ -3,6 +3,7 @@
  */
 import type { Json } from '../../core/cell/spec/types.ts';
 import { excerpt } from '../../core/text/phrase.ts';
+import { errorMessage } from '../../errors.ts';
 import {
   VALUE_BYTES_MAX,
   VALUE_DEPTH_MAX,
@@ -144,7 +145,7 @@ function wellFormed(value: Json): Json {
 }
 
 function firstLine(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).split('\n', 1)[0] ?? '';
+  return errorMessage(error).split('\n', 1)[0] ?? '';
 }
 
 function refuse(message: string): ValuesResult {

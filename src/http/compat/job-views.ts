@@ -1,6 +1,7 @@
 /** The JSON forms of jobs in the job queue API. Unknown request fields are ignored, as its clients expect. */
 import * as z from 'zod';
 import type { Json } from '../../core/cell/spec/types.ts';
+import { tryOr } from '../../errors.ts';
 import { JOB_PARAMETERS_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { RunSummary } from '../../runtime/api.ts';
@@ -108,9 +109,5 @@ export function objectOf(value: Json | undefined): Record<string, Json> {
 
 /** A run that was submitted as a compiled spec may hold any text, which must not break the list. */
 function parsed(text: string): Json {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return null;
-  }
+  return tryOr(() => JSON.parse(text) as Json, null);
 }

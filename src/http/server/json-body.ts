@@ -1,6 +1,6 @@
 /** Parses JSON request bodies. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, tryOr } from '../../errors.ts';
 import { withWrittenParams } from '../../core/lib/spelled-numbers.ts';
 import type { Params } from '../../pipeline/params/spec.ts';
 
@@ -34,11 +34,7 @@ export function acceptJsonAs(app: FastifyInstance, contentType: string): void {
 
 /** A body that is nested too deeply to be read again is left for its schema to refuse. */
 function spelled(body: unknown, text: string): unknown {
-  try {
-    return withWrittenParams(body, text.replace(/^\uFEFF/, ''));
-  } catch {
-    return body;
-  }
+  return tryOr(() => withWrittenParams(body, text.replace(/^\uFEFF/, '')), body);
 }
 
 /**

@@ -2,6 +2,7 @@
  * Serialises each batch of events once for all clients, and tracks the memory held for clients that
  * have not received it yet.
  */
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { ClusterEvent, RunEvent } from '../../runtime/api.ts';
 
 import { presentClusterEvent, presentEvent, type RunEventJson } from '../views/events.ts';
@@ -21,11 +22,10 @@ export class EventTexts {
 
   /** Returns the serialised events and holds a reference until `sent` is called. */
   take(events: Events): EventText {
-    let text = this.#texts.get(events);
-    if (text === undefined) {
-      text = { bytes: Buffer.from(events.map((event) => eventText(event)).join('')), readers: 0 };
-      this.#texts.set(events, text);
-    }
+    const text = getOrCreate(this.#texts, events, () => ({
+      bytes: Buffer.from(events.map((event) => eventText(event)).join('')),
+      readers: 0,
+    }));
     if (text.readers++ === 0) this.heldBytes += text.bytes.byteLength;
     return text;
   }

@@ -5,7 +5,7 @@
 import { createReadStream } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { Readable } from 'node:stream';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 
 /** The size of each read. */
 const READ_BYTES = 1024 * 1024;
@@ -77,7 +77,7 @@ function refuse(file: string, cause: unknown): never {
   if (cause instanceof SkeinError) throw cause;
   throw new SkeinError(
     'OPTION_INVALID',
-    `${file} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`,
+    `${file} cannot be read: ${errorMessage(cause)}`,
     {},
     { cause },
   );

@@ -2,6 +2,7 @@
  * Syncs large files periodically while they are being written. This keeps the final sync short, and
  * limits the dirty data that a sync of the Raft log may have to wait for.
  */
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { BlobDone } from '../../ports/blobs.ts';
 
 /** A new sync starts once this many bytes have been written since the previous sync began. */
@@ -26,12 +27,12 @@ export class SyncAhead {
   }
 
   written(name: string, bytes: number): void {
-    let file = this.#files.get(name);
-    if (file === undefined)
-      this.#files.set(
-        name,
-        (file = { unsynced: 0, syncing: false, failure: undefined, end: undefined }),
-      );
+    const file = getOrCreate(this.#files, name, () => ({
+      unsynced: 0,
+      syncing: false,
+      failure: undefined,
+      end: undefined,
+    }));
     file.unsynced += bytes;
     if (file.syncing || file.unsynced < SYNC_AHEAD_BYTES) return;
     file.syncing = true;

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
+import { tryOr } from '../../errors.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 
 /** The SMBIOS chassis types (DMTF DSP0134, section 7.4.1) of each type of machine. */
@@ -48,9 +49,5 @@ function machineTypeOf(sys: string): string | undefined {
 
 /** Returns a file's text, or '' if it cannot be read. Device tree strings end with a NUL. */
 function read(file: string): string {
-  try {
-    return readFileSync(file, 'utf8').replaceAll('\0', '').trim();
-  } catch {
-    return '';
-  }
+  return tryOr(() => readFileSync(file, 'utf8').replaceAll('\0', '').trim(), '');
 }

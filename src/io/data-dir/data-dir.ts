@@ -18,7 +18,7 @@ import { existsSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } 
 import type { Server } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import { dataRoot, SOCKET_NAME, socketPathOf } from '../paths.ts';
 import { LockDirectory, type BoundLock } from './lock-directory.ts';
 import type { LockHost } from './lock-host.ts';
@@ -184,7 +184,7 @@ async function tryAcquire(
     locks.close();
     return locks.elsewhere;
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = errorMessage(cause);
     throw new SkeinError(
       'OPTION_INVALID',
       `The data directory ${path} cannot be used: ${reason}`,

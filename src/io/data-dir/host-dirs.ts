@@ -5,7 +5,7 @@
  */
 import { existsSync, readlinkSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, tryOr } from '../../errors.ts';
 import { dataRoot, DEFAULT_DATA_DIRS_MAX, defaultDataDir, SOCKET_NAME } from '../paths.ts';
 import {
   hostFileOf,
@@ -42,11 +42,10 @@ function ownerOf(dir: string, self: LockHost): LockHost | undefined {
 
 /** Earlier versions name their host only while they hold the lock. */
 function lockHolderOf(dir: string): LockHost | undefined {
-  try {
-    return readHost(hostFileOf(join(dir, basename(readlinkSync(join(dir, SOCKET_NAME))))));
-  } catch {
-    return undefined;
-  }
+  return tryOr(
+    () => readHost(hostFileOf(join(dir, basename(readlinkSync(join(dir, SOCKET_NAME)))))),
+    undefined,
+  );
 }
 
 /** Returns the name of the other host that a directory belongs to, if there is one. */

@@ -15,6 +15,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, realpathSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
+import { tryOr } from '../../errors.ts';
 
 export interface LockHost {
   readonly name: string;
@@ -127,9 +128,5 @@ function firstLine(file: string): string {
 }
 
 function readText(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
+  return tryOr(() => readFileSync(file, 'utf8'), '');
 }

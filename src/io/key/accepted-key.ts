@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '../../errors.ts';
 import { fingerprintOf } from './cluster-key.ts';
 import { replaceSecretFile } from './secret-file.ts';
 
@@ -19,11 +20,10 @@ export function hasAcceptedKey(dataDir: string): boolean {
 }
 
 export function isKeyAccepted(dataDir: string, key: string): boolean {
-  try {
-    return readFileSync(join(dataDir, ACCEPTED_KEY_FILE), 'utf8').trim() === fingerprintOf(key);
-  } catch {
-    return false;
-  }
+  return tryOr(
+    () => readFileSync(join(dataDir, ACCEPTED_KEY_FILE), 'utf8').trim() === fingerprintOf(key),
+    false,
+  );
 }
 
 export function clearAcceptedKey(dataDir: string): void {

@@ -8,7 +8,7 @@ import { hkdfSync, randomBytes } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
 
 export const CLUSTER_KEY_BYTES = 32;
@@ -180,7 +180,7 @@ function createKeyFile(path: string, key: string): boolean {
 }
 
 function fileError(path: string, what: 'read' | 'created', cause: unknown): SkeinError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = errorMessage(cause);
   return new SkeinError(
     'OPTION_INVALID',
     `the cluster key file ${path} cannot be ${what}: ${reason}`,

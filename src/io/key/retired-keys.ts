@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { tryOr } from '../../errors.ts';
 import { fingerprintOf } from './cluster-key.ts';
 import { keySchema, type Keyring } from './keyring.ts';
 import { replaceSecretFile } from './secret-file.ts';
@@ -32,20 +33,11 @@ export function whereRetired(keyring: Keyring, keyFile: string, key: string): st
 export function readRetiredKeys(keyFile: string): string[] {
   if (keyFile === '') return [];
   const directory = dirname(keyFile);
-  return orNone(() => readdirSync(directory))
+  return tryOr(() => readdirSync(directory), [])
     .filter((name) => name.startsWith(basename(keyFile) + INFIX))
     .flatMap((name) =>
-      orNone(() => [readFileSync(join(directory, name), 'utf8').trim()]).filter(
+      tryOr(() => [readFileSync(join(directory, name), 'utf8').trim()], []).filter(
         (key) => keySchema.safeParse(key).success && name.endsWith(fingerprintOf(key)),
       ),
     );
-}
-
-/** A node starts without these keys, and `skein secret list` shows what it then cannot read. */
-function orNone(read: () => string[]): string[] {
-  try {
-    return read();
-  } catch {
-    return [];
-  }
 }

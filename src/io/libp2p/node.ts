@@ -8,7 +8,7 @@ import { yamux } from '@libp2p/yamux';
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import type { GossipSub, GossipSubComponents } from '@chainsafe/libp2p-gossipsub';
 import { createLibp2p } from 'libp2p';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
 import {
   addressAt,
@@ -243,7 +243,7 @@ async function isFree(hosts: readonly string[], port: number): Promise<boolean> 
 }
 
 function cannotListen(hosts: readonly string[], port: number, cause: unknown): SkeinError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = errorMessage(cause);
   if (cause instanceof Error && 'code' in cause && cause.code === 'EADDRNOTAVAIL')
     return new SkeinError(
       'OPTION_INVALID',

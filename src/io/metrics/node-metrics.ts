@@ -5,6 +5,7 @@
  * as early as possible, because Prometheus does not count the first value of a series as an increase.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { ClusterStatus, NodeApi, RunEvent } from '../../runtime/api.ts';
 import { BoundedNames } from './bounded-names.ts';
 import { ReadyTimes } from './ready-times.ts';
@@ -309,11 +310,11 @@ export class NodeMetrics {
     samples: readonly Sample[],
     labelNames = Object.keys(samples[0]?.[0] ?? activeLabels),
   ): void {
-    let gauge = this.#gauges.get(name);
-    if (gauge === undefined) {
-      gauge = new Gauge({ name, help, labelNames, registers: [this.#registry] });
-      this.#gauges.set(name, gauge);
-    }
+    const gauge = getOrCreate(
+      this.#gauges,
+      name,
+      () => new Gauge({ name, help, labelNames, registers: [this.#registry] }),
+    );
     gauge.reset();
     for (const [labels, value] of samples) gauge.set(labels, value);
   }

@@ -4,7 +4,7 @@
 import { parse } from 'secure-json-parse';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { withWrittenParams } from '../../core/lib/spelled-numbers.ts';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import { decodeText } from '../../pipeline/text/decode-text.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { checked } from '../../http/server/problem.ts';
@@ -56,7 +56,7 @@ export function parseSubmission(bytes: Uint8Array): unknown {
     const body = parse(decoded.text) as { readonly pipeline?: unknown } | null;
     return typeof body?.pipeline === 'string' ? withWrittenParams(body, decoded.text) : body;
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     throw new SkeinError('REQUEST_INVALID', `The body is not valid JSON: ${message.slice(0, 300)}`);
   }
 }

@@ -8,7 +8,7 @@ import { join, posix } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../core/lib/backoff.ts';
 import { commaList } from '../../core/text/list.ts';
-import { isSkeinError } from '../../errors.ts';
+import { errorMessage, isSkeinError } from '../../errors.ts';
 import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import { isFileName } from '../../pipeline/params/given-files.ts';
 import {
@@ -122,7 +122,8 @@ export class DirectoryWatch {
       if (isBlocked) return Math.min(untilScanMs, WAIT_FOR_TRIGGER_MS);
       return this.#waiting.size > 0 ? 0 : untilScanMs;
     } catch (error) {
-      if (!isOutage(error)) ports.report(`cannot watch ${this.#settings.path}: ${textOf(error)}`);
+      if (!isOutage(error))
+        ports.report(`cannot watch ${this.#settings.path}: ${errorMessage(error)}`);
       return Math.min(Math.max(this.#settings.pollMs, WAIT_FOR_TRIGGER_MS), RETRY_FILE_MS);
     } finally {
       await ports.versions.save().catch((error: unknown) => this.#versionsFailed(error));
@@ -130,11 +131,11 @@ export class DirectoryWatch {
   }
 
   #versionsFailed(error: unknown): void {
-    if (textOf(error) === this.#versionsError) return;
-    this.#versionsError = textOf(error);
+    if (errorMessage(error) === this.#versionsError) return;
+    this.#versionsError = errorMessage(error);
     this.#ports.warn(
       'watch-checksums-lost',
-      `cannot keep the checksums of seen files, so a replacement with the same size and modification time may start no run: ${textOf(error)}`,
+      `cannot keep the checksums of seen files, so a replacement with the same size and modification time may start no run: ${errorMessage(error)}`,
     );
   }
 
@@ -244,7 +245,7 @@ export class DirectoryWatch {
       // The scanner reports the file again when it has settled.
       if (error instanceof FileChanged) return 'done';
       if (isOutage(error) || this.#directory?.isOpen !== true) throw error;
-      const problem = `cannot start a run for ${join(this.#settings.path, file.path)}: ${textOf(error)}`;
+      const problem = `cannot start a run for ${join(this.#settings.path, file.path)}: ${errorMessage(error)}`;
       this.#waiting.delete(file.path);
       const failures = (this.#failed.get(file.path)?.failures ?? 0) + 1;
       const retryAt = this.#ports.now() + backoffMs(RETRY_FILE_MS, RETRY_FILE_MS_MAX, failures - 1);
@@ -326,8 +327,4 @@ function firstOf(files: ReadonlyMap<string, WaitingFile>, count: number): Waitin
 
 function isOutage(error: unknown): boolean {
   return isSkeinError(error) && outages.includes(error.code);
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

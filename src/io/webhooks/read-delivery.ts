@@ -1,5 +1,5 @@
 /** Decides whether a verified delivery starts a run, and extracts what the run receives. */
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, tryOr } from '../../errors.ts';
 import { isObjectId, isRefName, splitRef } from '../../pipeline/text/ref-names.ts';
 import type { WebhookProvider, WebhookSettings } from '../../records/automation/webhook.ts';
 import type { Json } from '../../records/json.ts';
@@ -53,11 +53,7 @@ export function readDelivery(
 
 /** Returns undefined if the payload is not JSON, which matters only if a field is needed. */
 function parse(payload: Uint8Array, read: (text: string) => Json = JSON.parse): Json | undefined {
-  try {
-    return read(new TextDecoder().decode(payload));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => read(new TextDecoder().decode(payload)), undefined);
 }
 
 function eventOf(provider: WebhookProvider, delivery: Delivery, json: Json | undefined): string {

@@ -3,7 +3,7 @@
  * continues after they hang up, and every verified delivery that fails is recorded with its trigger.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
+import { errorMessage, isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { Observer } from '../../ports/observer.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import type { FireAnswer, FireRequest, TriggerApi } from '../../runtime/api.ts';
@@ -173,7 +173,7 @@ export class WebhookReceiver {
    * delivery turns out to have a run after all.
    */
   async #recordFailure(hook: Authenticated, error: unknown): Promise<FireAnswer> {
-    const detail = error instanceof Error ? error.message : String(error);
+    const detail = errorMessage(error);
     this.#warn(`a delivery for trigger ${hook.trigger.name} started no run: ${detail}`);
     const withheld = { reason: 'failed', detail } as const;
     const answer = await this.#fire(hook, { withheld }).catch(() => undefined);

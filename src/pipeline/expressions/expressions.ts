@@ -9,7 +9,7 @@ import { FilteredArray } from '@actions/expressions/filtered_array';
 import { truthy } from '@actions/expressions/result';
 import type { Json } from '../../core/cell/spec/types.ts';
 import type { SpelledValue } from '../../core/lib/spelled-numbers.ts';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import { CANCELLED, FAILURE, SUCCESS } from '../../core/cell/state/conditions.ts';
 import { meteredFunctions, type Functions } from './functions.ts';
 import { CHARACTERS_PER_STEP, Meter } from './meter.ts';
@@ -272,7 +272,7 @@ class EnvEvaluation {
       if (error instanceof Error && error.cause instanceof SkeinError) throw error.cause;
       throw new SkeinError(
         'MODULE_SPAWN',
-        `env ${name}: ${error instanceof Error ? error.message : String(error)}`,
+        `env ${name}: ${errorMessage(error)}`,
         {},
         { cause: error },
       );

@@ -22,6 +22,7 @@ import {
 } from '@actions/expressions/ast';
 import type { FunctionInfo } from '@actions/expressions/funcs/info';
 import { TokenType, type Token } from '@actions/expressions/lexer';
+import { errorMessage } from '../../errors.ts';
 import { executionContexts, ownFunctions } from '../../records/expression-names.ts';
 import { FILES_PER_MODULE_MAX } from '../../core/cell/spec/limits.ts';
 import { didYouMean, quote } from '../text/problems.ts';
@@ -184,7 +185,7 @@ function parseWith(
   } catch (error) {
     const offset =
       error instanceof ExpressionError ? offsetOf(text, error.pos.line, error.pos.column) : 0;
-    throw new ExpressionProblem(firstLower(messageOf(error)), offset);
+    throw new ExpressionProblem(firstLower(errorMessage(error)), offset);
   }
 }
 
@@ -199,7 +200,7 @@ export function tokensOf(text: string): Token[] {
           : token,
       );
   } catch (error) {
-    const message = messageOf(error);
+    const message = errorMessage(error);
     const found = /^Unexpected symbol: '([^]*)'\. Located at position (\d+) within/.exec(message);
     const symbol = found?.[1] ?? text;
     const hint = symbol.startsWith('"') ? "use single quotes for strings: 'text'" : undefined;
@@ -286,10 +287,6 @@ export function offsetOf(text: string, line: number, column: number): number {
   let start = 0;
   for (let count = 0; count < line; count++) start = text.indexOf('\n', start) + 1;
   return Math.min(text.length, start + column);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function firstLower(text: string): string {

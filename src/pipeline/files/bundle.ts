@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { BuildFailure, Message, Plugin } from 'esbuild';
 import { firstLines } from '../../core/text/list.ts';
 import { sizeText } from '../../core/text/size.ts';
-import { SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError } from '../../errors.ts';
 import { decodeText } from '../text/decode-text.ts';
 import { BUNDLE_BYTES_MAX } from '../limits.ts';
 import { quote } from '../text/problems.ts';
@@ -171,8 +171,7 @@ const builderStubPlugin: Plugin = {
 export function bundleFailed(what: string, error: unknown): SkeinError {
   const errors = (error as Partial<BuildFailure>).errors ?? [];
   const lines = firstLines(errors.map(describeMessage), SHOWN_MAX);
-  const detail =
-    lines.length > 0 ? lines.join('\n') : error instanceof Error ? error.message : String(error);
+  const detail = lines.length > 0 ? lines.join('\n') : errorMessage(error);
   return new SkeinError(
     'BUNDLE_FAILED',
     `${what} could not be bundled\n${detail}`,

@@ -5,6 +5,7 @@
  */
 import { closeSync, lstatSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { tryOr } from '../../errors.ts';
 import { historyOf, subdirectoryAsRoot, type Git, type History } from './history.ts';
 import { GitFailure, recordsOf, runGit } from './run-git.ts';
 import { SUBMODULE_MODE } from './visible-files.ts';
@@ -174,9 +175,5 @@ async function writeIndex(
 }
 
 function exists(file: string): boolean {
-  try {
-    return lstatSync(file) !== undefined;
-  } catch {
-    return false;
-  }
+  return tryOr(() => lstatSync(file) !== undefined, false);
 }

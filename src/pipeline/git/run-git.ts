@@ -2,6 +2,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
+import { tryOr } from '../../errors.ts';
 import { failureText, runProgram } from '../../process/run-program.ts';
 
 /** git is stopped if it prints more than this, or runs for longer. */
@@ -93,11 +94,7 @@ export function checkoutOf(directory: string): string | undefined {
 
 /** Resolves symlinks. Returns undefined for a missing file or a broken link. */
 export function realOf(file: string): string | undefined {
-  try {
-    return realpathSync(file);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => realpathSync(file), undefined);
 }
 
 /** Whether `place` is `directory` or lies below it. Both are absolute paths. */

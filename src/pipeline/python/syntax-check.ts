@@ -1,5 +1,6 @@
 /** Has the local Python, if there is one, look for syntax errors. It runs none of the user's code. */
 import { versionFits } from '../../core/lib/version-range.ts';
+import { tryOr } from '../../errors.ts';
 import { runProgram } from '../../process/run-program.ts';
 import type { PythonBundle } from './bundle.ts';
 
@@ -59,9 +60,5 @@ async function check(bundle: string): Promise<Checked | undefined> {
   // `-I` and `-S` keep the current directory and installed packages from running any code.
   const argv = ['python3', '-I', '-S', '-c', CHECKER] as const;
   const { ok, stdout } = await runProgram({ argv, input: bundle, timeoutMs: CHECK_MS });
-  try {
-    return ok ? (JSON.parse(stdout) as Checked) : undefined;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => (ok ? (JSON.parse(stdout) as Checked) : undefined), undefined);
 }

@@ -6,6 +6,7 @@ import type { BlobRef } from '../../core/cell/spec/files.ts';
 import { blobRefs } from '../../core/cell/state/blob-refs.ts';
 import type { CellState, RunRecord } from '../../core/cell/state/state.ts';
 import type { Json } from '../../core/cell/spec/types.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import { mutant } from '../../core/lib/mutants.ts';
@@ -126,9 +127,7 @@ function indexOf(state: CellState): NeedsIndex {
 }
 
 function madeIndexOf(state: CellState): NeedsIndex {
-  let index = indexes.get(state);
-  if (index === undefined) indexes.set(state, (index = new NeedsIndex(state)));
-  return index;
+  return getOrCreate(indexes, state, () => new NeedsIndex(state));
 }
 
 interface IndexedRun {
@@ -200,9 +199,7 @@ class NeedsIndex {
     const refs = new Map<Cid, boolean>();
     for (const { cid, tree } of blobRefs(run)) {
       refs.set(cid, tree || refs.get(cid) === true);
-      const runs = this.#byCid.get(cid);
-      if (runs === undefined) this.#byCid.set(cid, new Set([run.number]));
-      else runs.add(run.number);
+      getOrCreate(this.#byCid, cid, () => new Set()).add(run.number);
     }
     this.#runs.set(run.number, {
       revision: run.revision,

@@ -7,6 +7,7 @@ import type { CellState } from '../../core/cell/state/state.ts';
 import type { Version } from '../../core/cell/tables/table.ts';
 import { triggerValueOf } from '../../core/cell/triggers/rows.ts';
 import { decodeStoredRun } from '../../core/cell/triggers/stored-run.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Cid, RunNumber } from '../../core/lib/ids.ts';
 import { blobRefs, submittedWith, type BlobRoot } from '../../core/cell/state/blob-refs.ts';
 
@@ -33,12 +34,10 @@ export function allRoots(state: CellState): Map<Cid, boolean> {
 
 /** Returns the source files, file parameters and bundles of one version of a trigger. */
 export function rootsOfTrigger(version: Version): readonly BlobRoot[] {
-  let roots = ofVersion.get(version);
-  if (roots === undefined) {
+  return getOrCreate(ofVersion, version, () => {
     const spec = decodeStoredRun(triggerValueOf(version).spec);
-    ofVersion.set(version, (roots = spec === undefined ? [] : submittedWith(spec)));
-  }
-  return roots;
+    return spec === undefined ? [] : submittedWith(spec);
+  });
 }
 
 /** Returns the blobs of all triggers. The result is the same object until a trigger changes. */

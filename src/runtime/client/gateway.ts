@@ -8,7 +8,7 @@ import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
 import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import { SkeinError, type ErrorCode } from '../../errors.ts';
+import { errorMessage, SkeinError, type ErrorCode } from '../../errors.ts';
 import { RUN_BYTES_MAX } from '../../protocol/limits.ts';
 import type {
   ClientRequest,
@@ -512,7 +512,7 @@ function jsonOf(bytes: Uint8Array): Json {
   } catch (error) {
     throw new SkeinError(
       'FRAME_INVALID',
-      `the response to a read is not valid JSON: ${error instanceof Error ? error.message : String(error)}`,
+      `the response to a read is not valid JSON: ${errorMessage(error)}`,
     );
   }
 }

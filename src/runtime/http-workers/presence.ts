@@ -4,6 +4,7 @@
  */
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import { claimsOfWorker, workerOf } from '../../core/cell/workers/registrations.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { workerIdOf } from '../../core/lib/worker-ids.ts';
 import type { Progress } from '../../ports/executor.ts';
@@ -66,19 +67,16 @@ export class Presence {
 
   /** Returns the record of a claim. One that this leader did not grant counts as sent. */
   claim(fence: Fence): ClaimPresence {
-    let claim = this.#claims.get(fence);
-    if (claim === undefined) {
+    return getOrCreate(this.#claims, fence, () => {
       const heardAt = this.#now();
-      claim = {
+      return {
         heardAt,
         polls: new Set(),
         stage: 'sent',
         progress: undefined,
         finishingAt: -Infinity,
       };
-      this.#claims.set(fence, claim);
-    }
-    return claim;
+    });
   }
 
   progressOf(fence: Fence): Progress | undefined {

@@ -4,6 +4,7 @@ import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import { titleField } from '../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
 import { claimsOfWorker } from '../../core/cell/workers/registrations.ts';
+import { tryOr } from '../../errors.ts';
 import type { WorkerValue } from '../../records/http-workers.ts';
 import { assignItemOf } from '../leader/assigner.ts';
 import { executionOf, filesOfClaim } from '../worker/execution.ts';
@@ -28,11 +29,7 @@ export function workerView(
 }
 
 function parsedOrNull(text: string): Json {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return null;
-  }
+  return tryOr(() => JSON.parse(text) as Json, null);
 }
 
 function claimSummary(module: ModuleRecord): ClaimSummary {

@@ -19,6 +19,7 @@ import type { CellEvent, Decision } from '../../core/cell/spec/types.ts';
 import { awaitsCondition } from '../../core/cell/state/waves.ts';
 import type { RunNumber } from '../../core/lib/ids.ts';
 import { Slice } from '../../core/lib/slice.ts';
+import { errorMessage } from '../../errors.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { ConditionContext, ConditionItem, EvaluateCondition } from '../../ports/conditions.ts';
 import type { NodeContext } from '../context.ts';
@@ -177,7 +178,7 @@ export function* decisionOf(
       ...(yield* evaluate(condition!.text, context, items, slice)),
     };
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     const problem = clip(`\`if\`: ${message}`, ERROR_MESSAGE_LENGTH_MAX);
     return { ...decision, under: 0, items: new Uint8Array(0), problem };
   }

@@ -9,7 +9,7 @@ import { createCell, type CellState } from '../../core/cell/state/state.ts';
 import type { CellId, LogIndex, NodeId, Term } from '../../core/lib/ids.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
 import type { Config, Entry, SnapshotMeta } from '../../core/raft/types.ts';
-import { isSkeinError } from '../../errors.ts';
+import { errorMessage, isSkeinError } from '../../errors.ts';
 import { decodeCommand } from '../../protocol/command-codec.ts';
 import { decodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { cellHooks, restoreImage } from './snapshot-image.ts';
@@ -148,7 +148,7 @@ function bytesOf(disk: DiskReader, file: string, losses: Loss[]): Uint8Array {
   try {
     return disk.read(file);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     losses.push({ file, offset: 0, bytes: 0, reason });
     return new Uint8Array(0);
   }

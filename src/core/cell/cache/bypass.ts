@@ -1,4 +1,5 @@
 /** Tells which modules of a run must execute although they may have a cached result. */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { RunSpec } from '../spec/types.ts';
 import type { ModuleRecord } from '../state/state.ts';
 
@@ -9,11 +10,11 @@ const repeatsByModule = new WeakMap<Repeats, ReadonlyMap<number, ReadonlySet<num
 /** Whether the user has named a module, or this item of it, to run again. */
 export function isRepeated({ repeats }: RunSpec, template: number, item: number): boolean {
   if (repeats === undefined) return false;
-  let known = repeatsByModule.get(repeats);
-  if (known === undefined) {
-    known = new Map(repeats.map(({ module, items }) => [module, items ? new Set(items) : 'all']));
-    repeatsByModule.set(repeats, known);
-  }
+  const known = getOrCreate(
+    repeatsByModule,
+    repeats,
+    () => new Map(repeats.map(({ module, items }) => [module, items ? new Set(items) : 'all'])),
+  );
   const items = known.get(template);
   return items === 'all' || items?.has(item) === true;
 }

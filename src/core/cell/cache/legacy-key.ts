@@ -3,6 +3,7 @@
  * they cached are still looked up by it.
  */
 import { kindOf, scriptOf } from '../../../records/actions.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -44,11 +45,9 @@ function workDigest(spec: RunSpec, template: number): readonly number[] {
  * parameters.
  */
 function paramsDigest(params: RunSpec['params']): readonly number[] {
-  const known = paramsDigests.get(params);
-  if (known !== undefined) return known;
-  const digest = new Hasher().text(jsonText(paramsThatCount(params))).digest();
-  paramsDigests.set(params, digest);
-  return digest;
+  return getOrCreate(paramsDigests, params, () =>
+    new Hasher().text(jsonText(paramsThatCount(params))).digest(),
+  );
 }
 
 /**

@@ -2,6 +2,7 @@
  * Pairs an item with the one item of a `foreach` dependency that worked on the same thing. The item
  * then depends on that one alone, so that a longer list leaves its cache key unchanged.
  */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import type { ForeachSource } from '../spec/foreach-spec.ts';
@@ -14,8 +15,7 @@ const listTexts = new WeakMap<ModuleSpec, string>();
 
 /** Identifies the list of a `foreach` module within its run. */
 function listText(module: ModuleSpec): string {
-  let text = listTexts.get(module);
-  if (text === undefined) {
+  return getOrCreate(listTexts, module, () => {
     const { source } = module.foreach!;
     const list =
       source.type === 'param'
@@ -23,9 +23,8 @@ function listText(module: ModuleSpec): string {
         : source.type === 'list'
           ? (source.written ?? source.values)
           : { source, failedValues: module.failedValues ?? '' };
-    listTexts.set(module, (text = new Hasher().text(jsonText(list)).hex()));
-  }
-  return text;
+    return new Hasher().text(jsonText(list)).hex();
+  });
 }
 
 export function hasSameList(one: ModuleSpec, other: ModuleSpec): boolean {

@@ -4,6 +4,7 @@
  * on how keys are computed.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { usesPackages } from '../cache/scope.ts';
 import { REUSE_REQUESTED } from '../images/pins.ts';
 import { basisOf, isCached, platformText } from '../rules/cache.ts';
@@ -196,8 +197,7 @@ export function reusable(state: CellState, modules: Iterable<ModuleRecord>): Cla
     const own = specOf(module);
     if (!isCached(own) || module.phase !== 'ready' || mustExecute(module)) continue;
     const { key } = module.requirement;
-    let sessions = platforms.get(key);
-    if (sessions === undefined) platforms.set(key, (sessions = platformsFor(state, module)));
+    const sessions = getOrCreate(platforms, key, () => platformsFor(state, module));
     for (const session of sessions.values()) {
       if (hitsOf(state, module, session).length === 0) continue;
       found.push({ run: module.run.number, module: module.index, session: session.id });

@@ -4,6 +4,7 @@
  * because a dependency that runs again may or may not produce the same outputs.
  */
 import type { ImagePin } from '../../../records/image-pin.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { supports } from '../spec/level.ts';
 import { namesOfModule } from '../state/names/legacy-names.ts';
 import { jsonText } from '../../lib/json-text.ts';
@@ -33,11 +34,11 @@ const entriesByModule = new WeakMap<Resumes, ReadonlyMap<number, ResumedModule>>
 export function entryOf({ run, template }: ModuleRecord): ResumedModule | undefined {
   const { resumes } = run.spec;
   if (resumes === undefined) return undefined;
-  let entries = entriesByModule.get(resumes);
-  if (entries === undefined) {
-    entries = new Map(resumes.modules.map((entry) => [entry.module, entry]));
-    entriesByModule.set(resumes, entries);
-  }
+  const entries = getOrCreate(
+    entriesByModule,
+    resumes,
+    () => new Map(resumes.modules.map((entry) => [entry.module, entry])),
+  );
   return entries.get(template);
 }
 

@@ -1,4 +1,5 @@
 /** Formats the parameters of a run for people. */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { formatCount } from '../../text/count.ts';
 import { fitWidth } from '../../text/phrase.ts';
@@ -26,13 +27,11 @@ const summaries = new WeakMap<Params, string>();
 
 /** Returns the parameters on one short line, such as `quality=high, clips=(3 files)`. */
 export function paramSummary({ params, origin }: Pick<RunSpec, 'params' | 'origin'>): string {
-  const known = summaries.get(params);
-  if (known !== undefined) return known;
-  const given = { ...declaredParams(params), ...origin?.written };
-  const pairs = Object.keys(given)
-    .sort()
-    .map((name) => `${name}=${fitWidth(paramText(given, name), VALUE_LENGTH_MAX)}`);
-  const summary = fitWidth(pairs.join(', '), SUMMARY_LENGTH_MAX);
-  summaries.set(params, summary);
-  return summary;
+  return getOrCreate(summaries, params, () => {
+    const given = { ...declaredParams(params), ...origin?.written };
+    const pairs = Object.keys(given)
+      .sort()
+      .map((name) => `${name}=${fitWidth(paramText(given, name), VALUE_LENGTH_MAX)}`);
+    return fitWidth(pairs.join(', '), SUMMARY_LENGTH_MAX);
+  });
 }

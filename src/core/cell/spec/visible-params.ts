@@ -4,6 +4,7 @@
  * result does not depend on them. For example, a new test sample does not cause a recompile. Both
  * the cache key and the execution use this rule.
  */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { filesOf, submittedFiles } from './files.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
 import { scriptOf } from '../../../records/actions.ts';
@@ -26,12 +27,10 @@ export function seenParams(spec: RunSpec, template: number): Params {
   const module = spec.modules[template]!;
   const script = module.cache === true ? scriptOf(module.action) : undefined;
   if (script === undefined) return spec.params;
-  let seen = seenBySpec.get(spec);
-  if (seen === undefined)
-    seenBySpec.set(
-      spec,
-      (seen = { byModule: new Map(), byHidden: new Map([['[]', spec.params]]) }),
-    );
+  const seen = getOrCreate(seenBySpec, spec, () => ({
+    byModule: new Map(),
+    byHidden: new Map([['[]', spec.params]]),
+  }));
   const known = seen.byModule.get(template);
   if (known !== undefined) return known;
   const hidden = hiddenNames(spec, module, script);

@@ -10,6 +10,7 @@
  * The leader evaluates such a condition once, for all four statuses, and the log records the
  * result. See DESIGN.md.
  */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { specOf } from './accessors.ts';
 import {
   countOf,
@@ -106,8 +107,7 @@ const excusedSets = new WeakMap<readonly number[], ReadonlySet<number>>();
 export function isExcused(module: ModuleRecord): boolean {
   const { continueOnError, excusedItems } = specOf(module);
   if (continueOnError === true || excusedItems === undefined) return continueOnError === true;
-  let excused = excusedSets.get(excusedItems);
-  if (excused === undefined) excusedSets.set(excusedItems, (excused = new Set(excusedItems)));
+  const excused = getOrCreate(excusedSets, excusedItems, () => new Set(excusedItems));
   if (module.item !== -1) return excused.has(module.item);
   const { first = 0, count = 0 } = module.run.expansions.get(module.index) ?? {};
   const failed = module.run.modules

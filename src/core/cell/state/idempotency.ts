@@ -2,6 +2,7 @@
  * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
  * same after a takeover, and when both sides of a partition create a run for the same request.
  */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -44,11 +45,8 @@ export function legacyKey(runId: string, module: string, inputsHash: string): st
  * request key may be reused for other work.
  */
 function requestDigest(run: RunRecord): string {
-  let digest = requestDigests.get(run);
-  if (digest === undefined) {
+  return getOrCreate(requestDigests, run, () => {
     const params = jsonText(paramsThatCount(declaredParams(run.spec.params)));
-    digest = new Hasher().text(run.requestKey).text(run.spec.name).text(params).hex();
-    requestDigests.set(run, digest);
-  }
-  return digest;
+    return new Hasher().text(run.requestKey).text(run.spec.name).text(params).hex();
+  });
 }

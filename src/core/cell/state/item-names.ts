@@ -2,6 +2,7 @@
  * Display names for the items of a `foreach`. For example, `test[1]` is shown as `test (linux,
  * 3.10)`.
  */
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { featureLevels, supports } from '../spec/level.ts';
 import { moduleName, specOf } from './accessors.ts';
 import { shortened } from '../spec/file-names.ts';
@@ -31,12 +32,9 @@ export function itemName(module: ModuleRecord): string {
   if (foreach === undefined) return '';
   const { run, template } = module;
   const expansion = run.expansions.get(template)!;
-  let names = namesOfItems.get(expansion);
-  if (names === undefined)
-    namesOfItems.set(
-      expansion,
-      (names = distinct(namesOf(run, template, featureLevels.shortItemNames))),
-    );
+  const names = getOrCreate(namesOfItems, expansion, () =>
+    distinct(namesOf(run, template, featureLevels.shortItemNames)),
+  );
   return names[module.item] ?? '';
 }
 

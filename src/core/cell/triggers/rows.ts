@@ -1,5 +1,6 @@
 /** Reads triggers and their pauses from the replicated tables. */
 import type { TriggerValue } from '../../../records/automation/trigger.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { CellState } from '../state/state.ts';
 import type { Row, Version } from '../tables/table.ts';
 import { decodeValue } from '../tables/values.ts';
@@ -8,9 +9,7 @@ const decoded = new WeakMap<Version, TriggerValue>();
 
 /** Returns the value of a trigger's version. The result is memoised. */
 export function triggerValueOf(version: Version): TriggerValue {
-  let value = decoded.get(version);
-  if (value === undefined) decoded.set(version, (value = decodeValue('triggers', version.value)!));
-  return value;
+  return getOrCreate(decoded, version, () => decodeValue('triggers', version.value)!);
 }
 
 export function triggerRow({ tables }: CellState, name: string, id: string): Row | undefined {

@@ -4,6 +4,7 @@
  * arrives earlier is kept as the module's outcome.
  */
 import type { Wait } from '../../../records/automation/wait.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';
 import type { RunSpec } from '../spec/types.ts';
 import { specOf } from '../state/accessors.ts';
@@ -30,12 +31,11 @@ const positionsBySpec = new WeakMap<RunSpec, readonly number[]>();
 
 /** Returns the `wait` modules of a run. */
 export function waitsOf({ spec, modules }: RunRecord): ModuleRecord[] {
-  let positions = positionsBySpec.get(spec);
-  if (positions === undefined) {
+  const positions = getOrCreate(positionsBySpec, spec, () => {
     const found: number[] = [];
     for (const [at, { wait }] of spec.modules.entries()) if (wait !== undefined) found.push(at);
-    positionsBySpec.set(spec, (positions = found));
-  }
+    return found;
+  });
   return positions.map((at) => modules[at]!);
 }
 

@@ -15,6 +15,7 @@ import {
   type SessionRecord,
 } from '../../cell/state/state.ts';
 import type { ModuleSpec, RunSpec } from '../../cell/spec/types.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { EXPLAIN_SCAN_MODULES_MAX } from '../limits.ts';
 
 /** Returns the effective priority of a module, from 1 to 10 (highest). */
@@ -30,13 +31,9 @@ const ownPriorities = new WeakMap<RunSpec, boolean>();
  * have no overrides, so callers can use the run's module counts instead of visiting each module.
  */
 export function hasOwnPriorities(spec: RunSpec): boolean {
-  let own = ownPriorities.get(spec);
-  if (own === undefined)
-    ownPriorities.set(
-      spec,
-      (own = spec.modules.some((module) => modulePolicy(module).priority !== 0)),
-    );
-  return own;
+  return getOrCreate(ownPriorities, spec, () =>
+    spec.modules.some((module) => modulePolicy(module).priority !== 0),
+  );
 }
 
 /** Counts the ready modules that are waiting only for capacity, by requirement and priority. */
@@ -84,12 +81,10 @@ export class Competition {
   }
 
   #countsOf(requirement: Requirement): number[] {
-    let counts = this.#counts.get(requirement.key);
-    if (counts === undefined)
-      this.#counts.set(
-        requirement.key,
-        (counts = { requirement, byPriority: Array.from({ length: PRIORITY_MAX + 1 }, () => 0) }),
-      );
+    const counts = getOrCreate(this.#counts, requirement.key, () => ({
+      requirement,
+      byPriority: Array.from({ length: PRIORITY_MAX + 1 }, () => 0),
+    }));
     return counts.byPriority;
   }
 

@@ -20,6 +20,7 @@ import {
 } from '../../cell/state/state.ts';
 import type { ModuleSpec } from '../../cell/spec/types.ts';
 import { shownError, shownNote } from '../../cell/spec/sentences.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { Fence, NodeId, RunNumber, SessionId } from '../../lib/ids.ts';
 import { memoryText } from '../../lib/memory-text.ts';
 import type { Slice } from '../../lib/slice.ts';
@@ -276,9 +277,7 @@ export class Explainer {
         ...fileReasons(this.#state, module).map(({ text }) => text),
         ...memoryReason(module).map(({ text }) => text),
       ].join('\n');
-      const group = groups.get(key);
-      if (group === undefined) groups.set(key, [module]);
-      else group.push(module);
+      getOrCreate(groups, key, () => []).push(module);
     }
     // Modules may have been claimed between slices, so filter them again.
     const largest = Array.from(groups.values(), (modules) =>
@@ -303,8 +302,7 @@ export class Explainer {
     const { requirement, run } = module;
     const priority = priorityOf(run.spec, specOf(module));
     const key = `${priority} ${requirement.key}`;
-    let view = this.#views.get(key);
-    if (view === undefined) {
+    return getOrCreate(this.#views, key, () => {
       this.#competition ??= new Competition(this.#state, this.#now);
       const stands = assessNodes(this.#state, requirement, this.#outlook, {
         priority,
@@ -313,9 +311,8 @@ export class Explainer {
       const placement = placementReason(stands, this.#competition.isTruncated, () =>
         offlineCandidates(this.#state, requirement, this.#capabilitiesOf),
       );
-      this.#views.set(key, (view = { stands, placement }));
-    }
-    return view;
+      return { stands, placement };
+    });
   }
 
   #executing(module: ModuleRecord): string {

@@ -15,6 +15,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../cell/state/state.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { moduleLabel } from './format.ts';
@@ -96,9 +97,7 @@ export function* workLoss(
     if (liveFences(module).length > 1) continue;
     if (!isStranded(module.requirement))
       (specOf(module).effectful ? loss.effectful : loss.restarted).add(module);
-    const others = begun.get(module.run);
-    if (others === undefined) begun.set(module.run, [module]);
-    else others.push(module);
+    getOrCreate(begun, module.run, () => []).push(module);
   }
   for (const run of state.runs.values()) {
     const isOver = isRunFinal(run.phase);
@@ -127,15 +126,11 @@ function isOnlyOn(state: CellState, module: ModuleRecord, node: NodeId): boolean
 function onlyFor(state: CellState, node: NodeId): (requirement: Requirement) => boolean {
   const known = new Map<string, boolean>();
   const sessions = [...state.sessions.values()];
-  return (requirement) => {
-    let isOnly = known.get(requirement.key);
-    if (isOnly === undefined) {
+  return (requirement) =>
+    getOrCreate(known, requirement.key, () => {
       const fitting = sessions.filter((session) => sessionFits(session, requirement));
-      isOnly = fitting.length === 1 && fitting[0]!.nodeId === node;
-      known.set(requirement.key, isOnly);
-    }
-    return isOnly;
-  };
+      return fitting.length === 1 && fitting[0]!.nodeId === node;
+    });
 }
 
 /**

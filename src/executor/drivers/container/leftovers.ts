@@ -5,6 +5,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { tryOr } from '../../../errors.ts';
 import { callEngine } from '../../../io/containers/engine.ts';
 
 /** The label whose value is the SKEIN_EXECUTION value of a container's shells. */
@@ -80,9 +81,5 @@ function readRecords(workDir: string): ContainerRecord[] {
       return [];
     }
   };
-  try {
-    return readdirSync(recordsOf(workDir)).flatMap(read);
-  } catch {
-    return [];
-  }
+  return tryOr(() => readdirSync(recordsOf(workDir)).flatMap(read), []);
 }

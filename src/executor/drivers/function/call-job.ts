@@ -14,7 +14,7 @@
 import { performance } from 'node:perf_hooks';
 import { join } from 'node:path';
 import { assert, unreachable } from '../../../core/lib/assert.ts';
-import type { ErrorCode } from '../../../errors.ts';
+import { type ErrorCode, tryOr } from '../../../errors.ts';
 import {
   endWithLog,
   afterExitFailure,
@@ -393,11 +393,7 @@ export class CallJob implements Job {
 }
 
 function withChange(head: string, change: Partial<EndHead>): string {
-  try {
-    return JSON.stringify({ ...(JSON.parse(head) as object), ...change });
-  } catch {
-    return head;
-  }
+  return tryOr(() => JSON.stringify({ ...(JSON.parse(head) as object), ...change }), head);
 }
 
 function isSuccess(head: string): boolean {
@@ -406,9 +402,5 @@ function isSuccess(head: string): boolean {
 
 /** Parses the head of an `end` message, which user code may have forged or corrupted. */
 function endOf(head: string): { readonly code?: unknown; readonly message?: unknown } {
-  try {
-    return (JSON.parse(head) ?? {}) as object;
-  } catch {
-    return {};
-  }
+  return tryOr(() => (JSON.parse(head) ?? {}) as object, {});
 }

@@ -3,6 +3,7 @@
  * ../python/skein_runner/own_files.py does the same for Python.
  */
 import { lstatSync, readdirSync, utimesSync, type Stats } from 'node:fs';
+import { tryOr } from '../../../errors.ts';
 import { isSameStamp } from '../../workdir/file-stamps.ts';
 
 /** The longest tick of a file system's clock. */
@@ -54,10 +55,6 @@ export class OwnFiles {
   }
 
   #stat(path: string): Stats | undefined {
-    try {
-      return lstatSync(`${this.#home}/${path}`);
-    } catch {
-      return undefined;
-    }
+    return tryOr(() => lstatSync(`${this.#home}/${path}`), undefined);
   }
 }

@@ -5,6 +5,7 @@
  */
 import { createHash, hash } from 'node:crypto';
 import { usesPackages } from '../../../core/cell/cache/scope.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import { ITEM_PATH_VARIABLE, type PlacedFile } from '../../shared/messages.ts';
 import type { Task } from '../driver.ts';
@@ -57,8 +58,7 @@ const digests = new WeakMap<readonly PlacedFile[], string>();
 /** Identifies the content of files. The path of a blob contains its hash. */
 function digestOf(files: readonly PlacedFile[]): string {
   if (files.length === 0) return '';
-  let digest = digests.get(files);
-  if (digest === undefined) {
+  return getOrCreate(digests, files, () => {
     const entries = files.map(({ path, source, link, executable, marks }) => [
       path,
       source,
@@ -66,8 +66,6 @@ function digestOf(files: readonly PlacedFile[]): string {
       executable,
       marks?.mode,
     ]);
-    digest = createHash('sha256').update(JSON.stringify(entries)).digest('hex');
-    digests.set(files, digest);
-  }
-  return digest;
+    return createHash('sha256').update(JSON.stringify(entries)).digest('hex');
+  });
 }

@@ -4,6 +4,7 @@
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '../../../errors.ts';
 import type { GpuDevice } from '../../../records/gpus.ts';
 import type { OnProbeError } from '../probe-error.ts';
 
@@ -78,11 +79,7 @@ function numberedDirectories(parent: string): string[] {
 }
 
 function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
+  return tryOr(() => readFileSync(path, 'utf8'), '');
 }
 
 function canOpen(path: string): boolean {

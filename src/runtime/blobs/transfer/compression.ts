@@ -7,6 +7,7 @@
  * failure. Every attempt allocates memory, so a gigabyte of video would otherwise keep the garbage
  * collector busy.
  */
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
 import type { Compressor } from '../../../ports/compressor.ts';
 import type { NodeContext } from '../../context.ts';
@@ -77,8 +78,7 @@ export class Compression {
    */
   look(peer: NodeId, queued: number): number {
     const now = this.#context.now();
-    let line = this.#lines.get(peer);
-    if (line === undefined) this.#lines.set(peer, (line = new LinkRate()));
+    const line = getOrCreate(this.#lines, peer, () => new LinkRate());
     line.look(queued, now);
     // Pieces are not compressed until the link speed is known, so keep the queue shorter until
     // then.

@@ -5,6 +5,7 @@
  */
 import { equalBytes } from '../../../core/lib/bytes.ts';
 import type { Cid, NodeId } from '../../../core/lib/ids.ts';
+import { tryOr } from '../../../errors.ts';
 import type { BlobStore } from '../../../ports/blobs.ts';
 import type { BlobMessage } from '../../../protocol/blob-codec.ts';
 import { readCid } from '../../../protocol/cid.ts';
@@ -118,11 +119,7 @@ export class Packs {
   }
 
   #read(pack: Uint8Array): PackedFile[] {
-    try {
-      return decodePack(pack);
-    } catch {
-      return [];
-    }
+    return tryOr(() => decodePack(pack), []);
   }
 
   #fits(node: NodeId, cid: Cid, bytes: Uint8Array): boolean {

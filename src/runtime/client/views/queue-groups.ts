@@ -1,5 +1,6 @@
 /** Groups the ready modules of all runs by the reason they are waiting. */
 import { countOf, isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
 import type { QueueExplanation, QueueGroup } from '../../api.ts';
@@ -31,12 +32,14 @@ export function* queueExplanation(
   const groups = new Map<string, Group>();
   for (const run of explained) {
     for (const { summary, count, modules, titles, reasons } of yield* explainer.run(run, slice)) {
-      let group = groups.get(summary);
-      if (group === undefined)
-        groups.set(
-          summary,
-          (group = { summary, stuck: isStuck(reasons), reasons, count: 0, runsCount: 0, runs: [] }),
-        );
+      const group = getOrCreate(groups, summary, () => ({
+        summary,
+        stuck: isStuck(reasons),
+        reasons,
+        count: 0,
+        runsCount: 0,
+        runs: [],
+      }));
       group.count += count;
       group.runsCount += 1;
       if (group.runs.length < RUNS_OF_REASON_MAX)

@@ -2,6 +2,7 @@
  * Filters runs and returns them one page at a time or grouped by pipeline. Counting does not build
  * a view for each run.
  */
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { RunId } from '../../../core/lib/ids.ts';
 import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
@@ -127,11 +128,15 @@ type Group = { -readonly [K in keyof RunGroup]: RunGroup[K] } & {
 };
 
 function addTo(groups: Map<string, Group>, name: string, run: Listed): void {
-  let group = groups.get(name);
-  if (group === undefined) {
-    group = { name, count: 0, succeeded: 0, failed: 0, cancelled: 0, succeededMs: 0, runs: [] };
-    groups.set(name, group);
-  }
+  const group = getOrCreate(groups, name, () => ({
+    name,
+    count: 0,
+    succeeded: 0,
+    failed: 0,
+    cancelled: 0,
+    succeededMs: 0,
+    runs: [],
+  }));
   group.count += 1;
   const { runId, shortId, phase, submittedAt, startedAt, finishedAt } = run;
   if (phase === 'succeeded' || phase === 'failed' || phase === 'cancelled') group[phase] += 1;

@@ -11,6 +11,7 @@ import {
 } from '../../../core/cell/state/history/execution-history.ts';
 import { itemName } from '../../../core/cell/state/item-names.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { NodeId } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { RunTable } from '../../api.ts';
@@ -159,9 +160,7 @@ class ItemNames {
 
   /** Adds the next item. A module's items are consecutive and in list order. */
   add(item: ModuleRecord): void {
-    const names = this.#byModule.get(item.template);
-    if (names === undefined) this.#byModule.set(item.template, [itemName(item)]);
-    else names.push(itemName(item));
+    getOrCreate(this.#byModule, item.template, () => []).push(itemName(item));
   }
 
   named(): Pick<RunTable, 'itemNames'> {

@@ -15,7 +15,7 @@ import {
   type SpelledList,
   listAsValue,
 } from '../../../../core/lib/spelled-numbers.ts';
-import { SkeinError } from '../../../../errors.ts';
+import { errorMessage, SkeinError } from '../../../../errors.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
 import { isFileType } from '../../../params/given-files.ts';
@@ -155,12 +155,7 @@ function listOfParams(module: string, text: string, params: Params): SpelledList
   try {
     list = evaluateOverParams(text, params);
   } catch (error) {
-    throw new SkeinError(
-      'PARAM_INVALID',
-      `${what}: ${error instanceof Error ? error.message : String(error)}`,
-      {},
-      { cause: error },
-    );
+    throw new SkeinError('PARAM_INVALID', `${what}: ${errorMessage(error)}`, {}, { cause: error });
   }
   const { value } = list;
   // A string is parsed as JSON, just like the output of a module.
