@@ -196,6 +196,11 @@ test('exponential delays are computed by backoffMs', () => {
   assert.deepEqual(linesWith(program, growing), [], 'use src/core/lib/backoff.ts');
 });
 
+test('the message of a thrown value is read by errorMessage', () => {
+  const program = sources.filter(({ file }) => /^src\/(?!web\/|errors\.ts)/.test(file));
+  assert.deepEqual(linesWith(program, /instanceof Error \? \w+\.message : String\(/), []);
+});
+
 test('requests between nodes get their IDs from PendingRequests', () => {
   // These have their own rules for following the leader, ordering or flow control.
   const exempt =

@@ -3,6 +3,7 @@
  */
 import { PROBLEMS_MAX } from '../pipeline/limits.ts';
 import { NOWHERE, Problems, quote, type ProblemDetail } from '../pipeline/text/problems.ts';
+import { isRecord } from '../records/json.ts';
 import { pathText, placesIn, syntaxErrorAt, type JsonPath } from './json-place.ts';
 
 export type JsonMap = Readonly<Record<string, unknown>>;
@@ -70,8 +71,7 @@ export class JsonFields {
   }
 
   map(value: unknown, path: JsonPath): JsonMap | undefined {
-    if (typeof value === 'object' && value !== null && !Array.isArray(value))
-      return value as JsonMap;
+    if (isRecord(value)) return value as JsonMap;
     return this.#wrong(value, path, 'must be a map');
   }
 

@@ -2,7 +2,7 @@
  * Loads a TypeScript or JavaScript pipeline by bundling it with its imports and importing the
  * bundle.
  */
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -11,14 +11,15 @@ import { errorMessage } from '../errors.ts';
 import { programPath } from '../programs.ts';
 import { isDefinedPipeline, type DefinedPipeline } from './builder.ts';
 import { bundleFailed } from './files/bundle.ts';
+import { isFile } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
-import { NOWHERE, Problems } from './text/problems.ts';
+import { refuseFile } from './text/problems.ts';
 import { importModule } from './import-module.ts';
 
 /** @throws SkeinError PIPELINE_INVALID, BUNDLE_FAILED */
 export async function importPipelineScript(file: string): Promise<DefinedPipeline> {
   const absolute = path.resolve(file);
-  if (!(await exists(absolute))) refuse(file, 'no such file');
+  if (!(await isFile(absolute))) refuseFile(file, 'no such file');
   const code = await bundleScript(absolute);
   const folder = await mkdtemp(path.join(tmpdir(), 'skein-pipeline-'));
   try {
@@ -104,7 +105,7 @@ async function importMapped(target: string, file: string): Promise<unknown> {
   try {
     return await importModule(pathToFileURL(target).href);
   } catch (error) {
-    return refuse(
+    return refuseFile(
       file,
       `the file threw an error while loading: ${errorText(error)}${frameOf(error, file)}`,
     );
@@ -140,22 +141,8 @@ async function findDefinition(
   if (isDefinedPipeline(found)) return found;
   const names = Object.keys(exports);
   const hint = names.length === 0 ? 'the file exports nothing' : `it exports ${names.join(', ')}`;
-  return refuse(
+  return refuseFile(
     file,
     `the file has no pipeline as its default export (${hint}); write export default definePipeline({ … })`,
-  );
-}
-
-function refuse(file: string, message: string): never {
-  const problems = new Problems(file, '');
-  problems.add(NOWHERE, message);
-  problems.throwIfAny();
-  throw new Error(message);
-}
-
-function exists(file: string): Promise<boolean> {
-  return stat(file).then(
-    (found) => found.isFile(),
-    () => false,
   );
 }

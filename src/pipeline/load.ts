@@ -15,7 +15,7 @@ import { checkModuleCount } from './reusable/count-modules.ts';
 import { isFile, loadReusablePipelines } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { readText, readValue, type InputEntry, type InputNode } from './text/input.ts';
-import { NOWHERE, Problems } from './text/problems.ts';
+import { NOWHERE, Problems, refuseFile } from './text/problems.ts';
 import { WorkLimit } from './work-limit.ts';
 
 export interface PipelineText {
@@ -117,9 +117,9 @@ async function loadFile(name: string): Promise<Pipeline> {
 }
 
 async function readPipelineText(file: string): Promise<string> {
-  const bytes = await readFile(file).catch((error: unknown) => refuse(file, readFault(error)));
+  const bytes = await readFile(file).catch((error: unknown) => refuseFile(file, readFault(error)));
   if (bytes.length > PIPELINE_FILE_BYTES_MAX)
-    refuse(file, `the file is ${bytes.length} bytes; the limit is ${PIPELINE_FILE_BYTES_MAX}`);
+    refuseFile(file, `the file is ${bytes.length} bytes; the limit is ${PIPELINE_FILE_BYTES_MAX}`);
   return decode(bytes, file);
 }
 
@@ -133,12 +133,12 @@ async function findFile(name: string): Promise<string> {
   for (const candidate of FOLDER_FILES.map((file) => path.join(name, file))) {
     if ((await isFolder(candidate)) === false) return candidate;
   }
-  return refuse(name, `the directory contains none of ${FOLDER_FILES.join(', ')}`);
+  return refuseFile(name, `the directory contains none of ${FOLDER_FILES.join(', ')}`);
 }
 
 function decode(bytes: Uint8Array, file: string): string {
   const decoded = decodeText(bytes);
-  return 'text' in decoded ? decoded.text : refuse(file, `the file ${decoded.fault}`);
+  return 'text' in decoded ? decoded.text : refuseFile(file, `the file ${decoded.fault}`);
 }
 
 function readFault(error: unknown): string {
@@ -149,13 +149,6 @@ function readFault(error: unknown): string {
     : `the file cannot be read: ${message}`;
 }
 
-function refuse(file: string, message: string): never {
-  const problems = new Problems(file, '');
-  problems.add(NOWHERE, message);
-  problems.throwIfAny();
-  throw new Error(message);
-}
-
 interface Parsed {
   readonly root: InputNode | undefined;
   readonly text: string;
@@ -164,7 +157,7 @@ interface Parsed {
 
 function parse(text: string, file: string): Parsed {
   if (text.length > PIPELINE_FILE_BYTES_MAX)
-    refuse(file, `the text exceeds the limit of ${PIPELINE_FILE_BYTES_MAX} characters`);
+    refuseFile(file, `the text exceeds the limit of ${PIPELINE_FILE_BYTES_MAX} characters`);
   const problems = new Problems(file, text);
   const root = guarded(file, () => {
     const read = readText(text, problems, file.endsWith('.json') ? 'JSON' : 'YAML');
@@ -267,7 +260,7 @@ class Loader {
     let parsed = this.#parsed.get(file);
     if (parsed !== undefined) return parsed;
     if (this.#parsed.size >= REUSABLE_FILES_MAX)
-      refuse(
+      refuseFile(
         this.#file,
         `the pipeline uses more than ${REUSABLE_FILES_MAX} reusable pipeline files`,
       );
@@ -303,7 +296,7 @@ async function callModules(
     return await make(params);
   } catch (error) {
     if (error instanceof SkeinError) throw error;
-    return refuse(file, `the \`modules\` function threw an error: ${errorMessage(error)}`);
+    return refuseFile(file, `the \`modules\` function threw an error: ${errorMessage(error)}`);
   }
 }
 
@@ -320,7 +313,7 @@ function guarded<T>(file: string, read: () => T): T {
     return read();
   } catch (error) {
     if (error instanceof RangeError)
-      return refuse(file, `nested too deeply or too large to be read (${error.message})`);
+      return refuseFile(file, `nested too deeply or too large to be read (${error.message})`);
     throw error;
   }
 }

@@ -2,18 +2,17 @@
  * Encodes long lists in slices. The output is identical to that of `encodeWire`, but encoding does
  * not block the event loop.
  */
+import { concatInSlices } from '../core/lib/bytes.ts';
 import type { Slice } from '../core/lib/slice.ts';
 import { encodeWire } from './message-bytes.ts';
 
 /** Number of list items passed to the CBOR encoder in one call. */
 const BATCH_ITEMS = 100;
-/** One step of the `Slice` work budget pays for encoding 2 bytes or copying 64 bytes. */
+/** One step of the `Slice` work budget pays for encoding 2 bytes. */
 const ENCODED_PER_STEP = 2;
-const COPIED_PER_STEP = 64;
 
 export class SlicedWriter {
   readonly #pieces: Uint8Array[] = [];
-  #length = 0;
 
   /**
    * Writes one item of the current list.
@@ -21,13 +20,13 @@ export class SlicedWriter {
    */
   value(item: unknown): number {
     const encoded = encodeWire(item);
-    this.#add(encoded);
+    this.#pieces.push(encoded);
     return encoded.length / ENCODED_PER_STEP;
   }
 
   /** Starts a list of `length` items, which the caller must write next. */
   list(length: number): void {
-    this.#add(listHead(length));
+    this.#pieces.push(listHead(length));
   }
 
   /**
@@ -49,25 +48,13 @@ export class SlicedWriter {
         if (slice.spent(steps)) yield undefined;
       }
       const encoded = encodeWire(batch);
-      this.#add(encoded.subarray(listHead(batch.length).length));
+      this.#pieces.push(encoded.subarray(listHead(batch.length).length));
       if (slice.spent(encoded.length / ENCODED_PER_STEP)) yield undefined;
     }
   }
 
-  *bytes(slice: Slice): Generator<undefined, Uint8Array> {
-    const whole = new Uint8Array(this.#length);
-    let at = 0;
-    for (const piece of this.#pieces) {
-      whole.set(piece, at);
-      at += piece.length;
-      if (slice.spent(piece.length / COPIED_PER_STEP)) yield undefined;
-    }
-    return whole;
-  }
-
-  #add(piece: Uint8Array): void {
-    this.#pieces.push(piece);
-    this.#length += piece.length;
+  bytes(slice: Slice): Generator<undefined, Uint8Array> {
+    return concatInSlices(this.#pieces, slice);
   }
 }
 

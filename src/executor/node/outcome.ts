@@ -5,6 +5,7 @@
 import { errorCodes } from '../../errors.ts';
 import { moduleError } from '../../core/cell/spec/module-error.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
+import { isRecord } from '../../records/json.ts';
 import { ERROR_MESSAGE_BYTES_MAX, STEP_NAME_BYTES_MAX, TAIL_BYTES_MAX } from '../shared/limits.ts';
 import type { Line } from '../shared/lines.ts';
 import type { EndHead } from '../shared/messages.ts';
@@ -129,7 +130,5 @@ function failed(
 }
 
 function record(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as Record<string, unknown>)
-    : {};
+  return isRecord(value) ? value : {};
 }

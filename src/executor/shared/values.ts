@@ -4,6 +4,7 @@
 import type { Json } from '../../core/cell/spec/types.ts';
 import { excerpt } from '../../core/text/phrase.ts';
 import { errorMessage } from '../../errors.ts';
+import { isRecord } from '../../records/json.ts';
 import {
   VALUE_BYTES_MAX,
   VALUE_DEPTH_MAX,
@@ -75,7 +76,7 @@ export function valuesOfReturn(returned: unknown): ValuesResult {
  * and Buffers are not.
  */
 function isPlainObject(value: unknown): value is Record<string, unknown> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  if (!isRecord(value)) return false;
   if (
     value instanceof Map ||
     value instanceof Set ||

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import type { Json } from '../../core/cell/spec/types.ts';
 import { tryOr } from '../../errors.ts';
 import { JOB_PARAMETERS_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
+import { isRecord } from '../../records/json.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { RunSummary } from '../../runtime/api.ts';
 import type { Claim, ClaimSummary } from '../../runtime/http-workers/api.ts';
@@ -103,8 +104,7 @@ export function parseJobId(id: string): { readonly run: string; readonly module:
 }
 
 export function objectOf(value: Json | undefined): Record<string, Json> {
-  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  return isObject ? (value as Record<string, Json>) : {};
+  return isRecord(value) ? value : {};
 }
 
 /** A run that was submitted as a compiled spec may hold any text, which must not break the list. */

@@ -1,5 +1,6 @@
 /** Reads the items of `withItems`, `withParam` and `withSequence`. */
 import type { InputNode } from '../../pipeline/text/input.ts';
+import { isRecord } from '../../records/json.ts';
 import { type Condition } from '../conditions/condition.ts';
 import { Draft } from '../draft.ts';
 import { needOf, property } from '../expression-text.ts';
@@ -22,13 +23,12 @@ export interface Loop {
 
 /** Returns the text of `item` or `item.PATH`. */
 export function itemText(item: YamlValue, path: string): string | undefined {
-  const isMap = typeof item === 'object' && item !== null && !Array.isArray(item);
   if (path !== '')
-    return isMap && Object.hasOwn(item, path) ? itemText((item as YamlMap)[path]!, '') : undefined;
+    return isRecord(item) && Object.hasOwn(item, path) ? itemText(item[path]!, '') : undefined;
   if (typeof item === 'string') return item;
   // Go writes the keys of a map in order.
   return JSON.stringify(item, (_, value: unknown) =>
-    typeof value === 'object' && value !== null && !Array.isArray(value)
+    isRecord(value)
       ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
       : value,
   );

@@ -123,7 +123,7 @@ export function valuesOf(written: WrittenValues): Record<string, string> {
   return Object.fromEntries(Array.from(written, ([name, { value }]) => [name, value]));
 }
 
-interface WrittenCondition {
+export interface WrittenCondition {
   /** The expression without `${{ }}`. `at` is its offset in `written`. */
   readonly text: string;
   readonly at: number;

@@ -173,3 +173,11 @@ export function quote(text: string): string {
 export function didYouMean(name: string | undefined): string | undefined {
   return name === undefined ? undefined : `did you mean ${quote(name)}?`;
 }
+
+/** Throws a problem that concerns the file as a whole. */
+export function refuseFile(file: string, message: string): never {
+  const problems = new Problems(file, '');
+  problems.add(NOWHERE, message);
+  problems.throwIfAny();
+  throw new Error(message);
+}

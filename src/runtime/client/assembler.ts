@@ -2,6 +2,7 @@
  * Reassembles payloads from slices. The slices of a payload arrive in order on one channel; a
  * payload with a gap is dropped.
  */
+import { concatBytes } from '../../core/lib/bytes.ts';
 
 /**
  * The maximum number of incomplete payloads. The oldest is dropped first, and its sender retries.
@@ -55,7 +56,7 @@ export class Assembler {
     payload.isIdle = false;
     if (payload.slices.length < parts) return undefined;
     this.#payloads.delete(key);
-    return concatenate(payload.slices, payload.bytes);
+    return concatBytes(payload.slices);
   }
 
   /** Drops the payloads that have not grown since the last call, and returns how many remain. */
@@ -79,14 +80,4 @@ export class Assembler {
       this.#payloads.delete(key);
     }
   }
-}
-
-export function concatenate(slices: readonly Uint8Array[], length: number): Uint8Array {
-  const whole = new Uint8Array(length);
-  let at = 0;
-  for (const slice of slices) {
-    whole.set(slice, at);
-    at += slice.length;
-  }
-  return whole;
 }

@@ -7,19 +7,14 @@
 import { moduleName } from '../../core/cell/state/accessors.ts';
 import { isRecorded, itemOf, presentHolders } from '../../core/cell/state/copies.ts';
 import { blobsOfOutcome } from '../../core/cell/spec/files.ts';
-import type { CellState, ModuleRecord } from '../../core/cell/state/state.ts';
-import type { Command, HolderItem } from '../../core/cell/spec/types.ts';
+import type { ModuleRecord } from '../../core/cell/state/state.ts';
+import type { HolderItem } from '../../core/cell/spec/types.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
-import type { NodeContext } from '../context.ts';
-import type { CopyOutcome, CopyRequests } from '../blobs/copy-requests.ts';
+import type { CopyOutcome } from '../blobs/copy-requests.ts';
 import { CONFIRMATION_REQUESTS_MAX, HOLDERS_PER_ENTRY_MAX } from '../blobs/limits.ts';
+import type { CopiesInit } from './copies-init.ts';
 
-export interface ConfirmationsInit {
-  readonly context: NodeContext;
-  readonly requests: Pick<CopyRequests, 'ask'>;
-  readonly state: () => CellState;
-  readonly propose: (command: Command) => void;
-  readonly stamp: () => number;
+export interface ConfirmationsInit extends CopiesInit {
   /** Called when a recorded holder lacks the files and found no other node that has them. */
   readonly missing: (module: ModuleRecord) => void;
 }

@@ -3,6 +3,7 @@
  * run that has not changed since the last snapshot is not encoded again.
  */
 import type { CellMutant } from '../../core/cell/spec/mutants.ts';
+import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, RunNumber } from '../../core/lib/ids.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
@@ -38,21 +39,11 @@ function decodeParts<T>(
   decode: (bytes: Uint8Array) => T,
 ): T | undefined {
   try {
-    return decode(joined(parts));
+    return decode(concatBytes(parts));
   } catch (error) {
     if (isSkeinError(error, 'FRAME_INVALID')) return undefined;
     throw error;
   }
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }
 
 export interface CapturedSnapshot {

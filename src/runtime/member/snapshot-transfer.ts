@@ -3,13 +3,13 @@
  * one at a time on the bulk channel, and each reply names the next offset, so a lost slice is
  * resent and a transfer resumes after a reconnect.
  */
+import { concatBytes } from '../../core/lib/bytes.ts';
 import type { CellId, LogIndex, MemberId, NodeId } from '../../core/lib/ids.ts';
 import { nodeOfMember } from '../../core/lib/ids.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { encodeBulk } from '../../protocol/bulk-codec.ts';
 import { SNAPSHOT_BYTES_MAX, SNAPSHOT_CHUNK_BYTES } from '../../protocol/limits.ts';
 import type { BulkMessage } from '../../protocol/messages.ts';
-import { concatenate } from '../client/assembler.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';
 import type { Routine } from '../routine.ts';
@@ -80,10 +80,7 @@ export class SnapshotSender {
   #begin(to: MemberId, { meta, sections }: CapturedSnapshot): void {
     const now = this.#context.now();
     const sizes = sections.map((section) => section.length);
-    const stream = concatenate(
-      sections,
-      sizes.reduce((sum, size) => sum + size, 0),
-    );
+    const stream = concatBytes(sections);
     const sending: Sending = {
       meta,
       sizes,
@@ -195,7 +192,7 @@ export class SnapshotReceiver {
     this.#receiving = undefined;
     return {
       meta: message.meta,
-      sections: split(concatenate(receiving.slices, total), message.sections),
+      sections: split(concatBytes(receiving.slices), message.sections),
     };
   }
 

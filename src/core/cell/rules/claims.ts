@@ -9,6 +9,7 @@ import type { CommandOf } from '../spec/commands.ts';
 import { openNeeds, specOf } from '../state/accessors.ts';
 import { admissionProblem } from '../state/admission.ts';
 import { declineClaim, failAttempt, loseClaim, requeueClaim } from './attempts.ts';
+import { claimEnded } from './claim-ended.ts';
 import { moduleEvent } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo } from './hedges.ts';
 import { fenceAt } from '../state/lineage.ts';
@@ -152,14 +153,7 @@ function releaseOneOfTwo(
   );
   if (reason !== 'timeout') keepPast(state, module, fence, reason === 'lost' ? 'lost' : 'returned');
   if (reason === 'released' || reason === 'timeout')
-    events.push({
-      type: 'claimEnded',
-      run: module.run.number,
-      module: module.index,
-      fence,
-      session,
-      why: reason,
-    });
+    events.push(claimEnded(module, fence, session, reason));
 }
 
 /**
@@ -190,14 +184,7 @@ function releaseOne(
     case 'declined':
       return declineClaim(state, module, events);
     case 'released':
-      events.push({
-        type: 'claimEnded',
-        run: module.run.number,
-        module: module.index,
-        fence,
-        session,
-        why: 'released',
-      });
+      events.push(claimEnded(module, fence, session, 'released'));
       return requeueClaim(
         state,
         module,
@@ -212,14 +199,7 @@ function releaseOne(
         events,
       );
     case 'timeout':
-      events.push({
-        type: 'claimEnded',
-        run: module.run.number,
-        module: module.index,
-        fence,
-        session,
-        why: 'timeout',
-      });
+      events.push(claimEnded(module, fence, session, 'timeout'));
       // An effectful execution that timed out may still be running, so it must not be retried.
       return failAttempt(
         state,

@@ -30,6 +30,7 @@ import { liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/groups.ts';
 import { notifyRunEnded } from '../notifications/causes.ts';
+import { claimEnded } from './claim-ended.ts';
 import { recordDeferred } from './foreign-results.ts';
 import { ownFailure } from './outcome.ts';
 import { titleInLog } from '../state/item-names.ts';
@@ -771,13 +772,6 @@ function cancelModules(state: CellState, run: RunRecord, note: string, events: C
 export function stopClaims(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
   for (const fence of liveFences(module)) {
     const session = dropClaim(state, module, fence, false);
-    events.push({
-      type: 'claimEnded',
-      run: module.run.number,
-      module: module.index,
-      fence,
-      session,
-      why: 'cancelled',
-    });
+    events.push(claimEnded(module, fence, session, 'cancelled'));
   }
 }

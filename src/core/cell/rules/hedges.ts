@@ -17,6 +17,7 @@ import { type Applied, rejected } from '../spec/reply.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ClaimItem } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
+import { claimEnded } from './claim-ended.ts';
 
 /** Whether a module's spec allows hedging. */
 export function isHedgeable(module: ModuleRecord): boolean {
@@ -143,12 +144,5 @@ export function stopOtherOfTwo(
   const fence = winner === module.fence ? module.hedge.fence : module.fence;
   const session = dropClaim(state, module, fence, false);
   if (!mutant(state.hooks, 'hedge-loser-goes-on'))
-    events.push({
-      type: 'claimEnded',
-      run: module.run.number,
-      module: module.index,
-      fence,
-      session,
-      why: 'superseded',
-    });
+    events.push(claimEnded(module, fence, session, 'superseded'));
 }

@@ -18,6 +18,7 @@ import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../s
 import { dropSource } from '../state/stored-specs.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { forgetResult } from './cache.ts';
+import { claimEnded } from './claim-ended.ts';
 import { expandFirst, moduleEvent, resumeItems } from './finish.ts';
 import {
   forgetDerived,
@@ -48,11 +49,10 @@ export function unlistFinished(state: CellState, run: RunRecord): void {
 
 /** Stops the executions of a module whose result is no longer wanted. */
 export function supersedeClaims(state: CellState, module: ModuleRecord, events: CellEvent[]): void {
-  const place = { run: module.run.number, module: module.index };
   for (const fence of liveFences(module)) {
     const session = dropClaim(state, module, fence, false);
     keepPast(state, module, fence, 'stopped');
-    events.push({ type: 'claimEnded', ...place, fence, session, why: 'superseded' });
+    events.push(claimEnded(module, fence, session, 'superseded'));
   }
 }
 

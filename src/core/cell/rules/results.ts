@@ -19,6 +19,7 @@ import {
 } from './attempts.ts';
 import { byPosition, isCached, rememberResult, storeResult } from './cache.ts';
 import { keepHolders, lacksCopies } from '../state/copies.ts';
+import { claimEnded } from './claim-ended.ts';
 import { endModule, failRun, maybeEndRun } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './hedges.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
@@ -289,14 +290,7 @@ function underEarlierFence(
   const session = dropClaim(state, module, fence, false);
   if (session !== 0) {
     keepPast(state, module, fence, 'stopped');
-    events.push({
-      type: 'claimEnded',
-      run: module.run.number,
-      module: module.index,
-      fence,
-      session,
-      why: 'superseded',
-    });
+    events.push(claimEnded(module, fence, session, 'superseded'));
   }
   editModule(state, module).nodeId = claim.nodeId;
   succeed(state, module, item, kept, events);

@@ -8,6 +8,7 @@ import { sessionOfEntry, type LogIndex, type NodeId } from '../../lib/ids.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { loseClaim, requeueClaim, undoLoss } from './attempts.ts';
 import { mayTake } from './carried-claims.ts';
+import { claimEnded } from './claim-ended.ts';
 import { moduleEvent } from './finish.ts';
 import { endOneOfTwo, isOneOfTwo, moveHedge } from './hedges.ts';
 import {
@@ -170,15 +171,7 @@ function closeSession(
     if (isOneOfTwo(module, fence)) {
       endOneOfTwo(state, module, fence, claims === 'lost', note, events);
       keepPast(state, module, fence, claims);
-      if (claims === 'returned')
-        events.push({
-          type: 'claimEnded',
-          run: module.run.number,
-          module: module.index,
-          fence,
-          session: session.id,
-          why: 'released',
-        });
+      if (claims === 'returned') events.push(claimEnded(module, fence, session.id, 'released'));
       continue;
     }
     dropClaim(state, module, fence, true);
@@ -186,14 +179,7 @@ function closeSession(
       loseClaim(state, module, note, events);
       continue;
     }
-    events.push({
-      type: 'claimEnded',
-      run: module.run.number,
-      module: module.index,
-      fence,
-      session: session.id,
-      why: 'released',
-    });
+    events.push(claimEnded(module, fence, session.id, 'released'));
     requeueClaim(state, module, note, events);
   }
   endingsAreOver(state, session.id, events);

@@ -4,6 +4,7 @@
  * without changing the state. The state then changes in a single step.
  */
 import { assert } from '../../lib/assert.ts';
+import { concatInSlices } from '../../lib/bytes.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
@@ -84,7 +85,7 @@ function* prepareParts(
   parts: readonly Uint8Array[],
   slice: Slice,
 ): Generator<undefined, PreparedRun> {
-  const spec = yield* state.hooks.decodeSubmit(yield* joined(parts, slice), slice);
+  const spec = yield* state.hooks.decodeSubmit(yield* concatInSlices(parts, slice), slice);
   if (spec === undefined)
     return { code: 'REQUEST_INVALID', message: 'the parts of the submit cannot be decoded' };
   return yield* prepareSpec(state, index, command, spec, slice);
@@ -112,20 +113,6 @@ function* prepareSpec(
     checked,
     slice,
   );
-}
-
-/** The number of bytes copied per `Slice` step. */
-const COPIED_PER_STEP = 64;
-
-function* joined(parts: readonly Uint8Array[], slice: Slice): Generator<undefined, Uint8Array> {
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-    if (slice.spent(part.length / COPIED_PER_STEP)) yield undefined;
-  }
-  return whole;
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * The input and output files of modules as the log records them: names and digests, never contents.
  */
+import { isRecord } from '../../../records/json.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import type { Cid } from '../../lib/ids.ts';
@@ -82,7 +83,7 @@ export function filesOfParam(
   name: string,
 ): FilesRef | undefined {
   const value = own(params, name);
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
+  if (!isRecord(value)) return undefined;
   const {
     kind,
     cid,

@@ -1,5 +1,5 @@
 /** The encoded form of an outcome in a snapshot. */
-import { jsonText } from '../../lib/json-text.ts';
+import { isRecord } from '../../../records/json.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
 import {
   encodeDigests,
@@ -10,6 +10,7 @@ import {
   readOutcomeFiles,
 } from './files.ts';
 import { errorFields, moduleError } from './module-error.ts';
+import { recordText } from './record-encoding.ts';
 import type { Beginning, ModuleError, Outcome, MemoryTaken, PackRef } from './types.ts';
 import type { Cid } from '../../lib/ids.ts';
 
@@ -19,15 +20,6 @@ export function encodeMemory({ memoryUsed, memoryAsked = 0 }: MemoryTaken): Enco
 
 export function encodeBeginning(beginning: Beginning | undefined): EncodedValue {
   return beginning === undefined ? null : [beginning.filesMs, beginning.beganMs];
-}
-
-/**
- * Encodes output values as JSON. Returns '' if there are no values, which is the case for most
- * modules.
- */
-function valuesText(values: Outcome['values']): string {
-  for (const _name in values) return jsonText(values);
-  return '';
 }
 
 export function encodeOutcome(outcome: Outcome): EncodedValue {
@@ -46,7 +38,7 @@ export function encodeOutcome(outcome: Outcome): EncodedValue {
   } = outcome;
   return [
     ok,
-    valuesText(values),
+    recordText(values),
     error === null ? null : errorFields(error),
     exitCode,
     tail,
@@ -171,8 +163,7 @@ function readNames(plain: readonly EncodedValue[]): Record<string, string> {
 function readValues(text: string): Outcome['values'] {
   if (text === '') return {};
   const values = new EncodedReader([text], 'values').json();
-  if (typeof values !== 'object' || values === null || Array.isArray(values))
-    throw damaged('the output values are not a JSON object');
+  if (!isRecord(values)) throw damaged('the output values are not a JSON object');
   return values as Outcome['values'];
 }
 

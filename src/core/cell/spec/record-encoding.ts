@@ -2,6 +2,7 @@
  * Encodes declared records (`src/records`) for snapshots and hashes. Fields are positional, choices
  * are stored as strings, and maps with user-chosen keys as JSON text.
  */
+import { isRecord } from '../../../records/json.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
 import { positional, type Form, type Item, type Positional } from '../../../records/positional.ts';
@@ -75,9 +76,8 @@ export function readRecord(reader: EncodedReader): Readonly<Record<string, unkno
   const text = reader.text();
   if (text === '') return {};
   const value = new EncodedReader([text], 'record').json();
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw damaged('a map in the spec is not a JSON object');
-  return value as Record<string, unknown>;
+  if (!isRecord(value)) throw damaged('a map in the spec is not a JSON object');
+  return value;
 }
 
 export function textsOf(list: readonly EncodedValue[]): string[] {

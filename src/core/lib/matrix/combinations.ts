@@ -1,4 +1,5 @@
 /** Expands a matrix into its combinations, following the rules of GitHub Actions. */
+import { isRecord } from '../../../records/json.ts';
 import { jsonText } from '../json-text.ts';
 import { DimensionFilter } from './filter.ts';
 import { spelledMap, type SpelledValue, memberOf } from '../spelled-numbers.ts';
@@ -165,8 +166,7 @@ function itemsOf(list: SpelledValue, name: string): readonly SpelledValue[] {
 
 function fieldsOf(map: SpelledValue, name: string): Fields {
   const { value } = map;
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new MatrixProblem(`has something else than maps under ${name}`);
+  if (!isRecord(value)) throw new MatrixProblem(`has something else than maps under ${name}`);
   return new Map(Object.keys(value).map((key) => [key, notedAt(map, key)]));
 }
 

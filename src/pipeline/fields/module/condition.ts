@@ -11,19 +11,10 @@ import { ExpressionProblem, hasExpression, parseTemplate } from '../../expressio
 import { readsAny } from '../../params/placeholders.ts';
 import type { GivenParams } from '../../params/spec.ts';
 import type { Fields } from '../../text/map-reader.ts';
-import { quote, type Problems, type Span } from '../../text/problems.ts';
-import { checkCondition, type Scope } from '../references.ts';
+import { quote, type Problems } from '../../text/problems.ts';
+import { checkCondition, type Scope, type WrittenCondition } from '../references.ts';
 import * as types from '../value-types.ts';
 import { defineField } from './field.ts';
-
-export interface ConditionDraft {
-  /** The expression, without `${{ }}`. */
-  readonly text: string;
-  /** The offset of `text` in `written`. */
-  readonly at: number;
-  readonly written: string;
-  readonly span: Span;
-}
 
 export interface If {
   /** The expression of `if`, or null if the module runs when all its dependencies have succeeded. */
@@ -45,7 +36,7 @@ export const conditionField = defineField({
       expressions: true,
     },
   },
-  draft: (fields, problems): { readonly condition: ConditionDraft | undefined } => ({
+  draft: (fields, problems): { readonly condition: WrittenCondition | undefined } => ({
     condition: checkIf(fields, problems),
   }),
   read: (_fields, _problems, { condition }): If => ({ condition: condition?.text ?? null }),
@@ -122,7 +113,7 @@ function conditionOf(module: string, text: string, { params, standIns }: GivenPa
   }
 }
 
-export function checkIf(fields: Fields, problems: Problems): ConditionDraft | undefined {
+export function checkIf(fields: Fields, problems: Problems): WrittenCondition | undefined {
   const node = fields.get('if');
   if (node === undefined) return undefined;
   const { span } = node;
@@ -170,7 +161,7 @@ function onlyExpression(written: string): { text: string; at: number } | undefin
 /** Reports a condition that cannot be evaluated or can never be true. */
 function checkConditionOf(
   module: string,
-  draft: ConditionDraft,
+  draft: WrittenCondition,
   text: string,
   scope: Scope,
   problems: Problems,

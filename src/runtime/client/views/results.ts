@@ -6,6 +6,7 @@ import type { Expansion, ModuleRecord, RunRecord } from '../../../core/cell/stat
 import { fieldsOfItems } from '../../../core/cell/spec/foreach-spec.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
+import { isRecord } from '../../../records/json.ts';
 import type { ResultRow, RunResults } from '../../api.ts';
 import { copyOfRun, shownPhase } from './views.ts';
 import { withLists } from '../../../core/cell/state/conditions.ts';
@@ -74,8 +75,7 @@ function itemJsonOf(item: ValueItem): string {
 }
 
 function fieldsOf(value: Json): Fields {
-  const isMap = typeof value === 'object' && value !== null && !Array.isArray(value);
-  return isMap ? (value as Fields) : { item: value };
+  return isRecord(value) ? value : { item: value };
 }
 
 function rowOf(module: ModuleRecord, item: Fields): ResultRow {

@@ -1,4 +1,5 @@
 /** The contents of result packs, and copies of records with their packed parts filled in. */
+import { isRecord } from '../../../../records/json.ts';
 import type { Cid } from '../../../lib/ids.ts';
 import type { Json, Outcome, PackRef } from '../../spec/types.ts';
 import type { Printed } from '../execution-log.ts';
@@ -22,10 +23,6 @@ export function parsePack(text: string): Pack | undefined {
   }
   const isPack = isRecord(parsed) && Object.values(parsed).every(isRecord);
   return isPack ? new Map(Object.entries(parsed as Record<string, Outcome['values']>)) : undefined;
-}
-
-function isRecord(value: Json): value is Record<string, Json> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function logEntry({ tail, logIndex }: Printed): Record<string, string> {

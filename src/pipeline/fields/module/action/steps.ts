@@ -6,10 +6,10 @@ import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from '../../../limits.ts';
 import type { InputNode } from '../../../text/input.ts';
 import { Fields, isReserved, valueFault } from '../../../text/map-reader.ts';
 import { quote, type Problems, type Span } from '../../../text/problems.ts';
-import { valuesOf, type WrittenValues } from '../../references.ts';
+import { valuesOf, type WrittenCondition, type WrittenValues } from '../../references.ts';
 import type { Keys } from '../../value-types.ts';
 import * as types from '../../value-types.ts';
-import { checkIf, type ConditionDraft } from '../condition.ts';
+import { checkIf } from '../condition.ts';
 import { envType, readEnv } from '../read-env.ts';
 import { readCommand } from './read-command.ts';
 import type { PipelineStep } from './run-action.ts';
@@ -106,7 +106,7 @@ export interface StepDraft {
   readonly step: PipelineStep;
   readonly fields: Fields;
   readonly env: WrittenValues;
-  readonly condition: ConditionDraft | undefined;
+  readonly condition: WrittenCondition | undefined;
 }
 
 export interface StepsDraft {

@@ -16,6 +16,7 @@ import {
   listAsValue,
 } from '../../../../core/lib/spelled-numbers.ts';
 import { errorMessage, SkeinError } from '../../../../errors.ts';
+import { isRecord } from '../../../../records/json.ts';
 import { ENTRIES_PER_RECORD_MAX, NAME_LENGTH_MAX } from '../../../../records/limits.ts';
 import { evaluateOverParams } from '../../../expressions/expressions.ts';
 import { isFileType } from '../../../params/given-files.ts';
@@ -117,10 +118,8 @@ function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Spelle
  */
 export function withFields(source: ForeachSource): ForeachSource {
   if (source.type !== 'list') return source;
-  const maps = source.values.filter(
-    (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
-  );
-  const fields = [...new Set(maps.flatMap((map) => Object.keys(map!)))];
+  const maps = source.values.filter(isRecord);
+  const fields = [...new Set(maps.flatMap((map) => Object.keys(map)))];
   const areNames = fields.every(
     (field) => field !== '' && field.length <= NAME_LENGTH_MAX && field.isWellFormed(),
   );
