@@ -2,7 +2,6 @@
  * Finds the contexts and functions that level 5 added to expressions. The reducer never parses an
  * expression, so this file only scans the text, in linear time.
  */
-import { getOrCreate } from '../core/lib/collections/get-or-create.ts';
 import type { ModuleSpec } from './module.ts';
 
 /** The contexts that describe one execution. Only the node that runs it knows their values. */
@@ -24,7 +23,8 @@ const namesByEnv = new WeakMap<ModuleSpec['env'], readonly string[]>();
 export function newerNamesOf(module: ModuleSpec, env: ModuleSpec['env']): readonly string[] {
   if (module.wait !== undefined) return [];
   const { action, container, serviceContainers, caches, files } = module;
-  const shared = getOrCreate(namesByEnv, env, () => [...new Set(newerNamesIn(env))]);
+  let shared = namesByEnv.get(env);
+  if (shared === undefined) namesByEnv.set(env, (shared = [...new Set(newerNamesIn(env))]));
   const steps = action.type === 'steps' ? action : undefined;
   const own = newerNamesIn([
     module.env,

@@ -33,6 +33,7 @@ export function whereRetired(keyring: Keyring, keyFile: string, key: string): st
 export function readRetiredKeys(keyFile: string): string[] {
   if (keyFile === '') return [];
   const directory = dirname(keyFile);
+  // A node starts without unreadable keys, and `skein secret list` shows what it then cannot read.
   return tryOr(() => readdirSync(directory), [])
     .filter((name) => name.startsWith(basename(keyFile) + INFIX))
     .flatMap((name) =>

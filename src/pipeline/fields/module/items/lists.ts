@@ -118,7 +118,7 @@ function strayExcludes(matrix: Matrix | string, parsed: (text: string) => Spelle
  */
 export function withFields(source: ForeachSource): ForeachSource {
   if (source.type !== 'list') return source;
-  const maps = source.values.filter(isRecord);
+  const maps = source.values.filter((value) => isRecord(value));
   const fields = [...new Set(maps.flatMap((map) => Object.keys(map)))];
   const areNames = fields.every(
     (field) => field !== '' && field.length <= NAME_LENGTH_MAX && field.isWellFormed(),
