@@ -71,7 +71,7 @@ export class JsonFields {
   }
 
   map(value: unknown, path: JsonPath): JsonMap | undefined {
-    if (isRecord(value)) return value as JsonMap;
+    if (isRecord(value)) return value;
     return this.#wrong(value, path, 'must be a map');
   }
 

@@ -84,15 +84,7 @@ export function filesOfParam(
 ): FilesRef | undefined {
   const value = own(params, name);
   if (!isRecord(value)) return undefined;
-  const {
-    kind,
-    cid,
-    name: fileName,
-    size,
-    count,
-    marks,
-    details,
-  } = value as Readonly<Record<string, unknown>>;
+  const { kind, cid, name: fileName, size, count, marks, details } = value;
   if (
     typeof kind !== 'string' ||
     typeof cid !== 'string' ||
