@@ -7,14 +7,14 @@ import { SkeinError } from '../errors.ts';
 import type { Timing } from '../runtime/init.ts';
 import type { OptionFlag } from './definitions.ts';
 import type { ReadOption } from './elastic.ts';
-import { timingProfiles, type ProfileName } from './timing.ts';
+import { timingProfiles, type ProfileName, type TimingField } from './timing.ts';
 import { invalid, parseTimeout } from './values.ts';
 
 type Bound = readonly [ms: number, otherwise: string];
 
 interface Timeout {
   readonly flag: OptionFlag;
-  readonly field: keyof Timing;
+  readonly field: TimingField;
   readonly min: Bound;
   readonly max?: Bound;
 }
@@ -48,7 +48,7 @@ function timeoutsOf(profile: Timing): readonly Timeout[] {
     {
       flag: 'quorum-timeout',
       field: 'stalledMs',
-      min: [2 * profile.sessionTtlMs, 'an ordinary election could cause a takeover'],
+      min: [profile.stalledMs, 'a restarted leader could miss a takeover'],
       max: [profile.memberForgottenMs, 'a lost node could be forgotten first'],
     },
   ];
@@ -85,7 +85,8 @@ export function resolveTiming(profile: ProfileName, read: ReadOption): Timing {
     ['quorum-timeout', timing.stalledMs],
     'a takeover could replace nodes that do not count as lost yet',
   );
-  return timing;
+  const profileStalledMs = timingProfiles[profile].stalledMs;
+  return timing.stalledMs === profileStalledMs ? timing : { ...timing, profileStalledMs };
 }
 
 type Setting = readonly [flag: OptionFlag, ms: number];

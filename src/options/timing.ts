@@ -8,6 +8,9 @@ import type { Timing } from '../runtime/init.ts';
 
 export type ProfileName = 'default' | 'wired' | 'wifi' | 'test';
 
+/** The durations that every profile sets. */
+export type TimingField = Exclude<keyof Timing, 'profileStalledMs'>;
+
 const fallback: Timing = {
   heartbeatMs: 100,
   electionMs: 1000,
@@ -84,7 +87,7 @@ export const timingProfiles: Readonly<Record<ProfileName, Timing>> = {
  * both values.
  */
 export function checkTiming(timing: Timing): void {
-  const below = (low: keyof Timing, high: keyof Timing, why: string): void => {
+  const below = (low: TimingField, high: TimingField, why: string): void => {
     if (timing[low] < timing[high]) return;
     throw new SkeinError(
       'OPTION_INVALID',

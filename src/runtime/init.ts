@@ -112,6 +112,8 @@ export interface Timing {
   readonly voterDeadMs: number;
   readonly memberForgottenMs: number;
   readonly stalledMs: number;
+  /** The profile's `stalledMs`, if `--quorum-timeout` has raised it on this node. */
+  readonly profileStalledMs?: number;
   readonly beaconMs: number;
   /**
    * How long a node searches for a cell before it creates one. All nodes but the one with the
@@ -121,6 +123,14 @@ export interface Timing {
   readonly seekStepMs: number;
   /** How long a sync may be pending before the disk counts as stalled. */
   readonly diskStallMs: number;
+}
+
+/**
+ * Returns `stalledMs` without the effect of `--quorum-timeout`. No node of the same profile takes
+ * over sooner. It is also the unit of delays that scale with the profile.
+ */
+export function baseStalledMs(timing: Timing): number {
+  return timing.profileStalledMs ?? timing.stalledMs;
 }
 
 export type Takeover = 'two' | 'always' | 'never';

@@ -16,6 +16,7 @@ test('overrides the timeouts of a profile, but not its leases', () => {
     socketGraceMs: 20_000,
     voterDeadMs: 90_000,
     stalledMs: 120_000,
+    profileStalledMs: 30_000,
   });
   checkTiming(timing);
 });
@@ -45,7 +46,7 @@ test('refuses unsafe timeouts, and names the limit and the reason', () => {
     [{ 'reconnect-timeout': '0s' }, /at least 0.1s/],
     [{ 'reconnect-timeout': '5s' }, /shorter than --node-timeout \(5s\)/],
     [{ 'voter-timeout': '1h' }, /at most 300s/],
-    [{ 'quorum-timeout': '9s' }, /at least 10s .* takeover/],
+    [{ 'quorum-timeout': '14s' }, /at least 15s .* takeover/],
   ];
   for (const [flags, message] of cases)
     assert.throws(() => resolveOptions(flags, {}), { code: 'OPTION_INVALID', message });

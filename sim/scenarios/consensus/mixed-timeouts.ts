@@ -15,7 +15,7 @@ function timingWith(flags: Readonly<Record<string, string>>): Timing {
 }
 
 const LONG = { 'election-timeout': '2s', 'node-timeout': '1m', 'quorum-timeout': '2m' };
-const SHORT = { 'reconnect-timeout': '100ms', 'voter-timeout': '5s', 'quorum-timeout': '10s' };
+const SHORT = { 'reconnect-timeout': '100ms', 'voter-timeout': '5s' };
 
 export const mixedTimeouts: Scenario = {
   name: 'mixed-timeouts',

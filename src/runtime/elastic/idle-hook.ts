@@ -6,11 +6,12 @@
 import { mutant } from '../../core/lib/mutants.ts';
 import type { SleepAnswer } from '../../records/automation/elastic.ts';
 import type { NodeContext } from '../context.ts';
+import { baseStalledMs } from '../init.ts';
 import { FAILURE_SHOWN_MS } from './limits.ts';
 import type { Worker } from '../worker/worker.ts';
 
 /**
- * How long a node stays closed after its command has succeeded, in multiples of `stalledMs`. A
+ * How long a node stays closed after its command has succeeded, in multiples of `baseStalledMs`. A
  * command such as `systemctl suspend` returns before the machine sleeps.
  */
 const SETTLE = 4;
@@ -90,7 +91,7 @@ export class IdleHook {
     const idleSeconds = Math.floor((context.now() - this.#idleSince) / 1000);
     onIdle!.run({ node: init.name, nodeId: context.self, idleSeconds }, (problem) => {
       if (this.request !== id || context.stopped) return;
-      const until = context.now() + SETTLE * timing.stalledMs;
+      const until = context.now() + SETTLE * baseStalledMs(timing);
       if (problem === '') return void (this.#state = { type: 'resting', id, until });
       troubles.report('on-idle-failed', `the --on-idle command ${problem}`, FAILURE_SHOWN_MS);
       this.#notBefore = context.now() + cooldownMs;

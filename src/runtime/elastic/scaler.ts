@@ -14,13 +14,14 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { PlannableSession } from '../../core/plan/planner.ts';
 import type { Sleeper } from '../../records/automation/elastic.ts';
 import { BACKLOG_KEY } from '../../records/tables.ts';
+import { baseStalledMs } from '../init.ts';
 import { RowWriter } from './row-writer.ts';
 import { isPresent, SleepKeeper, type SleepKeeperInit } from './sleep-keeper.ts';
 import { sendersFor } from './wake-packets.ts';
 
 /** How long a backlog must last before a node is woken, in multiples of `keepaliveMs`. */
 const WAKE_AFTER = 5;
-/** The time between two attempts to wake a node, in multiples of `stalledMs`. */
+/** The time between two attempts to wake a node, in multiples of `baseStalledMs`. */
 const WAKE_AGAIN = 2;
 
 export interface ScalerInit extends SleepKeeperInit {
@@ -112,14 +113,15 @@ export class Scaler {
         fits(requirement, row.wakeable!.capabilities),
       );
       const mayBeStarting =
-        row.wakes > 0 && replica.stamp() - row.at < WAKE_AGAIN * context.timing.stalledMs;
+        row.wakes > 0 && replica.stamp() - row.at < WAKE_AGAIN * baseStalledMs(context.timing);
       if (isWanted && row.wakes > WAKES_MAX) failed.push(row.name);
       if (mayBeStarting) continue;
       if (waking.has(node)) this.#attemptWake(node, row);
       else if (!isWanted && row.wakes > 0) this.#rows.put('sleepers', node, { ...row, wakes: 0 });
     }
     const text = `${failed.join(', ')} did not respond to ${WAKES_MAX} Wake-on-LAN attempts`;
-    if (failed.length > 0) context.troubles.report('wake-ignored', text, context.timing.stalledMs);
+    if (failed.length > 0)
+      context.troubles.report('wake-ignored', text, baseStalledMs(context.timing));
     return planWakes(backlog, offline, replica.wall).left;
   }
 

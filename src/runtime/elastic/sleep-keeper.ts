@@ -13,12 +13,13 @@ import { nodeOfMember, type NodeId } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { SleepAnswer, Sleeper } from '../../records/automation/elastic.ts';
 import type { NodeContext } from '../context.ts';
+import { baseStalledMs } from '../init.ts';
 import type { LeaderSessions, SoftSession } from '../leader/leader-sessions.ts';
 import type { Replica } from '../member/replica.ts';
 import type { RowWriter } from './row-writer.ts';
 
 /**
- * How long a node may take to hand over its files and its vote, in multiples of `stalledMs`. It is
+ * How long a node may take to hand over its files and its vote, in multiples of `baseStalledMs`. It is
  * then refused for as long again, so that other nodes get their turn.
  */
 const PREPARE = 20;
@@ -122,7 +123,7 @@ export class SleepKeeper {
   #trackResting(): void {
     const { context, replica, sessions } = this.#init;
     const now = context.now();
-    const prepareMs = PREPARE * context.timing.stalledMs;
+    const prepareMs = PREPARE * baseStalledMs(context.timing);
     for (const [node, until] of this.#stuckUntil) if (until <= now) this.#stuckUntil.delete(node);
     for (const [node, { since }] of this.#resting) {
       if (!isResting(replica.state, node) || sessions.ofNode(node) === undefined)

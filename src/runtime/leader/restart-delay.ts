@@ -7,6 +7,7 @@ import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import { isRunFinal, type CellState } from '../../core/cell/state/state.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { NodeContext } from '../context.ts';
+import { baseStalledMs } from '../init.ts';
 import type { Replica } from '../member/replica.ts';
 
 export class RestartDelay {
@@ -22,11 +23,13 @@ export class RestartDelay {
     this.#replica = replica;
     const { seekMs, seekStepMs, stalledMs } = context.timing;
     const awayMs = context.ports.clock.wall() - replica.state.now;
+    // Other nodes may have a shorter quorum timeout than this one.
+    const mayBeReplaced = awayMs > baseStalledMs(context.timing);
     // If this node was down long enough for the standby to take over, wait longer. After a reboot,
     // the network may come up later than this process.
-    this.#patienceMs = awayMs > stalledMs ? stalledMs : seekMs + seekStepMs;
+    this.#patienceMs = mayBeReplaced ? stalledMs : seekMs + seekStepMs;
     this.#mayRepeatEffects =
-      awayMs > stalledMs &&
+      mayBeReplaced &&
       offlineNodes(replica.state).length > 0 &&
       mayStartEffects(replica.state) &&
       !mutant(context.init, 'former-members-ignored');

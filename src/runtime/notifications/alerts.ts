@@ -24,6 +24,7 @@ import { NOTIFICATION_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import type { Discovery } from '../cluster/discovery.ts';
 import { isRoaming } from '../cluster/roaming.ts';
 import type { NodeContext } from '../context.ts';
+import { baseStalledMs } from '../init.ts';
 import type { Replica } from '../member/replica.ts';
 import { OWED_MS_MAX } from './limits.ts';
 import { unfitWorkersReason } from '../../core/plan/explain/workers.ts';
@@ -40,9 +41,9 @@ interface Sighting {
   readonly alert: () => Partial<Alert> & Pick<Alert, 'event'>;
 }
 
-/** How long a condition must last, in multiples of `stalledMs`, which is 15 s by default. */
+/** How long a condition must last, in multiples of `baseStalledMs`, which is 15 s by default. */
 const DELAYS = { offline: 4, 'disk-full': 0, unplaceable: 8 } as const;
-/** The number of checks per `stalledMs`. */
+/** The number of checks per `baseStalledMs`. */
 const CHECKS = 3;
 /** Shortages of disk space that begin within the same period of this length are reported once. */
 const DISK_PERIOD_MS = 600_000;
@@ -67,7 +68,7 @@ export class Alerts {
     if (isIdle && this.#seen.size === 0) return;
     const now = this.#context.now();
     if (now < this.#dueAt || !this.#replica.mayPlan()) return;
-    this.#dueAt = now + this.#context.timing.stalledMs / CHECKS;
+    this.#dueAt = now + baseStalledMs(this.#context.timing) / CHECKS;
     const before = this.#seen;
     this.#seen = new Map();
     // A minority cannot judge the nodes that it does not see. `StallWatch` reports its isolation.

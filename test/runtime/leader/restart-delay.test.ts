@@ -1,0 +1,23 @@
+/** The delay before a cell's only voter schedules work after a restart. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { resolveOptions } from '../../../src/options.ts';
+import type { NodeContext } from '../../../src/runtime/context.ts';
+import { RestartDelay } from '../../../src/runtime/leader/restart-delay.ts';
+import type { Replica } from '../../../src/runtime/member/replica.ts';
+import { TestCell } from '../../core/cell/support/cells.ts';
+
+test('a restarted voter waits for a standby that may have a shorter quorum timeout', () => {
+  const { timing } = resolveOptions({ 'quorum-timeout': '1m' }, {});
+  const { state } = new TestCell();
+  const config = { voters: ['a'], standbys: ['b'] };
+  const replica = { state, config, raft: { progress: () => [] } } as unknown as Replica;
+  const isOver = (downMs: number, upMs: number): boolean => {
+    const ports = { clock: { wall: () => state.now + downMs } };
+    const context = { timing, ports, init: {}, keyWait: {}, startedAt: 0, now: () => upMs };
+    return new RestartDelay(context as unknown as NodeContext, replica).isOver;
+  };
+  assert.equal(isOver(14_000, 3000), true);
+  assert.equal(isOver(16_000, 59_000), false);
+  assert.equal(isOver(16_000, 60_000), true);
+});
