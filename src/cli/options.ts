@@ -35,15 +35,19 @@ export const readOptions = { ...outputOption, ...connectionOptions };
 /** The options of a replicated write. */
 export const writeOptions = {
   ...outputOption,
-  '--request-key <key>':
-    'Use this idempotency key, so that a repeated request is applied only once',
+  '--request-key <key>': {
+    help: 'Use this idempotency key, so that a repeated request is applied only once',
+    parse: requestKey,
+  },
   ...connectionOptions,
 };
 
 /** The options of a command that submits a run. */
 export const submitOptions = {
-  '--request-key <key>':
-    'Deduplicate submissions: the same key returns the same run, except across a partition',
+  '--request-key <key>': {
+    help: 'Deduplicate submissions: the same key returns the same run, except across a partition',
+    parse: requestKey,
+  },
   ...connectionOptions,
 };
 
@@ -107,6 +111,12 @@ export function wholeNumber(min: number, max: number): (value: string) => number
     if (/^\d+$/.test(value) && amount >= min && amount <= max) return amount;
     throw new InvalidArgumentError(`it must be a whole number from ${min} to ${max}`);
   };
+}
+
+/** Rejects a key that cannot be sent in an HTTP header. The node checks the rest. */
+export function requestKey(value: string): string {
+  if (/^[\t -~]*$/.test(value)) return value;
+  throw new InvalidArgumentError('it must consist of ASCII letters, digits and . _ : -');
 }
 
 const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?(?:Z|[+-]\d\d:\d\d)?)?$/;

@@ -7,6 +7,7 @@ import { addCommand, defineCommand } from '../../src/cli/command.ts';
 import { DocumentedCommand } from '../../src/cli/help/documented-command.ts';
 import { processIo } from '../../src/cli/io.ts';
 import { repeatable, wholeNumber } from '../../src/cli/options.ts';
+import { TestBed } from './harness.ts';
 
 const root = join(import.meta.dirname, '../../src/cli');
 
@@ -47,4 +48,12 @@ test('a command receives arguments and flags of the inferred types', async () =>
   addCommand(program, row, context);
   await program.parseAsync('copy a b c --tag x --tag y --no-wait'.split(' '), { from: 'user' });
   assert.deepEqual([seen, context.exitCode], [['a', ['b', 'c'], 3, ['x', 'y'], false], 1]);
+});
+
+test('a request key that does not fit in an HTTP header is a usage error', async (t) => {
+  for (const command of [['secret', 'rm', 'X'], ['run']]) {
+    const { code, stderr } = await new TestBed(t).run([...command, '--request-key', '夜']);
+    assert.equal(code, 2);
+    assert.match(stderr, /--request-key.*ASCII letters/);
+  }
 });

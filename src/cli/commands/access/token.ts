@@ -4,7 +4,7 @@ import { line } from '../../io.ts';
 import { isHumanReadable } from '../../output/output.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
-import { readOptions, writeOptions } from '../../options.ts';
+import { readOptions, requestKey, writeOptions } from '../../options.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
 const create = defineCommand({
@@ -18,7 +18,10 @@ const create = defineCommand({
   options: {
     '--role <role>': { help: 'Set what the token may do', choices: roles, required: true },
     ...writeOptions,
-    '--request-key <key>': 'Send this key; unlike other writes, a repeat fails if the name exists',
+    '--request-key <key>': {
+      help: 'Send this key; unlike other writes, a repeat fails if the name exists',
+      parse: requestKey,
+    },
   },
   async run({ io, write, flags, print }, name) {
     const token = newClusterToken();

@@ -4,7 +4,7 @@ import type { WorkerJson } from '../../../http/workers/schemas.ts';
 import { timeOf } from '../../output/format.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
-import { readOptions, writeOptions } from '../../options.ts';
+import { readOptions, requestKey, writeOptions } from '../../options.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -33,7 +33,10 @@ const remove = defineCommand({
   examples: [['Remove a worker', 'skein worker remove box-1']],
   options: {
     ...writeOptions,
-    '--request-key <key>': 'Send this key; unlike other writes, a repeated removal is not detected',
+    '--request-key <key>': {
+      help: 'Send this key; unlike other writes, a repeated removal is not detected',
+      parse: requestKey,
+    },
   },
   async run({ write, print }, id) {
     // The node ignores the request key of this operation.

@@ -1,6 +1,6 @@
 /** `skein config`: shows and changes the configuration file. */
 import { resolve } from 'node:path';
-import { SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { resolveOptions } from '../../../options.ts';
 import { editedConfig, writeConfig } from '../../../options/config-edit.ts';
 import {
@@ -121,8 +121,10 @@ const unset = defineCommand({
   run({ io }, key) {
     const path = configPath(io.env);
     if (configDocument(readConfigText(path) ?? '', path).has(key)) {
-      writeConfig(path, editedConfig(path, { [key]: undefined }));
+      const text = editedConfig(path, { [key]: undefined });
+      writeConfig(path, text);
       line(io.stdout, `Removed ${key} from ${path}. ${RESTART}`);
+      warnIfInvalid(io, path, text);
     } else line(io.stdout, `${configKey(key).flag} is not set in ${path}.`);
   },
 });
@@ -146,6 +148,16 @@ export const configCommand = defineCommand({
   ],
   subcommands: [view, set, unset, schema],
 });
+
+/** Other keys may depend on a removed one, and the node would fail only at its next start. */
+function warnIfInvalid(io: CliIo, path: string, text: string): void {
+  try {
+    resolveOptions({}, {}, parseConfig(text, path, io.env));
+  } catch (error) {
+    if (!isSkeinError(error)) throw error;
+    line(io.stderr, `warning: a node cannot start with this file: ${error.message}`);
+  }
+}
 
 function settingOf(option: OptionDefinition, io: CliIo, file: ConfigFile): Setting {
   const { flag, env, repeatable = false, fallback } = option;

@@ -171,3 +171,12 @@ test('config schema prints the JSON Schema', async (t) => {
   const { stdout } = await new TestBed(t).run(['config', 'schema']);
   assert.deepEqual(JSON.parse(stdout), configSchema());
 });
+
+test('config unset warns if the remaining options would stop a node from starting', async (t) => {
+  const bed = new TestBed(t);
+  configure(bed, 'quorum-timeout: 1m\nnode-timeout: 45s\n');
+  const { code, stderr } = await bed.run(['config', 'unset', 'quorum-timeout']);
+  assert.equal(code, 0);
+  assert.match(stderr, /^warning: a node cannot start .*--node-timeout \(45s\)/);
+  assert.equal((await bed.run(['config', 'unset', 'node-timeout'])).stderr, '');
+});
