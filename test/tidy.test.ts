@@ -423,7 +423,7 @@ test('imports point one way: node → io → runtime → core; the simulator nev
   assert.deepEqual(wrong, []);
 });
 
-test('the page takes only types from the simulator, which runs in a thread of its own', () => {
+test('the web UI imports only types from the simulator, which runs in its own thread', () => {
   const page = read('src/web/**/*.{ts,tsx}');
   assert.ok(page.length > 30);
   assert.deepEqual(linesWith(page, /^(?!import type ).*'(?:\.\.\/)+sim\//), []);

@@ -83,7 +83,7 @@ test('files that are named exist', () => {
     assert.ok(existsSync(path.join(repository, name)), `${file} names ${name}, which is not there`);
 });
 
-test('npm scripts that are named exist, and those that exist are explained', () => {
+test('every documented npm script exists, and every script is documented', () => {
   const named = new Set<string>();
   for (const { file, prose, blocks } of pages) {
     for (const [, name = ''] of [prose, ...blocks.map(({ text }) => text)]

@@ -130,7 +130,7 @@ test(
       },
     );
 
-    await t.test('a wrong address and a wrong key are told apart', async () => {
+    await t.test('a wrong address and a wrong key are distinguished', async () => {
       const addresses = [
         VACANT,
         `${a.host.address}:9001`,

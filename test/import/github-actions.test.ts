@@ -96,7 +96,7 @@ test('a restore and a save of one key are one cache of the project', () => {
   );
 });
 
-test('a known action is left out or becomes its command', () => {
+test('a known action is omitted or becomes its command', () => {
   const { module } = imported(
     `${use('codecov/codecov-action', 'fail_ci_if_error: false')}, ${use('step-security/harden-runner', 'egress-policy: audit')}, ${use('actions-rs/cargo', 'command: test, args: --all a;b')}`,
   );
@@ -165,7 +165,7 @@ test('the Redis action becomes a service that holds its port [full]', async () =
   });
 });
 
-test('a cache whose key hashes files is left out of a job without a checkout', () => {
+test('a cache whose key hashes files is omitted from a job without a checkout', () => {
   const steps = `${use('actions/setup-node', 'cache: npm')}, ${use('actions/cache', `path: x, key: "\${{ hashFiles('a') }}"`)}`;
   assert.equal(imported(steps).module.cache, undefined);
   assert.partialDeepStrictEqual(imported(`${use('actions/checkout')}, ${steps}`).module.cache, [

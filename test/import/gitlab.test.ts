@@ -213,7 +213,7 @@ b: { script: ls, needs: [a] }`);
   );
 });
 
-test('a matrix is split if rules or needs tell its jobs apart', () => {
+test('a matrix is split if rules or needs differ between its jobs', () => {
   const { modules } =
     imported(`a: { script: ls, parallel: { matrix: [{ OS: [x, y] }] }, rules: [{ if: $OS == "x" }] }
 b: { script: ls, parallel: { matrix: [{ OS: [x, y] }] } }

@@ -216,7 +216,7 @@ test('reads the legacy fields and units of schema 1.4 and earlier', async () => 
   }
 });
 
-test('tasks that share a name are told apart by their ids; a parent that could be either is refused', async () => {
+test('tasks that share a name are distinguished by their ids; a parent that could be either is refused', async () => {
   const tasks = [
     { name: 'fetch', id: 'ID1', runtime: 1 },
     { name: 'fetch', id: 'ID2', runtime: 1 },

@@ -201,7 +201,7 @@ test('a wait ends when its signal aborts or the node stops', async () => {
   await assert.rejects(within(cluster, api.submit(takes(1))), code('NODE_STOPPING'));
 });
 
-test('without a majority a write says so, and the same key finds the run later', async () => {
+test('without a majority a write reports the lost quorum, and the same key finds the run later', async () => {
   const cluster = steadyCluster({ seed: 'no-quorum', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   for (const other of others) cluster.crashNode(other, 'process');

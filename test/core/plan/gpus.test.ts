@@ -84,7 +84,7 @@ test('a device is busy while the node reports a process on it, even without a cl
   assert.deepEqual(cell.next(), ['g']);
 });
 
-test('a module that lacks only a GPU is not told that the node is full', () => {
+test('a module that lacks only a GPU is not reported as waiting for a full node', () => {
   for (const [slots, text, awaits] of [
     [8, 'the only node, node-a, has too few free GPUs', 'a GPU'],
     [1, 'the only node, node-a, is full', 'a free slot'],

@@ -386,7 +386,7 @@ test('a roaming member votes only while all members are roaming', () => {
   }
 });
 
-test('the only vote returns to the earlier leader once it has caught up', () => {
+test('the previous leader becomes the sole voter again once it has caught up', () => {
   const pair = { live: 'AB', voters: 'A', standbys: 'B' };
   const next = (change: Partial<Situation>): string =>
     describe(nextMembershipStep({ ...inputOf({ ...pair, ...change }), preferred: 'B' as NodeId }));

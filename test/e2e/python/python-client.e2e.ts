@@ -101,7 +101,7 @@ scenario('the Python client', { skip }, async (cluster, step, t) => {
 
   const hasPip = spawnSync(python, ['-c', 'import setuptools, wheel, pip']).status === 0;
   await t.test(
-    'pip installs it offline',
+    'pip installs the client offline',
     { skip: !hasPip && 'pip, setuptools or wheel is missing' },
     async () => {
       const [copy, target] = [join(cluster.root, 'package'), join(cluster.root, 'installed')];

@@ -58,7 +58,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     assert.deepEqual(globSync('**/*.tmp', { cwd: cache }), []);
   });
 
-  await t.test('it refuses a cache that other users can write to', async () => {
+  await t.test('the executable refuses a cache that other users can write to', async () => {
     const shared = join(home, 'shared');
     mkdirSync(shared);
     chmodSync(shared, 0o777);

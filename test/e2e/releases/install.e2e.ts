@@ -57,7 +57,7 @@ async function npm(...args: readonly string[]): Promise<string> {
   return stdout + stderr;
 }
 
-test('packed, installed and used outside the repository', { skip }, async (t) => {
+test('the package installs and works outside the repository', { skip }, async (t) => {
   const [{ filename }] = JSON.parse(
     execFileSync('npm', ['pack', '--json', '--ignore-scripts', '--pack-destination', home], {
       cwd: repository,

@@ -47,7 +47,7 @@ test('a directory on a local disk survives a new host name and machine ID', asyn
   assert.deepEqual([slot, warnings], [0, []]);
 });
 
-test('a clone gets its own directory, and is told what to do if it was only renamed', async (t) => {
+test('a clone gets its own directory, and instructions in case it was only renamed', async (t) => {
   t.after(removeHome);
   await visit(anser);
   const clone = { ...branta, machine: anser.machine };

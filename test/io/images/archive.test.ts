@@ -107,7 +107,7 @@ function written(top: string): AsyncIterable<Uint8Array> {
   );
 }
 
-test('a written archive has empty files for the layers that are left out', { skip }, async () => {
+test('a written archive has empty files for the layers that are omitted', { skip }, async () => {
   const input = await buffer(written('top'));
   const read = (name: string): string =>
     execFileSync('tar', ['-xO', '-f-', name], { input }).toString();

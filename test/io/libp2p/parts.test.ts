@@ -104,7 +104,7 @@ test('both peers reject a handshake for the same reason', () => {
     assert.equal(refusal(own, theirs), 'cluster-name-mismatch');
 });
 
-test('both sides say which version to install where', () => {
+test('a version mismatch names the node to upgrade and the version to install', () => {
   const newer = { ...hello, wireVersion: WIRE_VERSION + 1, version: '9.9.9' };
   assert.match(versionAdvice(hello, 'there', newer), /too old .*: install Skein 9\.9\.9 here$/);
   assert.match(versionAdvice(newer, 'there', hello), /too new .*: install Skein 9\.9\.9 there$/);

@@ -122,7 +122,7 @@ test('new content starts a run even with the same size and modification time', a
   assert.deepEqual([bench.runs, bench.problem], [['a=x', 'a=y'], '']);
 });
 
-test('a restarted node tells new content from a new change time', async (t) => {
+test('a restarted node distinguishes new content from a new change time', async (t) => {
   const bench = new WatchBench(t);
   const directory = `${bench.dataDir}/n1`;
   bench.write('a');
@@ -160,7 +160,7 @@ test('a node that has never read a changed file warns, and one that has starts i
   assert.deepEqual(bench.runs, ['a=x', 'a=y']);
 });
 
-test('a node warns once of a file that may have been replaced before it watched', async (t) => {
+test('a node warns once about a file that may have been replaced before watching began', async (t) => {
   const bench = new WatchBench(t);
   for (const name of ['a', 'untouched']) bench.write(name);
   overwrite(bench.at('a'), 'x');

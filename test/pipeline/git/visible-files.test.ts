@@ -171,7 +171,7 @@ test('exclusions apply above the pipeline file', async (t) => {
   assert.match(await warned(ci, ['..', '!secret']), /includes `secret`.*write `!..\/secret`/);
 });
 
-test('the `--out` directory is left out, or there is a warning [full]', { skip }, async (t) => {
+test('the `--out` directory is excluded, or there is a warning [full]', { skip }, async (t) => {
   const parent = await home(t);
   const top = checkout(parent, 'top', { a: '' });
   const [results, link] = [path.join(top, 'results'), path.join(top, 'link')];

@@ -199,7 +199,7 @@ modules:
   }
 });
 
-test('the matrix of a function tells 1.0 from 1, wherever it comes from [full]', async (t) => {
+test('the matrix of a function distinguishes 1.0 from 1, wherever it comes from [full]', async (t) => {
   const compile = await compiler(t);
   const module = (matrix: string, keys = USES): string =>
     `m: { ${keys}, strategy: { matrix: ${matrix} } }`;

@@ -107,7 +107,7 @@ test('both sides of a partition warn until they merge, and a vouch can be repeat
   for (const node of [leader, other]) assert.equal(apiOf(node).partitionWarning(), undefined);
 });
 
-test('a node can be told to leave twice, and causes no warning afterwards', async () => {
+test('a second request to leave succeeds, and causes no warning afterwards', async () => {
   const { stage, leader, other } = twoNodes('left');
   const api = apiOf(other);
   await within(stage.cluster, Promise.all([api.leave(), api.leave()]));

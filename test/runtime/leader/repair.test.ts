@@ -115,7 +115,7 @@ test('a copy that a node deletes is made again, also one file of a list', () => 
   }
 });
 
-test('a repair evicts nothing from a full node, says so, and continues when there is space', () => {
+test('a repair evicts nothing from a full node, reports it, and continues when there is space', () => {
   const lab = new Lab({ nodes: 2, absent: 1, storage: { blobRecentMs: 1000 } });
   const { second } = lab;
   lab.produce();
@@ -186,7 +186,7 @@ test('a node that leaves right after another joined hands over its logs, too', (
   );
 });
 
-test('files that only an absent roaming node has are counted apart, and the cluster is healthy', () => {
+test('files that only an absent roaming node has are counted separately, and the cluster is healthy', () => {
   const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first: laptop, second: server } = lab;
   lab.produce();

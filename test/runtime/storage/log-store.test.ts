@@ -178,7 +178,7 @@ test('a log that was cut below the start of its oldest segment is still read', (
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(36, 5, 2));
 });
 
-test('the newest two snapshots stay; a reset of the log leaves one', () => {
+test('keeps the two newest snapshots, or only one after a log reset', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 50) });
   for (const index of [10, 20, 30]) node.save(meta(index));

@@ -93,7 +93,7 @@ test('a repeated submit keeps the token of the first', () => {
   assert.notEqual(submitterOf(cell.state, submit('ci')), before);
 });
 
-test('a merge keeps the runs of one token together, and tokens of one name apart', () => {
+test('a merge keeps the runs of one token together, and separates tokens with the same name', () => {
   const source = cluster();
   source.cell.open('a');
   const target = cluster(6, copyOf(source.cell));
@@ -119,7 +119,7 @@ test('level 5 stores no token ID, so each run of a token is its own submitter', 
   assert.notEqual(submitterOf(cell.state, first), submitterOf(cell.state, second));
 });
 
-test('a node receives the submitter, and keeps runs apart under an older leader', () => {
+test('a node receives the submitter, and isolates runs under an older leader', () => {
   const { cell, submit } = cluster();
   const run = submit('ci');
   const items = [assignItemOf(cell.state, run.modules[0]!, 1)];

@@ -157,7 +157,7 @@ test('a full disk does not stop a node [full]', () => {
   assert.ok(cluster.nodes.every((node) => node.state === 'up'));
 });
 
-test('a node whose log is damaged says so, does not vote, and joins again as a new member [full]', () => {
+test('a node with a damaged log reports it, does not vote, and joins again as a new member [full]', () => {
   const { cluster, figures, lines } = under({ flipEveryMs: 2500 }, 'flips', true);
   const noticed = Object.keys(figures).filter((kind) => /^flip-.*-noticed$/.test(kind));
   assert.ok(noticed.length > 0, JSON.stringify(figures));

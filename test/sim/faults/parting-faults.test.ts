@@ -96,7 +96,7 @@ test('a laptop leaves every night, and its clients hang up or make it found a ce
 });
 
 for (const nodes of [2, 3]) {
-  test(`one of ${nodes} nodes leaves for good, and the final checks pass without it [full]`, () => {
+  test(`one of ${nodes} nodes leaves permanently, and the final checks pass without it [full]`, () => {
     const { cluster } = under({ departureAfterMs: 3000 }, 12, nodes);
     const down = cluster.nodes.filter(({ state }) => state === 'down');
     assert.deepEqual(

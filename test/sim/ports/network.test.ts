@@ -183,7 +183,7 @@ test('a dead process closes its sockets and refuses; a host without power is sil
   assert.deepEqual(lab.take(a), ['down c']);
 });
 
-test('a restart shows a new boot id, and redial says so', () => {
+test('a redial reports the new boot ID after a restart', () => {
   const lab = settled();
   lab.down(b, 'power');
   lab.run(100);

@@ -392,7 +392,7 @@ test('in a combined log, a step boundary lacks the bar of output lines', async (
   assert.match((await cli.run(['logs', runId])).stderr, /^split +--- step make$/m);
 });
 
-test('--timestamps prefixes lines, steps are notes, and a log without times says so', async (t) => {
+test('--timestamps prefixes lines, steps are notes, and missing timestamps are reported', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const [begin, output] = printed(8, 1, 'node1', 'one\n--- step forged\n');
   const step = { type: 'step', fence: 8, attempt: 1, name: 'make' } as const;

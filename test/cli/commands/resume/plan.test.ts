@@ -156,7 +156,7 @@ test('a moved item is reused if its function did not read the position', () => {
   assert.deepEqual(reused({ AT: '${{ item.index }}' }), [0, 0]);
 });
 
-test('a file parameter that has become executable has changed', () => {
+test('making a file parameter executable counts as a change', () => {
   const verdict = (env: Record<string, string>): Verdict => {
     const run = runOf({ env });
     const withFile = (kind: string) => {

@@ -216,7 +216,7 @@ test('results of earlier levels still hit, unless their key missed something tha
   assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
 });
 
-test('the explanation tells apart caching that is off, an evicted result and a new one', () => {
+test('the explanation distinguishes disabled caching, an evicted result and a new one', () => {
   const bed = new Bed(5);
   bed.run([module('a')]);
   assert.deepEqual(bed.explain(0), ['off']);

@@ -160,7 +160,7 @@ test('retires an old imported run before newer local ones', () => {
   );
 });
 
-test('tells a renamed copy from another run with the same ID', () => {
+test('distinguishes a renamed copy from another run with the same ID', () => {
   for (const key of ['pay', 'other']) {
     const office = officeAt();
     const [laptop, agreed] = [copyOf(office), office.index];

@@ -200,7 +200,7 @@ test("an approval is notified once, and a superseded run names the group's holde
   );
 });
 
-test('a full outbox drops the oldest, and says so until the receiver has caught up', () => {
+test('a full outbox drops the oldest notification, and reports the loss until the receiver has caught up', () => {
   const cell = newCell();
   add(cell, 'ops', ['offline']);
   for (let at = 0; at < OWED_PER_RECEIVER_MAX + 2; at++) alert(cell, `n${at}`);

@@ -118,7 +118,7 @@ test('a replacement also holds for other platforms, and after its run is removed
   assert.equal(answer(removed, 'fresh', { session }), 'fresh');
 });
 
-test('a replacement survives a merge in either direction, whatever the executions read', () => {
+test('a replaced cache result survives a merge in either direction, with or without unread contexts', () => {
   for (const replacing of [0, 1])
     for (const unread of [0, CONTEXT_BITS.names]) {
       const target = newCell();
@@ -141,7 +141,7 @@ function replaceAndRemove(cell: TestCell): void {
   cell.state = copyOf(cell).state;
 }
 
-test('a replacement whose run was removed during a partition survives the merge', () => {
+test('a replacement result survives a merge even if its run was removed during the partition', () => {
   for (const replacing of [0, 1]) {
     const target = newCell();
     answer(target, 'old');

@@ -85,7 +85,7 @@ test('a clean-up after a cancel receives the values of successful items', () => 
   });
 });
 
-test('a cancel ends a pause for the clean-up, and says so', () => {
+test('cancelling a paused run resumes it for cleanup and emits an event', () => {
   const { cell, run } = new Story(module('work'), module('tidy', [0], when(ALL_STATUSES_MASK)));
   cell.apply({ type: 'runPause', run, on: true, reason: '' });
   cell.apply({ type: 'cancel', run, reason: '' });

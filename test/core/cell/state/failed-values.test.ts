@@ -73,7 +73,7 @@ test('only the last attempt has values', () => {
   }
 });
 
-test('values over the limit are dropped, and the error says so', () => {
+test('values over the limit are dropped, and the error reports it', () => {
   const { cell, run, end, values } = started(rentAndTidy);
   end(0, failedWith({ big: 'x'.repeat(VALUE_BYTES_MAX) }));
   assert.deepEqual(values(), {});

@@ -45,7 +45,7 @@ test('maps with different keys are named in linear time', () => {
   assert.equal(new Set(valueNames(values)).size, values.length);
 });
 
-test('a log below level 5 stores the JSON name, which still finds the item', () => {
+test('below level 5, items are logged under their JSON names, which remain valid aliases', () => {
   const cell = new TestCell();
   const values = [{ v: { a: 'x' } }, { v: { a: 'y' } }];
   const item = cell.module(cell.submit([module('build', [], over({ type: 'list', values }))]), 2);

@@ -59,7 +59,7 @@ test('four copies converge, keep every deletion, and lose no edit without a conf
   );
 });
 
-test('the edit with more writes wins, and the next write resolves the conflict for good', () => {
+test('the edit with more writes wins, and the next write resolves the conflict permanently', () => {
   const here = emptyTable();
   set(here, 'first');
   const there = copy(here);

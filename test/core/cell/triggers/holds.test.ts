@@ -104,7 +104,7 @@ test('a file is held if it was there before the restore, or is copied back soon 
     );
 });
 
-test('held files replace no run, and leave room for new files', () => {
+test('runs for held files replace no other run and do not count against the file limit', () => {
   const concurrency = { group: 'g', cancelInProgress: true, queue: 'single' } as const;
   const { bed, state, offer } = restored(
     { files, overlap: 'replace' },

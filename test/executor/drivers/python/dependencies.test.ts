@@ -72,7 +72,7 @@ test(
   },
 );
 
-test('a node without uv or Python says so [full]', { skip: lacksPython }, async (t) => {
+test('a node reports that uv or Python is missing [full]', { skip: lacksPython }, async (t) => {
   const PATH = temporaryFolder(t);
   const interpreter = execFileSync('python3', ['-c', 'import sys; print(sys.executable)']);
   usePath(t, PATH);
