@@ -15,7 +15,6 @@
  * `ConditionCode` and document it in the manual.
  */
 import { isNotice, type NodeCondition } from '../core/lib/node-condition.ts';
-import { sizeText } from '../core/text/size.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Observer } from '../ports/observer.ts';
 import { CONDITION_TEXT_LENGTH_MAX } from './limits.ts';

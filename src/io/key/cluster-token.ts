@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 
-export { roles, type Role } from '../../records/access.ts';
+export { roles } from '../../records/access.ts';
 
 export function newClusterToken(): string {
   return `skein_${randomBytes(32).toString('base64url')}`;
