@@ -15,6 +15,7 @@ const ALLOWED = {
     producersOf progressOf requiresOfItems specOf triggerRow waitOf waitsOf`,
   files: 'blobsOf blobsOfLog bundleBlobs packsOf submittedBlobs',
   configurations: 'isVoter membersOf votersOf',
+  levels: 'supports',
 };
 const allowed = new Set(Object.values(ALLOWED).flatMap((names) => names.split(/\s+/)));
 
