@@ -55,7 +55,7 @@ function refused(bytes: Uint8Array): void {
   );
 }
 
-test('entries survive a round trip, and their length is known before', () => {
+test('entries round-trip, and entriesLength predicts their encoded size', () => {
   fc.assert(
     fc.property(log, (entries) => {
       const bytes = encodeEntries(entries);
@@ -90,7 +90,7 @@ test('an entry encodes identically alone and in a batch', () => {
   );
 });
 
-test('arbitrary bytes are refused or decoded, and nothing else happens', () => {
+test('arbitrary bytes are either decoded or rejected with FRAME_INVALID', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
@@ -190,7 +190,7 @@ test('rejects a config that is malformed, too deeply nested or has too many vote
     );
 });
 
-test('varints have one form only and hold every safe integer', () => {
+test('any non-negative safe integer round-trips as a varint of the predicted length', () => {
   fc.assert(
     fc.property(
       fc.oneof(

@@ -69,11 +69,11 @@ for (const { commit, level, said } of releases) {
     });
   }
 
-  test(`the hello of ${commit} says level ${level}`, () => {
+  test(`the hello message of ${commit} decodes to level ${level}`, () => {
     assert.equal(decodeHello(bytesOf(said['hello']![0]!)).level, level);
   });
 
-  test(`a node of level ${level} is sent the messages that it knows, with the fields that it knows`, () => {
+  test(`a level ${level} node receives only the messages and fields that it supports`, () => {
     const known = new Map<unknown, number>();
     for (const text of said['work']!) {
       const [type, ...fields] = decode(bytesOf(text)) as unknown[];
@@ -122,7 +122,7 @@ test('a log below level 2 omits execution start delays', () => {
   }
 });
 
-test('names of listed files and remarks reach neither a log nor a node below level 3', () => {
+test('log entries and messages below level 3 omit file item names and remarks', () => {
   const isTold = (told: unknown): boolean => /harbour\.jpg|a value was/.test(JSON.stringify(told));
   assert.ok(commands.some((command) => isTold(commandAtLevel(command, 3))));
   assert.ok(!commands.some((command) => isTold(commandAtLevel(command, 2))));

@@ -7,7 +7,7 @@ import { ResultOutbox } from '../../src/runtime/worker/result-outbox.ts';
 import { WatchClient } from '../../src/runtime/client/events/watch.ts';
 import { FakeContext } from './fake-context.ts';
 
-test('a routine sleeps until it is woken, and again when nothing is left', () => {
+test('a routine sleeps until it is woken, and sleeps again when its work is done', () => {
   const { context, kernel } = new FakeContext();
   const at: number[] = [];
   let left = 3;

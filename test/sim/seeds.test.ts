@@ -54,7 +54,7 @@ test('clusters partition and merge under faults [full]', () => {
   assert.ok(counts.parted > 0 && counts.merges > 0, JSON.stringify(counts));
 });
 
-test('the same seed gives the same history, another seed another one [full]', () => {
+test('the same seed gives the same history, and a different seed gives a different history [full]', () => {
   const run = (seed: string): ReturnType<typeof simulate> =>
     simulate({ seed, nodes: 3, minutes: 0.2 });
   const [first, again, other] = [run('same'), run('same'), run('other')];
@@ -63,7 +63,7 @@ test('the same seed gives the same history, another seed another one [full]', ()
   assert.notEqual(first.hash, other.hash);
 });
 
-test('arguments: defaults, ranges, and errors that quote what was wrong', () => {
+test('parses argument defaults and ranges, and quotes invalid arguments in errors', () => {
   const { seeds, nodes, minutes } = parseArguments([]);
   assert.deepEqual({ seeds, nodes, minutes }, { seeds: ['1'], nodes: 5, minutes: 1 });
   assert.deepEqual(parseArguments(['--seeds', '3..5', '--nodes=7']).seeds, ['3', '4', '5']);

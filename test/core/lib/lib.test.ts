@@ -15,7 +15,7 @@ function hashOf(plain: EncodedValue): string {
   return hasher.hex();
 }
 
-test('the hash is the same on every machine and in every version: these values never change', () => {
+test('hashes match fixed reference values', () => {
   assert.equal(new Hasher().hex(), '1020c03736c6b0dc9859ab13b4002412');
   assert.equal(
     new Hasher()
@@ -27,7 +27,7 @@ test('the hash is the same on every machine and in every version: these values n
   );
 });
 
-test('plain values of different kind, order or grouping hash differently', () => {
+test('encoded values that differ in type, order or nesting hash differently', () => {
   const values: EncodedValue[] = [
     null,
     true,
@@ -74,7 +74,7 @@ test('a hash of many similar inputs has no collision and flips half of its bits'
   assert.ok(units.every((unit) => unit >= 0 && unit < 1));
 });
 
-test('a heap gives its items in order, whatever the mix of calls', () => {
+test('a heap pops its items in order after pushes and filtering', () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat({ max: 50 })),
@@ -193,7 +193,7 @@ test('detects invalid version ranges', () => {
     assert.ok(!isVersionRange(bad), bad);
 });
 
-test('wallText: the same as Date, over leap years and centuries', () => {
+test('wallText matches Date across leap years and centuries', () => {
   for (let ms = 0; ms < Date.UTC(2801, 0, 1); ms += 86_400_000 * 13 + 12_345_678) {
     const expected = new Date(ms).toISOString().replace('T', ' ').replace(/\..*/, ' UTC');
     assert.equal(wallText(ms), expected);

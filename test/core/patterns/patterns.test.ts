@@ -126,7 +126,7 @@ test('many wildcards match quickly, and huge expansions are refused', () => {
     assert.throws(() => expandBraces(pattern), /stand for more than 100000 patterns/);
 });
 
-test('the braces in the choices of a list add up instead of multiplying', () => {
+test('the expansion counts of nested brace alternatives are added, not multiplied', () => {
   assert.equal(expandBraces('{a{1..999},b{1..999},c{1..999}}').length, 2997);
 });
 
@@ -143,7 +143,7 @@ test('a long range in hashFiles matches exactly its numbers', () => {
 
 const site = ['site/a.html', 'site/.htaccess', 'site/.DS_Store', 'site/.git/x', 'site/.k/b.txt'];
 
-test('an output reports the hidden files that no output has', async (t) => {
+test('warns about hidden files that no output pattern includes', async (t) => {
   const remarksOf = async (...patterns: string[]): Promise<string> => {
     const remarks: string[] = [];
     const outputs = patterns.map((pattern, at) => ({ name: `o${at}`, pattern, optional: true }));
@@ -164,7 +164,7 @@ test('an output reports the hidden files that no output has', async (t) => {
   await assert.rejects(new OutputFinder(treeOf(t, site)).find('o', '**/*.txt'), /hidden.*b\.txt/);
 });
 
-test('a file parameter reports the hidden files that it lacks', async (t) => {
+test('warns about hidden files that a file parameter omits', async (t) => {
   const root = treeOf(t, site);
   const noticesOf = async (...paths: string[]): Promise<string> =>
     (await findFiles(paths, root, 'files')).hiddenNotices!.join('\n');
@@ -173,7 +173,7 @@ test('a file parameter reports the hidden files that it lacks', async (t) => {
   await assert.rejects(noticesOf('**/*.txt'), /matches no files.*hidden.*b\.txt/);
 });
 
-test('a cache reports the hidden files that are in none of its directories', async (t) => {
+test('warns about hidden files that a cache pattern omits', async (t) => {
   const work = treeOf(t, site);
   const remarks: string[] = [];
   for (const pattern of ['site/*', 'site/**', 's*'])

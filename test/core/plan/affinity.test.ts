@@ -100,7 +100,7 @@ test('a module with affinity waits for a busy node, while other modules use the 
   assert.equal(bed.placed(), 'c');
 });
 
-test('a module with affinity waits for a node that is reserved for a run whose submission is not applied yet', () => {
+test('a module with affinity waits for a node that is reserved for a pending Submit', () => {
   const bed = new Bed([module('build'), follower()]);
   const fence = bed.claim(bed.run, 0, bed.sessions.get('c')!);
   bed.apply({ type: 'runPause', run: bed.run, on: true, reason: '' });
@@ -175,7 +175,7 @@ test('an item follows the item that produced its value', () => {
   assert.deepEqual([bed.placed('test[0]'), bed.placed('test[1]')], ['c', 'b']);
 });
 
-test('a dependency without items is no reason to wait', () => {
+test('a module with affinity is placed immediately if its dependency has no items', () => {
   const bed = new Bed([module('build', [], over(list())), follower()]);
   assert.equal(bed.placed(), 'a');
   assert.match(bed.why, /because build did not run on a node$/);

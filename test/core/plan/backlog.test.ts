@@ -36,7 +36,7 @@ test('the predicted wait lasts until enough capacity is freed', () => {
     );
 });
 
-test('an overdue module is expected to take as long again as it is overdue', () => {
+test("an overdue module's predicted remaining time equals its overrun", () => {
   assert.deepEqual(
     [0, 600, 1_000, 1_400, 5_000].map((now) => remainingMs(now, 0, 1_000)),
     [1_000, 400, 0, 400, 4_000],

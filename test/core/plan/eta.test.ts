@@ -61,7 +61,7 @@ test('the estimate prefers reported progress to elapsed time, and makes no predi
   assert.equal(eta(0.5), 23_000);
 });
 
-test('a run that has been stalled for longer than its estimate has none', () => {
+test('gives no estimate for a run that has stalled for longer than its predicted remaining time', () => {
   const { cell, session, run } = learned(4);
   const eta = (): number | null => runEtaMs(cell.state, run, cell.now, () => undefined);
   cell.now += 15_000;

@@ -292,7 +292,7 @@ test('shows the usage and holders of a concurrency limit', () => {
   assert.deepEqual(at.codes(6), ['limit']);
 });
 
-test('the run is at its max-parallel', () => {
+test('explains that the run has reached its max-parallel limit', () => {
   const at = new Case([module('a'), module('b'), module('c')], { parallelMax: 2 });
   const session = at.cell.open('x');
   at.cell.claim(at.run, 0, session);

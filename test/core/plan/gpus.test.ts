@@ -33,7 +33,7 @@ class GpuCell extends PlannedCell {
   }
 }
 
-test('a node gets no more GPU modules than it has devices, and other modules pass them', () => {
+test('a node gets no more GPU modules than it has devices, and other modules are not blocked', () => {
   const cell = new GpuCell([SMALL_GPU, SMALL_GPU]);
   cell.open('office', { capabilities: { slots: 8, gpus: ['Intel UHD Graphics 620'] } });
   const run = cell.submit([...many('g', 3, wants(1)), module('plain')]);
@@ -60,7 +60,7 @@ test('proposed claims take devices, and proposed results free them', () => {
   assert.deepEqual(names(cell, cell.plan([{ ...offers(cell.state)[0]!, gpuHolders }])), ['g1']);
 });
 
-test('a request for memory waits while a small module is on the only large device', () => {
+test('a module that needs a large GPU waits while a small module occupies it', () => {
   const cell = new GpuCell([LARGE_GPU, SMALL_GPU]);
   const small = cell.submit(many('small', 2, wants(1)));
   cell.next();

@@ -178,7 +178,7 @@ test('a waiting module gets freed capacity before later modules', () => {
   assert.deepEqual(placed(cell, sessions.c), ['t1']);
 });
 
-test('waits for an overdue module at most as long again as it is overdue', () => {
+test('stops waiting for an overdue module once its overrun exceeds the transfer time', () => {
   const { cell, sessions } = busy(3_000, [10]);
   const [from] = [cell.now];
   for (const [afterMs, waits] of [
@@ -274,7 +274,7 @@ test('a module claimed right after a result runs on the node that produced it', 
   );
 });
 
-test('the explanation says what would have to be fetched', () => {
+test('the explanation shows how much input data each node would have to fetch', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   made(cell, run, 0, sessions.c, 'c', 50 * MIB);
@@ -297,7 +297,7 @@ function explained(cell: PlannedCell, run: RunNumber, index: number): Explanatio
   }).module(moduleAt(cell.state, run, index)!);
 }
 
-test('the explanation has the figures of each node, and says why one was chosen', () => {
+test('the explanation shows the estimates for each node and the reason for the placement', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -343,7 +343,7 @@ test('the explanation has the figures of each node, and says why one was chosen'
   assert.equal(explained(cell, run, 1).placement, null);
 });
 
-test('the explanation says that it waits for a holder, and for how long', () => {
+test('the explanation shows how long a module will wait for the node that has its inputs', () => {
   const { cell, run } = busy(60_000, [10]);
   cell.plan();
   cell.now += 400;

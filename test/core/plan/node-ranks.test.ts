@@ -54,7 +54,7 @@ test('packed fills a busy node before an idle one, and the explanation names the
   assert.match(placement!.why, /packed placement/);
 });
 
-test('refuses a policy below level 6, or under another key', () => {
+test('rejects a placement policy below level 6 or with the wrong table key', () => {
   assert.match(JSON.stringify(new Bed(5).choose('packed')), /there is no table.*backlogs"/);
   assert.match(JSON.stringify(new Bed().choose('packed', 'other')), /must be the word/);
 });

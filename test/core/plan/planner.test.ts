@@ -22,7 +22,7 @@ import {
 import { RandomLog, steps } from '../cell/support/random-log.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
-test('longest remaining path first, then the older run, then file order', () => {
+test('orders modules by longest remaining path, then run age, then file order', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 10 } });
   cell.submit([
@@ -38,7 +38,7 @@ test('longest remaining path first, then the older run, then file order', () => 
   assert.deepEqual(names(cell, cell.plan()), ['chain', 'other', 'long', 'last', 'short', 'tie']);
 });
 
-test('durations: declared, else learned, else the average of the siblings, else 1 s', () => {
+test("uses the declared duration, falling back to the learned duration, the run's average, then 1 s", () => {
   const cell = new PlannedCell();
   const session = cell.open('a', { capabilities: { slots: 10 } });
   const first = cell.submit([module('m')]);
@@ -60,7 +60,7 @@ test('durations: declared, else learned, else the average of the siblings, else 
   assert.deepEqual(names(other, other.plan()), ['declared', 'nothing known', 'nor here', 'less']);
 });
 
-test('the least used node first, then the lower load, then the older session', () => {
+test('ranks nodes by slot usage, then load, then session age', () => {
   const cell = new PlannedCell();
   const [a, b, c] = ['a', 'b', 'c'].map((node) =>
     cell.open(node, { capabilities: { slots: 2 } }),

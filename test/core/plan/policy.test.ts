@@ -158,7 +158,7 @@ function secondsUntilServed(
   return Infinity;
 }
 
-test('no starvation: under an endless stream of the highest priority every run is served after 11 - p steps and its turn', () => {
+test('a run of priority p starts after 11 - p aging steps despite constant top-priority work', () => {
   for (const priority of [1, 5, 10]) {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 1 } });

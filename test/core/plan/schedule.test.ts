@@ -45,7 +45,7 @@ test('the lower bound accounts for bottlenecks at the start and end of a graph',
   assert.equal(planSchedule(mirrored, { workers: 2, slots: 2 }).lowerBoundMs, 30);
 });
 
-test('a module holds its cpu slots on one worker; one that asks for more than a worker has never starts', () => {
+test('a module takes all its CPU slots from one worker, and is unplaced if no worker is large enough', () => {
   const modules = [
     module('a', [], { durationMs: 10, requires: { cpu: 2 } }),
     module('b', [], { durationMs: 10, requires: { cpu: 2 } }),

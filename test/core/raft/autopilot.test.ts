@@ -84,7 +84,7 @@ function describe(next: AutopilotStep | undefined): string {
     .join('/');
 }
 
-test('target sizes: 1, 1 and a standby, 3, 3, 5, never 7', () => {
+test('the target voter count is 1, 3 or 5, depending on the cluster size', () => {
   assert.deepEqual(
     [1, 2, 3, 4, 5, 6, 20].map((count) => targetVoters(count)),
     [1, 1, 3, 3, 5, 5, 5],
@@ -141,7 +141,7 @@ test('--no-vote prevents a node from becoming a voter', () => {
   );
 });
 
-test('a voter dead for less than 10 s keeps its place', () => {
+test('does not replace a voter that has been dead for less than 10 s', () => {
   assert.equal(step({ live: 'AB', voters: 'ABC', dead: { C: 9999 } }), '-');
 });
 
@@ -161,7 +161,7 @@ test('a voter dead for 10 s is replaced by a standby that is stable and caught u
   assert.equal(step({ live: 'ABD', voters: 'ABC', dead }), 'ABC/D/', 'first it has to catch up');
 });
 
-test('without a replacement the voters shrink to what the live members allow', () => {
+test('shrinks the voter set if a dead voter has no replacement', () => {
   assert.equal(step({ live: 'AB', voters: 'ABC', dead: { C: 10_000 } }), 'A/B/');
   assert.equal(step({ live: 'ABC', voters: 'ABCDE', dead: { D: 10_000, E: 10_000 } }), 'ABC//');
   assert.equal(step({ live: 'ABCD', voters: 'ABCDE', dead: { E: 10_000 } }), 'ABC/D/');

@@ -63,7 +63,7 @@ for (const [facts, expected, advice] of cases)
     if (advice !== undefined) assert.match(details.join(' '), advice);
   });
 
-test('a node that is left alone is not advised to add a second node', () => {
+test('does not advise adding a second node if one is offline, joining or leaving', () => {
   const alone = { voters: 1, alive: 1, standbys: 0, machines: 1, oneCopy: true, quorum: true };
   assert.deepEqual(safetyOf({ ...alone, offline: 1 }), {
     losses: 'no other node is online: if this one fails, all work waits',

@@ -130,7 +130,7 @@ test('a fetch fails if no node has the blob', () => {
   assert.ok(isSkeinError(fetch.error, 'BLOB_NOT_FOUND'), String(fetch.error));
 });
 
-test('a full disk ends the fetch with a clear error and leaves nothing half done', () => {
+test('a fetch to a full disk fails with BLOB_DISK_FULL and leaves no partial data', () => {
   const lab = new Lab('full', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(12 * MIB);

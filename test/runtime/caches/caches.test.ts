@@ -241,7 +241,7 @@ test('uses a cache larger than the quota without keeping it or evicting others',
   assert.deepEqual([...caches.blobs()], [third.cid]);
 });
 
-test('nodes on which a cache does not work keep their own substitutes, until it is saved anew', () => {
+test('each node keeps its own substitute for an unusable cache until the cache is saved again', () => {
   const { lab, nodes } = caching('substitutes');
   const archives = [file(1000), file(1001), file(1002)];
   for (const [at, node] of nodes.entries()) lab.save(node, archives[at]!, at > 0);

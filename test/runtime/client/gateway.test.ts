@@ -234,7 +234,7 @@ test('a large merge chunk survives a re-election of its receiver, and is importe
   assert.deepEqual(replies(), [null], 'another node leads');
 });
 
-test('a small write overtakes large ones, of which four share the link', () => {
+test('sends at most four large writes at a time, and a small write does not wait for them', () => {
   const fixture = new Fixture();
   for (let count = 0; count < 6; count += 1) fixture.submitLarge(100);
   fixture.submit();
@@ -243,7 +243,7 @@ test('a small write overtakes large ones, of which four share the link', () => {
   assert.equal(new Set(sent.map(({ id }) => id)).size, 5);
 });
 
-test('a slow answer outlasts the timeout of its read, and newer reads that overtake it', () => {
+test('a slow multipart reply completes despite the read timeout and newer reads', () => {
   const fixture = new Fixture();
   fixture.read();
   const { id } = fixture.take('read')[0]!.message;

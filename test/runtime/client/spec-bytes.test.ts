@@ -51,7 +51,7 @@ test('rejects reusable pipeline copies and multi-module inputs until all members
   }
 });
 
-test('`concurrency` is refused while a member would let two runs of a group begin', () => {
+test('rejects `concurrency` until all members support it', () => {
   const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
   const bytes = encodeSpec({ ...spec([module('a')]), concurrency });
   const [before, since] = [2, 3].map((level) =>

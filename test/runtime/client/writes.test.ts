@@ -44,7 +44,7 @@ test('one key pauses, resumes, cancels and removes a run once each, through any 
   await assert.rejects(done(b.remove(runId, { requestKey: 'new' })), { code: 'RUN_NOT_FOUND' });
 });
 
-test('a repeated cancel of `latest` spares a newer run, which the same key can still cancel by id', async () => {
+test('a repeated cancel of `latest` does not affect a newer run, but the same key can cancel it by ID', async () => {
   const { a, b, done } = threeNodes('latest');
   const first = await done(a.submit(longRun));
   await done(a.cancel('latest', '', key));
@@ -71,7 +71,7 @@ test('a late repeat of a drain or queue pause does not undo the undrain or resum
   assert.equal((await done(b.resumeQueue(key))).changed, true);
 });
 
-test('an unknown outcome names the key to repeat the write with', async () => {
+test('the error for a write with an unknown outcome includes the request key for a retry', async () => {
   const { cluster, done } = threeNodes('unknown');
   const leader = leaderOf(cluster);
   const pending = apiOf(leader).pauseQueue();
@@ -82,7 +82,7 @@ test('an unknown outcome names the key to repeat the write with', async () => {
   );
 });
 
-test('both sides of a partition warn until they merge, and a vouch can be repeated', async () => {
+test('both sides of a partition warn until they merge, and manual fencing is idempotent', async () => {
   const { stage, leader, other } = twoNodes('warning');
   const done = <T>(work: Promise<T>) => within(stage.cluster, work);
   await done(apiOf(leader).drain(other.name, true));

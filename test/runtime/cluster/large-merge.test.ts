@@ -28,7 +28,7 @@ const target: CellSighting = {
   leaderAddresses: [],
 };
 
-test('parts are appended a few at a time, the last alone, and payloads one after the other', () => {
+test('appends one payload at a time in batches of parts, with the last part in its own batch', () => {
   const pending: { name: string; done: (reply: Reply | undefined) => void }[] = [];
   const leader = {
     command: ([command]: readonly Command[], done: (reply: Reply | undefined) => void): void => {

@@ -73,7 +73,7 @@ class Bench {
 }
 
 for (const node of [runner, desk]) {
-  test(`the ${node} is not released by an audit that it did not answer`, () => {
+  test(`the ${node} may not leave until it has responded to a replica audit`, () => {
     const bench = new Bench(node);
     bench.silent.add(node);
     assert.ok(!bench.comes(() => bench.mayGo(node)));

@@ -77,7 +77,7 @@ function setUp(seed: string, nodes = 1) {
   };
 }
 
-test('a worker gets only modules that it fits, by priority, and explain says what is missing', async () => {
+test('a worker gets only matching modules, in priority order, and explain names unmet requirements', async () => {
   const { submit, register, poll, why, api, complete } = setUp('fit');
   const urgent = { policy: { priority: 9, limits: [], hedgeFactor: 0 } };
   const gpu = { requires: { ...job('').requires, labels: ['gpu'] } };
@@ -168,7 +168,7 @@ test('a closed poll gets no work, and an undelivered claim is requeued without a
   assert.equal((await poll('w'))!.execution.attempt, 1);
 });
 
-test('a silent worker loses its claim, and gets it back only until another has it [full]', async () => {
+test('an unresponsive worker loses its claim, and can regain it unless it was reassigned [full]', async () => {
   const { submit, register, poll, pass, progress, complete, record } = setUp('silent');
   await submit(job('a'));
   await register('w');
@@ -226,7 +226,7 @@ test('cancellation reaches the worker in the reply to progress, and its log is k
   assert.equal(await log(run, 'a'), 'één\n');
 });
 
-test('a claim, its poll key and the end of its log survive the leader [full]', async () => {
+test('a claim, its poll key and its log tail survive a leader crash [full]', async () => {
   const { cluster, submit, register, poll, progress, complete, log, record } = setUp('leader', 3);
   const run = await submit(job('a'));
   await register('w');
@@ -244,7 +244,7 @@ test('a claim, its poll key and the end of its log survive the leader [full]', a
   assert.equal(record().losses, 0);
 });
 
-test('a poll that lists its claims sheds the others, even with spare slots [full]', async () => {
+test("requeues a claim that the worker's poll no longer lists, even if the worker has free slots [full]", async () => {
   const { submit, register, poll, pass, call, workers, record } = setUp('holding');
   await submit(job('a'), job('b'));
   await register('w', { slots: 4, silenceMs: 90_000 });
@@ -262,7 +262,7 @@ test('a poll that lists its claims sheds the others, even with spare slots [full
   );
 });
 
-test('a success after a timeout finds its outputs, and counts despite a long log [full]', async () => {
+test('a timed-out claim can still list its outputs and report a success with a long log [full]', async () => {
   const { submit, register, poll, pass, call, workers, complete, log } = setUp('late');
   const retry = { attempts: 2, backoffMs: 60_000, factor: 1, jitter: false, capMs: 60_000 };
   const run = await submit(job('a', { timeoutMs: 1000, retry }));

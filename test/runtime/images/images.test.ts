@@ -62,7 +62,7 @@ test('an engine that refuses an image without its known layers is given all of t
   assert.equal(lab.b.images.calls.load, 2);
 });
 
-test('a missing image is a failure of the module, and a dead engine one of the node', () => {
+test('distinguishes a missing image from an unavailable container engine', () => {
   const lab = new Engines();
   assertFails(lab.resolve(lab.b), 'missing', /app:1 is on no reachable node.*manifest unknown/);
   const image = lab.build(lab.a, ['base']);
@@ -154,7 +154,7 @@ test('the least recently used copies beyond the limit are removed, but not recen
   assert.deepEqual(removed, images.slice(1, 3));
 });
 
-test('an unreadable image fails its lookup on every node, but not a run that has another', () => {
+test('an unreadable image fails lookups on every node, but an image that is already pinned still works', () => {
   const lab = new Engines();
   const image = lab.build(lab.b, ['old']);
   lab.a.images.unreadable.add(APP);

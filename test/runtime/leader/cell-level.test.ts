@@ -48,7 +48,7 @@ class Fixture {
   }
 }
 
-test('the level rises once all members have been new for a while, and no member is added meanwhile', () => {
+test('raises the level once all members have been upgraded and online for a while', () => {
   const fixture = new Fixture();
   fixture.fake.levels.set(two, 0);
   assert.equal(fixture.pass(60_000), false);

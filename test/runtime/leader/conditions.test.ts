@@ -63,7 +63,7 @@ test('the items of one condition are spread over many turns', () => {
   assert.deepEqual([...decisions[0]!.items.subarray(0, 3)], [7, 7, 0]);
 });
 
-test('a small run is answered while thousands of conditions of another one wait', () => {
+test("evaluates a small run's condition without waiting for thousands from another run", () => {
   const { decisions, submit, turn, finish } = leading();
   submit(3000, "run.name != ''");
   const small = submit(1, "run.name != ''");

@@ -142,7 +142,7 @@ test('a ready module is claimed, committed and assigned, with its specification 
   assert.equal(fixture.commands('claimBatch').length, 1);
 });
 
-test('an older worker gets no kind of action that it cannot decode', () => {
+test('an older worker receives only action types that it can decode', () => {
   const kindsSent = (level: number): string[] => {
     const fixture = new Fixture();
     fixture.cell.apply({ type: 'level', level: 5 });
@@ -228,7 +228,7 @@ test('a claim that was refused is planned again at once, elsewhere', () => {
   );
 });
 
-test('an Assign that was lost is sent again with a later keepalive, one that arrived is not', () => {
+test('resends an Assign only if a later keepalive does not list its claim', () => {
   const { fixture, claim } = claimed();
   fixture.keepalive(fixture.sessions[0]);
   assert.equal(fixture.take('assign').length, 0, 'it may still be on its way');
@@ -252,7 +252,7 @@ test("answers a keepalive only for the session's node, and only with the planner
   assert.deepEqual(fixture.take('keepaliveReply'), []);
 });
 
-test('tells a node evicted during an open session to register again', () => {
+test('the keepalive reply to an evicted node reports its session as unknown', () => {
   const { fixture, claim } = claimed();
   fixture.evicted = true;
   fixture.keepalive(fixture.sessions[0], [claim]);
@@ -393,7 +393,7 @@ test('a node blocked indefinitely by a function loses its session', () => {
   );
 });
 
-test('a module whose inputs fit into no message fails and says why', () => {
+test('a module whose inputs exceed the message size limit fails with LIMIT_EXCEEDED', () => {
   const fixture = new Fixture();
   fixture.leader.sessions.get(fixture.sessions[1])!.slots = 0;
   const count = 1000;

@@ -98,7 +98,7 @@ test('a node that restarts causes no copies', () => {
   assert.deepEqual(counts(), before);
 });
 
-test('a copy that a node deletes is made again, also one file of a list', () => {
+test('restores a deleted replica, including a single file of a list', () => {
   const lab = new Lab({ nodes: 2 });
   lab.produce(8);
   const { second } = lab;
@@ -159,7 +159,7 @@ test('files past their retention are not copied', () => {
   assert.equal(lab.status().replication?.singleCopyFiles, 0);
 });
 
-test('copying keeps to its rate', () => {
+test('a repair respects its rate limit', () => {
   const lab = new Lab({ nodes: 2, absent: 1, slots: 8 });
   const { second, cluster } = lab;
   lab.produce(6, LARGE_OUTPUT);

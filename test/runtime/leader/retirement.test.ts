@@ -10,7 +10,7 @@ import type { Replica } from '../../../src/runtime/member/replica.ts';
 const TICK_MS = 100;
 const RUNS_PER_TICK = 300;
 
-test('at 3,000 runs a second, the retained runs exceed the limit by at most one second', () => {
+test('at 3,000 runs a second, the number of retained runs exceeds the limit by at most 3,000', () => {
   const finished = new Map<number, unknown>();
   const replica = {
     state: { finished, finishedModules: 0, finishedBytes: 0 },

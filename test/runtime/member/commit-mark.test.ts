@@ -58,7 +58,7 @@ function stallSyncs({ type }: DiskOperation): DiskFault | undefined {
   return type === 'sync' ? { type: 'stall' } : undefined;
 }
 
-test('a restart finds the last mark, also where the encoded index gets longer', () => {
+test('a restart recovers the last commit mark, even when the encoded index grows in length', () => {
   const indexes = [1, 2, 3, 23, 24, 25, 26, 255, 256, 257, 70_000];
   for (const [at, last] of indexes.entries()) {
     const member = new Member();
@@ -87,7 +87,7 @@ test('a power failure during a write keeps the previous mark', () => {
   assert.deepEqual(found, new Set([33, 34]));
 });
 
-test('after a failed write, the next one leaves the intact file alone', () => {
+test('the write after a failed write does not overwrite the intact file', () => {
   for (let seed = 0; seed < 50; seed += 1) {
     const member = new Member(`${seed}`);
     member.commit(30, 31, 32);

@@ -48,7 +48,7 @@ test('compacts a log at the memory limit regardless of state size', () => {
   assert.equal(pace.isDue(128), true);
 });
 
-test('all snapshots of a state that grows with the log write less than twice as much as the log', () => {
+test('the snapshots of a growing state total less than twice the size of the log', () => {
   const pace = new SnapshotPace({ snapshotEntries: 20 });
   const [entryBytes, stateBytesPerEntry] = [100, 80];
   let [written, logged, state, since] = [0, 0, 0, 0];

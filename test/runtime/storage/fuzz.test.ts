@@ -167,7 +167,7 @@ test('reports payloads that contradict earlier frames as damage', () => {
   }
 });
 
-test('snapshot files: round trip in slices of any size, and every mutation is refused', () => {
+test('snapshot files round-trip with any slice size, and corrupted files are rejected', () => {
   const sections = fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 6 });
   fc.assert(
     fc.property(

@@ -110,7 +110,7 @@ test('batches that wait together are merged as if written one by one', () => {
   sameEntries(entries, [...commands(1, 3), command(4, 3), command(5, 4)]);
 });
 
-test('a large batch becomes several frames, the callback waits for the last', () => {
+test('a batch that spans several frames is persisted completely', () => {
   const node = new LogNode({ segmentBytes: 2 * FRAME_ENTRIES_BYTES });
   const count = 60;
   node.persist({ entries: commands(1, count, 1, 256 * 1024) });
@@ -120,7 +120,7 @@ test('a large batch becomes several frames, the callback waits for the last', ()
   assert.equal(entries.at(-1)?.data.length, 256 * 1024);
 });
 
-test('segments rotate, and each repeats what recovery needs', () => {
+test('segments rotate, and recovery succeeds after old segments are dropped', () => {
   const node = new LogNode({ segmentBytes: 500 });
   node.persist({ hard: vote(7) });
   for (let i = 1; i <= 100; i++) node.persist({ entries: [command(i)] });
@@ -168,7 +168,7 @@ test('dropBefore never drops entries that no stored snapshot covers', () => {
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(11, 40));
 });
 
-test('a log that was cut below the start of its oldest segment is still read', () => {
+test('recovers a log that was truncated to before the start of its oldest segment', () => {
   const node = new LogNode({ segmentBytes: 1 });
   node.persist({ entries: commands(1, 20) });
   node.persist({ truncateAfter: 10, entries: commands(11, 30, 2) });

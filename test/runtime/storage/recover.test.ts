@@ -50,7 +50,7 @@ function threeSegments(): LogNode {
   return node;
 }
 
-test('a flipped bit in any frame but the last is damage, in the last a torn tail, wherever the bit is', () => {
+test('any bit flip counts as a torn tail in the last frame, and as damage in an earlier frame', () => {
   const node = threeSegments();
   const whole = files(node);
   const names = [...whole.keys()].sort();
@@ -170,7 +170,7 @@ test("does not mistake a frame embedded in a torn frame's data for the next fram
   sameEntries(read(torn).entries, commands(1, 2));
 });
 
-test('the torn tail is cut and synced before anything is written after it', () => {
+test('truncates and syncs a torn tail before appending new entries', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 5) });
   node.log.persist({ entries: commands(6, 200) }, () => undefined);
@@ -230,7 +230,7 @@ test('after a crash between a snapshot and its marker, recovers from the snapsho
   }
 });
 
-test('a snapshot in the middle of the log that agrees with it keeps the entries after it', () => {
+test('keeps the entries after a snapshot that matches the log', () => {
   const node = new LogNode();
   node.persist({ hard: vote(4), entries: commands(1, 150, 3) });
   node.save(meta(100, 3));

@@ -23,7 +23,7 @@ function reasonOf(reply: Reply): string {
   return reply.type === 'skipped' ? reply.reason : reply.type;
 }
 
-test('one delivery is one run, even after an edit or once its key is gone, and two for two hooks', () => {
+test('a delivery starts one run per webhook, even if it is resent after an edit or key eviction', () => {
   const clock = new Schedules(START);
   for (const name of ['t', 'u']) clock.put({}, undefined, name);
   const { runId, spec: made } = runOf(clock, clock.fire('d'));
@@ -38,7 +38,7 @@ test('one delivery is one run, even after an edit or once its key is gone, and t
   assert.partialDeepStrictEqual(clock.fire('d'), { runId, duplicate: true });
 });
 
-test('a pause stops deliveries but not manual runs, and a skipped delivery may come again', () => {
+test('a paused trigger skips deliveries but allows manual runs, and a skipped delivery can be resent', () => {
   const clock = new Schedules(START);
   clock.put({});
   clock.change('pause');
@@ -84,7 +84,7 @@ test('`replace` cancels the earlier run', () => {
   assert.equal(runProblem(clock.cell.state, b), '');
 });
 
-test('a run that uses its trigger is refused while a node could not pass it on', () => {
+test('rejects a run that reads trigger data while an older node cannot provide that data', () => {
   const clock = new Schedules(START);
   clock.put({}, undefined, 'u');
   clock.put(
@@ -128,7 +128,7 @@ for (const direction of ['into the survivor', 'into the old cell'])
     isWhole(target.cell);
   });
 
-test('of two triggers with one name both fire, unless they are equal', () => {
+test('two triggers with the same name both fire unless they are identical', () => {
   for (const [other, runs] of [
     ['a', 1],
     ['b', 2],
@@ -146,7 +146,7 @@ test('of two triggers with one name both fire, unless they are equal', () => {
   }
 });
 
-test('a cached module sees its trigger only if it names it, and then its key has it', () => {
+test('trigger data is visible to a cached module, and part of its key, only if the module refers to it', () => {
   const using = (command: string, cache: boolean) =>
     module(command, [], { action: { type: 'run', command }, ...(cache && { cache }) });
   const trigger = { name: 't', kind: 'schedule', time: 1, queued: false } as const;

@@ -92,7 +92,7 @@ test('keeps a run from before a removal when the clock has gone back', () => {
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('keeps a run from after a pause that a clock far ahead has ended', () => {
+test('keeps a run started after a resume, even if the resume is timestamped far in the future', () => {
   const [office, laptop] = sides();
   pauseFor(office, 100 * DAY);
   office.jump(-100 * DAY);
@@ -100,7 +100,7 @@ test('keeps a run from after a pause that a clock far ahead has ended', () => {
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('finds a time that daylight saving has shifted in its schedule', () => {
+test('recognises a scheduled time that was shifted by daylight saving', () => {
   const next = (after: number) => nextTime(cron('30 2 * * *', 'Europe/Berlin').schedule!, after);
   const time = next(Date.parse('2026-03-28T12:00Z'))!;
   assert.deepEqual([isScheduled(next, time), isScheduled(next, time + HOUR)], [true, false]);

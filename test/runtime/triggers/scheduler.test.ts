@@ -33,7 +33,7 @@ test('a stored schedule does not keep its 80 KB of parsed tables in memory [full
   assert.ok((liveBytes() - before) / schedules.length < 20_000);
 });
 
-test('a skipped 02:30 fires at 03:00, a repeated one once, and */30 in both hours', () => {
+test('across daylight saving changes, a daily schedule fires once and */30 keeps its interval', () => {
   const times = (text: string, after: string, count: number): string[] =>
     nextTimes([{ cron: text, timezone: 'Europe/Berlin' }], Date.parse(after), count).map(iso);
   assert.deepEqual(times('30 2 * * *', '2026-03-28T12:00Z', 2), [
@@ -92,7 +92,7 @@ test('a schedule that cannot be computed is reported once, and stops no other', 
   ]);
 });
 
-test('adding, editing and resuming fire nothing from the past', () => {
+test('adding, editing or resuming a schedule does not fire past times', () => {
   const clock = new Schedules('2026-05-01T03:10');
   clock.put(cron('0 3 * * *'));
   clock.pass(10 * MINUTE, MINUTE);
@@ -107,7 +107,7 @@ test('adding, editing and resuming fire nothing from the past', () => {
   assert.deepEqual(clock.history(), ['2026-05-01T04:15 paused', '2026-05-01T06:15 fired']);
 });
 
-test('an edit that keeps the schedule keeps a due time, and adding the same again is no edit', () => {
+test('a due time still fires after a pipeline edit, and an identical definition keeps its version', () => {
   const clock = new Schedules('2026-05-01T02:59');
   clock.put(cron('0 3 * * *'));
   const { version } = clock.view();
@@ -162,7 +162,7 @@ test('a clock that is set back repeats nothing, and progress from a wrong year i
   ]);
 });
 
-test('overlap is decided by the entry that would make the run', () => {
+test('skips a scheduled time while the previous run is unfinished, and names that run', () => {
   const clock = new Schedules('2026-05-01T00:00');
   clock.endsRuns = false;
   clock.put(cron('* * * * *'));
@@ -183,7 +183,7 @@ test('a long pause does not push the last run out of the history', () => {
   isWhole(clock.cell);
 });
 
-test('a side that yields notes each time once, and the merge shows that the other side fired it', () => {
+test('the yielding side of a partition records each skipped time once, and a merge marks it as fired', () => {
   const majority = new Schedules('2026-05-01T00:00');
   majority.put(cron('* * * * *'));
   const minority = new Schedules('2026-05-01T00:00', copyOf(majority.cell));
@@ -204,7 +204,7 @@ test('a side that yields notes each time once, and the merge shows that the othe
   assert.deepEqual(minority.fired.map(iso), ['2026-05-01T00:02']);
 });
 
-test('1,000 idle schedules cost a tick nothing [full]', () => {
+test('a tick does not scan or recompute 1,000 idle schedules [full]', () => {
   const clock = new Schedules('2026-05-01T00:00');
   for (let at = 0; at < 1000; at++) clock.put(cron('0 3 * * *'), undefined, `t${at}`);
   clock.pass(MINUTE, 100);

@@ -105,7 +105,7 @@ test('retries with the leader soon if the replication target is offline', () => 
   }
 });
 
-test('eventually reports an unresponsive replication target as unable', () => {
+test('eventually reports that an unresponsive node could not store a replica', () => {
   const bench = new Bench(1, () => 'silent');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   for (
@@ -141,7 +141,7 @@ test('reports slow replications to the leader in one message, and omits fast one
   assert.equal(slow.waits, 1);
 });
 
-test('a confirmed copy of the empty file list briefly counts for other results without files', () => {
+test('briefly reuses the replica confirmation of an empty file list for other results', () => {
   const o = { ...item.outcome.files!['o']!, kind: 'tree', size: 0, count: 0 } as const;
   const empty = { ...item, outcome: { ...item.outcome, files: { o } } };
   const bench = new Bench(1, () => 'whole');

@@ -21,7 +21,7 @@ const tree: FileTree = {
   folders: [],
 };
 
-test('a list is shared, and its check lapses with time, a removal or a missing blob', () => {
+test('caches a file list, and invalidates its check after a timeout, a removal or a missing blob', () => {
   const world = { now: 0, removals: 0 };
   const context = { now: () => world.now, after: () => ({ cancel: () => {} }) };
   const recent = new RecentTrees(context, world);

@@ -4,7 +4,7 @@ import { NODE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { ToolWatch } from '../../../src/runtime/worker/tool-watch.ts';
 import { FakeContext } from '../fake-context.ts';
 
-test('keeps a built-in tool that an older leader takes for a program', () => {
+test('keeps a built-in tool that an older leader requests as an external program', () => {
   const { context } = new FakeContext({
     toolFinder: { find: (_tools, done) => done(new Map([['make', '4']])) },
   });

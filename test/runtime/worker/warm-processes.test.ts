@@ -51,7 +51,7 @@ function cluster(level = 6, cell = new TestCell()) {
   return { cell, setTokens, submit };
 }
 
-test('each token, node owner and trigger is one submitter', () => {
+test('each token, node owner and trigger is a distinct submitter', () => {
   const { cell, setTokens, submit } = cluster();
   setTokens('ann', 'second');
   const round = (): string[] =>
@@ -133,7 +133,7 @@ test('a node receives the submitter, and isolates runs under an older leader', (
   assert.deepEqual(received, [submitterOf(cell.state, run), run.runId]);
 });
 
-test('an executor returns to its GPU, which other modules get last among those of its size', () => {
+test('a warm executor gets its previous GPU, and other modules prefer other GPUs of the same size', () => {
   const gpuDevices = [8, 8, 8, 80].map(
     (memory, at) =>
       ({ name: '', memory, vendor: 'nvidia', id: `${at}`, uuid: '', path: '' }) as const,

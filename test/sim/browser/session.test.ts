@@ -29,7 +29,7 @@ test('a scenario gives the same history in one step or frame by frame', () => {
   assert.notEqual(new Session({ ...first.story, seed: 'another' }).hash, first.hash);
 });
 
-test('the leader is killed, another one takes over, the run ends', () => {
+test('a run succeeds under a new leader after the leader is killed', () => {
   const session = played();
   const before = session.view();
   const dead = before.machines.findIndex(({ state }) => state === 'down');

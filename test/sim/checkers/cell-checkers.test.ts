@@ -473,7 +473,7 @@ test('S21: reports two runs for one request key, conflicting replies and lost ac
   assert.equal(lost.all.length, 1);
 });
 
-test('S15: two replicas differ at the same index', () => {
+test('S15: reports replicas that differ at the same index', () => {
   const reports = new Reports();
   const checker = new StateChecker(reports.report);
   const [a, b] = [new FakeNode('a'), new FakeNode('b')];

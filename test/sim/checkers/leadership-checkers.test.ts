@@ -111,7 +111,7 @@ function leases(
   return { reports, excused: checker.excused };
 }
 
-test('S25: two leaders hold the planner lease at once', () => {
+test('S25: reports two leaders that hold the planner lease at the same time', () => {
   leases(() => undefined).reports.only('S25');
   leases(({ old }) => (old.lease = false)).reports.none();
   leases(({ old }) => (old.raft.role = 'follower')).reports.none();

@@ -80,7 +80,7 @@ test('S3: reports a leader that lacks an entry committed in an earlier term', ()
   reports.only('S3');
 });
 
-test('S4: two replicas commit different entries at one index', () => {
+test('S4: reports replicas that commit different entries at the same index', () => {
   const { reports, logs, a, b } = lab();
   a.raft.log = [genesis, entry(2, 1)];
   a.raft.commitIndex = 2;
@@ -127,7 +127,7 @@ test('S5: requires no quorum after a Close', () => {
   assert.ok(checker instanceof SyncChecker);
 });
 
-test('S6: a second vote in one term, on the wire and on disk', () => {
+test('S6: reports a second vote in one term, whether sent or persisted', () => {
   const { reports, elections, a } = lab();
   const vote = (to: string): void =>
     elections.raftSent(a, {
@@ -349,7 +349,7 @@ test('S5: committed entries stay on the disk that had them', () => {
   reports.only('S5');
 });
 
-test('S8: an acknowledgement of entries that the leader does not have', () => {
+test('S8: reports an acknowledgement of entries that the leader does not have', () => {
   const story = (own: number, leaders: number, term = 2): Reports => {
     const { reports, logs, a, b, c } = lab();
     const checker = new SyncChecker(reports.report, logs, (id) =>
@@ -383,7 +383,7 @@ test('S8: an acknowledgement of entries that the leader does not have', () => {
   story(1, 2, 3).none();
 });
 
-test('S11: a removed member returns, or a member comes back with less than it had synced', () => {
+test('S11: reports a removed member that rejoins, or a member that restarts without its synced entries', () => {
   const gone = membership();
   const steps = [
     config(['a', 'b', 'd'], ['a', 'b', 'c'], ['c']),

@@ -139,7 +139,7 @@ test('S102 reports a lost cancel once the merge has finished', () => {
   reports.only('S102');
 });
 
-test('S103 reports a run that is back after its deletion', () => {
+test('S103 reports a deleted run that reappears', () => {
   const { server, laptop, reports } = partition();
   server.cancel();
   server.apply({ type: 'remove', run: server.run });

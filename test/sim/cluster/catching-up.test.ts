@@ -55,7 +55,7 @@ test('a voter that is replaying its log does not delay a failover [full]', () =>
   }
 });
 
-test('two voters that are replaying their logs pass leadership on once each at most [full]', () => {
+test('two voters that are replaying their logs each transfer leadership at most once [full]', () => {
   const scene = busyScene('both');
   const [leader, ...others] = scene.three();
   for (const node of others) {

@@ -218,7 +218,7 @@ test('a node stops waiting for incompatible nodes once they are gone', () => {
   assert.ok(cluster.runUntil(() => cluster.leader() === second, 10 * 60_000, 1000));
 });
 
-test('a head start shortens the search, and two nodes that miss each other still end in one cell', () => {
+test('starting discovery early shortens the search for a cell, and two separate cells still merge', () => {
   const { seekMs } = timingProfiles.default;
   for (const [headStartMs, expectedMs] of [
     [0, seekMs],

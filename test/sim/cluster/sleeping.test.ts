@@ -23,7 +23,7 @@ function play(scene: Scene): void {
   scene.until('the node to vote again', () => voters() === 3, 10_000, 100);
 }
 
-test('a node that stays awake after its command votes again after a minute [full]', () => {
+test('a node whose sleep command has no effect becomes a voter again after a minute [full]', () => {
   const { violation } = playScenario(
     {
       name: 'stays-awake',
@@ -37,7 +37,7 @@ test('a node that stays awake after its command votes again after a minute [full
   assert.equal(violation, undefined);
 });
 
-test('a second copy of an earlier write gives no vote to a node that may sleep [full]', () => {
+test('a duplicate of an earlier write does not promote a node that is recorded as asleep [full]', () => {
   const scene = new Scene({ seed: '1', mutants: new Set() }, { nodes: 3 });
   scene.form();
   const writes: Command[] = [];

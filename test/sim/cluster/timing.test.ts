@@ -40,7 +40,7 @@ test('T1: leadership is handed over within two round trips [full]', () => {
   }
 });
 
-test('L8: ten quiet minutes bring no election and no change of members [full]', () => {
+test('L8: ten minutes without faults cause no election or membership change [full]', () => {
   assert.deepEqual(quietChanges({ seed: 'quiet' }, 600_000), {
     elections: 0,
     configChanges: 0,
@@ -49,7 +49,7 @@ test('L8: ten quiet minutes bring no election and no change of members [full]', 
 });
 
 for (const { name, pick } of singleLinks()) {
-  test(`L10: one broken link changes no leader: ${name}`, () => {
+  test(`L10: one broken link causes no leader change: ${name}`, () => {
     const { elections, terms } = brokenLinkChanges({ seed: 'links' }, pick, 30_000);
     assert.deepEqual({ elections, terms }, { elections: 0, terms: 0 });
   });

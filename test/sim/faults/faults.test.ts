@@ -80,7 +80,7 @@ for (const [kind, faults] of Object.entries(kinds)) {
   });
 }
 
-test('a kind that is very rare still happens once, early enough to matter', () => {
+test('injects even a very rare fault at least once', () => {
   assert.deepEqual(
     under({ pauseEveryMs: 1e9, pauseMeanMs: 10, clockJumpEveryMs: 1e9, clockJumpMaxMs: 10 })
       .neverFired,
@@ -88,7 +88,7 @@ test('a kind that is very rare still happens once, early enough to matter', () =
   );
 });
 
-test('a fault is reported as missing only if it had an occasion [full]', () => {
+test('reports a fault as never injected only if it could have occurred [full]', () => {
   const cluster = steadyCluster({ seed: 'occasions' });
   const mix = { ...NO_FAULTS, diskErrorEveryMs: 1e9, diskStallEveryMs: 1e9, diskStallMeanMs: 1 };
   const missed = (): string[] => {

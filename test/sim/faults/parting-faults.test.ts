@@ -89,7 +89,7 @@ test('modules fail on one node only [full]', () => {
   assert.deepEqual([...under({ laptop: 0, localFailureRate: 1 }).failedOn], ['node-1']);
 });
 
-test('a laptop leaves every night, and its clients hang up or make it found a cell [full]', () => {
+test('a laptop disconnects every night, and its clients hang up or cause it to create a cell [full]', () => {
   const { counts } = under({ nightMs: 25_000, clients: { minorityRate: 1, hangUpRate: 1 } }, 60);
   assert.ok(counts['nights']! >= 2);
   for (const kind of ['hangUps', 'parted', 'merges']) assert.ok(counts[kind]! > 0, kind);
@@ -111,7 +111,7 @@ for (const nodes of [2, 3]) {
   });
 }
 
-test('the default takeover meets wipes, upgrades, late joins and roaming, except with basic', () => {
+test('combines the default takeover with wipes, upgrades, late joins and roaming, except in basic mode', () => {
   const has: Readonly<Record<string, (options: SimOptions) => boolean>> = {
     wipes: ({ parting }) => (parting?.extras?.wipeEveryMs ?? 0) > 0,
     upgrades: ({ faults }) => faults.upgradeEveryMs > 0,

@@ -103,7 +103,7 @@ test('ring: each node connects to two neighbours', () => {
   holds('ring', (nodes, degrees) => assert.deepEqual(new Set(degrees), new Set([2])));
 });
 
-test('one-way shapes cut one direction only', () => {
+test('one-way partitions block only one direction', () => {
   const nodes = ids(5);
   for (const shape of ['oneWay', 'deaf', 'mute'] as const) {
     const { cut, size } = view(shape, nodes, shape);
@@ -112,7 +112,7 @@ test('one-way shapes cut one direction only', () => {
   }
 });
 
-test('every shape cuts a link with two nodes, and none with one node', () => {
+test('every partition shape breaks a link in a two-node cluster, and none in a single-node cluster', () => {
   for (const shape of PARTITION_SHAPES) {
     assert.ok(drawPaths(shape, ids(2), undefined, new Prng(shape)).length > 0, shape);
     assert.equal(drawPaths(shape, ids(1), undefined, new Prng(shape)).length, 0, shape);

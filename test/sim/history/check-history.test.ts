@@ -240,7 +240,7 @@ test('detects changed results and impossible run views', () => {
   );
 });
 
-test('stale reads never go back within a session; between sessions they may', () => {
+test('stale reads must be monotonic within a session, but not across sessions', () => {
   const ahead = (): Story => story().whole(local('n1.1'), looks('running', a, ''));
   fails(
     ahead().whole(local('n1.1'), looks('running', '', '')),

@@ -27,7 +27,7 @@ function check(name: string): WglResult[] {
   );
 }
 
-test('recorded histories: the verdicts are those of porcupine [full]', { skip }, (t) => {
+test("the verdicts on recorded histories match Porcupine's [full]", { skip }, (t) => {
   assert.ok(Object.keys(expected).length >= 33);
   let visited = 0;
   for (const [name, linearizable] of Object.entries(expected)) {
@@ -46,36 +46,32 @@ test('recorded histories: the verdicts are those of porcupine [full]', { skip },
   t.diagnostic(`${visited} configurations looked at`);
 });
 
-test(
-  'recorded histories: the operation that cannot be placed is where the history goes wrong',
-  { skip },
-  () => {
-    let explained = 0;
-    for (const [name, linearizable] of Object.entries(expected)) {
-      if (linearizable || !name.startsWith('jepsen/')) continue;
-      const operations = parseJepsen(read(name));
-      const result = checkLinearizable(register, operations, { visitedMax });
-      assert.ok(result.verdict === 'violation');
-      const end = operations[result.explanation.blocked]?.outcome?.returnedAt ?? NaN;
-      // Up to just before that return there is an order; with that return there is none.
-      const upTo = (time: number): WglResult['verdict'] => {
-        const begun = operations.filter(({ invokedAt }) => invokedAt <= time);
-        return checkLinearizable(
-          register,
-          begun.map((operation) => ({
-            ...operation,
-            outcome:
-              operation.outcome !== undefined && operation.outcome.returnedAt <= time
-                ? operation.outcome
-                : undefined,
-          })),
-          { visitedMax },
-        ).verdict;
-      };
-      assert.equal(upTo(end - 1), 'ok', name);
-      assert.equal(upTo(end), 'violation', name);
-      explained += 1;
-    }
-    assert.ok(explained > 10);
-  },
-);
+test('reports the first operation that makes a recorded history non-linearizable', { skip }, () => {
+  let explained = 0;
+  for (const [name, linearizable] of Object.entries(expected)) {
+    if (linearizable || !name.startsWith('jepsen/')) continue;
+    const operations = parseJepsen(read(name));
+    const result = checkLinearizable(register, operations, { visitedMax });
+    assert.ok(result.verdict === 'violation');
+    const end = operations[result.explanation.blocked]?.outcome?.returnedAt ?? NaN;
+    // Up to just before that return there is an order; with that return there is none.
+    const upTo = (time: number): WglResult['verdict'] => {
+      const begun = operations.filter(({ invokedAt }) => invokedAt <= time);
+      return checkLinearizable(
+        register,
+        begun.map((operation) => ({
+          ...operation,
+          outcome:
+            operation.outcome !== undefined && operation.outcome.returnedAt <= time
+              ? operation.outcome
+              : undefined,
+        })),
+        { visitedMax },
+      ).verdict;
+    };
+    assert.equal(upTo(end - 1), 'ok', name);
+    assert.equal(upTo(end), 'violation', name);
+    explained += 1;
+  }
+  assert.ok(explained > 10);
+});

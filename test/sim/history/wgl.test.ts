@@ -116,7 +116,7 @@ const operation = fc
     };
   });
 
-test('random histories: the same verdict as trying every order', () => {
+test('the verdicts on random histories match a brute-force search', () => {
   const seen = { ok: 0, violation: 0, unknown: 0 };
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 7 }), (operations) => {

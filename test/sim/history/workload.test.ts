@@ -171,7 +171,7 @@ test('detects a partitioned node that serves linearizable reads from local state
   assert.match(violation?.message ?? '', /read \S+ strong \S+ → /);
 });
 
-test('a client that gets no answer asks every node before it asks one again', () => {
+test('a client that gets no reply tries every node before retrying any of them', () => {
   const cluster = steadyCluster({ seed: 'nobody answers' });
   const asked: string[] = [];
   for (const { runtime, name } of cluster.nodes) runtime!.submit = () => void asked.push(name);

@@ -101,7 +101,7 @@ test('a process that throws is reported as a crash of that process', () => {
   assert.deepEqual(crashes, ['a: boom']);
 });
 
-test('forks of a generator do not depend on what was drawn before', () => {
+test("a forked random generator is independent of its parent's earlier draws", () => {
   const plain = new Prng('7');
   const drawn = new Prng('7');
   drawn.float();

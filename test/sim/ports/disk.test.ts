@@ -89,7 +89,7 @@ test('the synced image is the minimum that survives a power failure, and is buil
   assert.equal(text(next().disk.read('a')), 'one two');
 });
 
-test('a killed process leaves its writes in the page cache, where the next power cut finds them unsynced', () => {
+test('unsynced writes survive a process crash, but not a later power failure', () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('a', 0, bytes('x'), done),
@@ -113,7 +113,7 @@ test('after a crash no callback fires, and nothing more is written', () => {
   assert.deepEqual(next().disk.list(), []);
 });
 
-test('a torn write changes no byte outside itself, and every manner of tearing comes up', () => {
+test('a torn write affects only its own byte range, and every kind of tear occurs', () => {
   const seen = { whole: 0, none: 0, shorter: 0, holes: 0, garbage: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {

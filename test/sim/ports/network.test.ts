@@ -164,7 +164,7 @@ test('a one-way partition passes reverse traffic until the connection times out'
   assert.deepEqual([lab.take(a), lab.take(b)], [['down b'], ['down a']]);
 });
 
-test('a dead process closes its sockets and refuses; a host without power is silent and unreachable', () => {
+test('a process crash closes and refuses connections, while a power failure makes them time out', () => {
   const lab = settled();
   const outcomes: string[] = [];
   lab.down(b, 'process');
@@ -196,7 +196,7 @@ test('a redial reports the new boot ID after a restart', () => {
   assert.deepEqual(lab.take(a), ['down b', 'up b boot2']);
 });
 
-test('a broken connection loses what was in flight and is dialled again', () => {
+test('a reset connection loses in-flight messages and reconnects', () => {
   const lab = settled();
   lab.network.options = { ...lab.network.options, resetRate: 1 };
   lab.send(a, b, 'lost');
@@ -299,7 +299,7 @@ test('a link delivers its queued messages when throttling ends', () => {
   assert.equal(lab.take(b).length, 10);
 });
 
-test('a clogged path holds up every channel in its direction, at most 5 s', () => {
+test('a congested link delays all channels in one direction for at most 5 s', () => {
   const lab = settled({ clogRate: 1, clogMeanMs: 1e9 });
   lab.send(a, b, 'first');
   lab.run(1);

@@ -66,7 +66,7 @@ test('a cluster at level 5 refuses a trigger that its older members could not de
   }
 });
 
-test('a cluster at level 5 stores and fires a trigger without the fields that it can spare', async () => {
+test('a level 5 cluster stores and fires a trigger without its optional newer fields', async () => {
   const scene = stage({ nodes: 3, level: 5 });
   for (const node of scene.others(scene.leader)) upgrade(scene, node);
   scene.run(20_000);
@@ -88,7 +88,7 @@ test('a cluster at level 5 stores and fires a trigger without the fields that it
   }
 });
 
-test('a schedule from level 5 stops passing on failed items after the upgrade', async () => {
+test('a level 5 schedule stops passing failed items to dependents after an upgrade', async () => {
   const scene = stage({ nodes: 1, level: 5 });
   const node = scene.leader;
   const published = (): boolean[] =>
@@ -101,7 +101,7 @@ test('a schedule from level 5 stops passing on failed items after the upgrade', 
   assert.deepEqual(published(), [true, false]);
 });
 
-test('a side that was upgraded during a partition merges once the other one has been [full]', () => {
+test('a side that was upgraded during a partition merges only after the other side is upgraded [full]', () => {
   const scene = stage({ ...TWO_NODES, level: 5 });
   const [source, target] = pairOf(scene);
   scene.submit(chain(10));

@@ -67,7 +67,7 @@ test('a failed delivery shows in status until a delivery succeeds or the receive
   await assert.rejects(wait(api().notifications.remove('ops')), /no receiver is named ops/);
 });
 
-test('the address of a listed receiver waits for its secret', () => {
+test("retries a notification until the secret in the receiver's URL exists", () => {
   const { scene, api, receivers } = stage({ nodes: 1 });
   const { leader } = scene;
   const key = 'TOPIC';

@@ -43,7 +43,7 @@ function stage() {
   };
 }
 
-test('a merge keeps removals, masks conflicts and refuses duplicates until they are set [full]', async () => {
+test('a merge keeps secret removals, masks conflicting values, and rejects duplicate names until they are set again [full]', async () => {
   const { scene, given, api, set, remove, names, submit } = stage();
   const [first, second] = pairOf(scene);
   for (const value of ['GONE=0', 'BOTH=0']) await set(first, value);
@@ -73,7 +73,7 @@ test('a merge keeps removals, masks conflicts and refuses duplicates until they 
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('a node that missed a rotation reseals the secrets that it brings along [full]', async () => {
+test('secrets from a node that missed a key rotation are re-encrypted after a merge [full]', async () => {
   const { scene, given, set, submit } = stage();
   const [first, second] = pairOf(scene);
   partition(scene, second);

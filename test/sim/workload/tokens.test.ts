@@ -65,7 +65,7 @@ for (const side of ['old leader', 'standby'] as const)
     assert.equal(scene.cluster.violation, undefined);
   });
 
-test('the audit log and who started a run survive a merge, snapshots and a restart', async () => {
+test("the audit log and each run's submitter survive a merge, snapshots and a restart", async () => {
   const storage = { snapshotEntries: 2, snapshotLogBytesMax: 0, tailEntriesMax: 0 };
   const { scene, on, submit, startedBy } = stage({ ...TWO_NODES, storage });
   const nodes = pairOf(scene);
@@ -94,7 +94,7 @@ test('the audit log and who started a run survive a merge, snapshots and a resta
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('a cluster of level 4 refuses tokens, and accepts runs without their caller', async () => {
+test('a level 4 cluster rejects tokens, and accepts runs without recording the submitter', async () => {
   const { scene, create, submit, startedBy } = stage({ nodes: 2, level: 4 });
   for (const node of pairOf(scene)) {
     await assert.rejects(create(node, 'ci', '1'), { code: 'VERSION_MISMATCH' });

@@ -69,7 +69,7 @@ for (const mutant of ['needs-ignored', 'no-repair'])
   test(`the files of a trigger lack a holder with the mutant ${mutant} [full]`, () =>
     assert.rejects(outliveRetention([mutant]), /holders after the retention/));
 
-test('conflicts show in the status and the view until somebody writes again [full]', async () => {
+test('the status and the trigger view show a conflict until a later write resolves it [full]', async () => {
   const { scene, api, on, put } = stage(TWO_NODES);
   const [first, second] = pairOf(scene);
   const view = async (trigger: string): Promise<string> =>

@@ -38,7 +38,7 @@ function stage(setup: StageSetup) {
   };
 }
 
-test('each minute fires once while the leader is killed at the minute [full]', async () => {
+test('a schedule fires exactly once even if the leader is killed at the scheduled time [full]', async () => {
   const { scene, on, runTo, minutes, effects } = stage({ nodes: 3 });
   await on(scene.leader, (triggers) => triggers.put('t', definition));
   // The leader dies before it proposes the time, while it does, and after it has committed it.
@@ -60,7 +60,7 @@ test('each minute fires once while the leader is killed at the minute [full]', a
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('both sides of two nodes make one run, and its effectful module runs once [full]', async () => {
+test('a schedule that fires on both sides of a partition creates one run, whose effectful module runs once [full]', async () => {
   const { scene, on, runTo, minutes, effects } = stage(TWO_NODES);
   const nodes = pairOf(scene);
   await on(nodes[1], (triggers) => triggers.put('t', definition));
@@ -90,7 +90,7 @@ test('a leader whose clock jumps an hour ahead is outvoted before it fires [full
   assert.deepEqual(await minutes(scene.leader), ['1 fired']);
 });
 
-test('a schedule that only a takeover commits counts from its first write [full]', () => {
+test('a schedule committed by a takeover starts from the time of its original write [full]', () => {
   const { scene } = stage({ nodes: 5 });
   const [leader, , ...others] = scene.five();
   for (const node of others) scene.crash(node);
@@ -107,7 +107,7 @@ test('a schedule that only a takeover commits counts from its first write [full]
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('one delivery through two nodes is one run, and a repeated removal succeeds', async () => {
+test('a delivery sent through two nodes starts one run, and removing a trigger is idempotent', async () => {
   const { scene, on } = stage({ nodes: 2 });
   const [first, second] = pairOf(scene);
   const trigger = await on(second, (triggers) => triggers.put('t', definition));
@@ -137,7 +137,7 @@ test('one delivery through two nodes is one run, and a repeated removal succeeds
   assert.equal((await on(second, (triggers) => triggers.list())).length, 1);
 });
 
-test('a write that expects a version never conflicts with its own copy', async () => {
+test('a retried conditional write does not conflict with its first attempt', async () => {
   const { scene, on } = stage({ nodes: 2 });
   const [first, second] = pairOf(scene);
   const files = { path: '/in', glob: ['*'], settledMs: 1000, pollMs: 1000, param: 'file' };

@@ -40,7 +40,7 @@ test('every field of a module and a run is either hashed or listed as irrelevant
   assert.deepEqual(Object.keys(runRest.fields).toSorted(), unhashedRunFields.toSorted());
 });
 
-test('a hashed field makes another key, and the explanation names it', () => {
+test('changing a hashed field is a cache miss, and the explanation names the field', () => {
   const output = { name: 'o', pattern: 'o' };
   const files = { o: { kind: 'file', cid: cids[0]!, name: 'o', size: 1, count: 1 } } as const;
   const base = { files: { inputs: [], outputs: [output] } };
@@ -71,7 +71,7 @@ test('a hashed field makes another key, and the explanation names it', () => {
   }
 });
 
-test('the sources of a `foreach` have no field that the key overlooks', () => {
+test('the cache key accounts for every field of a `foreach` source', () => {
   // An item's value or file, `base`, `indexes` and `types` are hashed. The others select or name it.
   const known =
     'base fields indexes loose matrix module names noted output param requires types values written';
@@ -82,7 +82,7 @@ test('the sources of a `foreach` have no field that the key overlooks', () => {
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
-test('at level 5, a parameter that decides a list counts if the module refers to it, or may have read the parameters file', () => {
+test('at level 5, a list parameter affects the cache key if the module refers to it or may have read the parameters file', () => {
   const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
   const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
   const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
@@ -143,7 +143,7 @@ test('at level 5, the pipeline file counts as a source file only if the module m
   }
 });
 
-test("an item's index and its module's name count only where they are used", () => {
+test('the item index and module name affect the cache key only if the module uses them', () => {
   const table: readonly (readonly [ModuleSketch, number, number])[] = [
     [{ env: { A: "${{ item.value }} ${{ item['os'] }}" } }, 1, 0],
     [{ env: { A: '${{ item.INDEX }}' } }, 3, 0],
@@ -201,7 +201,7 @@ test('looking up an item takes the same time in a long list as in a short one [f
   assert.ok(perItem(10_000) < 8 * Math.max(perItem(500), 20));
 });
 
-test('results of earlier levels still hit, unless their key missed something that is used', () => {
+test('results cached at earlier levels are reused unless their key omitted an input', () => {
   const bed = new Bed(4);
   const named = (name: string): ModuleSpec => cached(name, [], command('echo $SKEIN_MODULE'));
   const modules = [cached('a', [], over(list(1, 2))), cached('b', [0]), named('c')];
@@ -294,7 +294,7 @@ test('a result reused by a resumed run is neither cached nor used for comparison
   assert.deepEqual(bed.explain(0), ['changed', 'environment variable A changed']);
 });
 
-test('a changed command is explained with the git facts that differ', () => {
+test('the explanation of a changed command names the git fields that changed', () => {
   const bed = new Bed();
   for (const branch of ['main', 'topic'])
     bed.run([cached('a', [], command(`echo ${branch}`))], {

@@ -142,7 +142,7 @@ test('a long chain of dependencies without outputs has a key [full]', () => {
   assert.equal(bed.cell.state.cache.size, 1);
 });
 
-test('a result of an earlier level hits if its key was complete, and else misses once', () => {
+test('a result cached at an earlier level is reused if its key was complete, and otherwise rebuilt once', () => {
   const table: readonly [level: number, Edit, unread: number, gap: string][] = [
     [4, rate({}), 0, ''],
     [4, pipelineFile({}), 0, ''],
@@ -252,7 +252,7 @@ test('a resume repeats a module whose dependency has no outputs and has changed'
   assert.deepEqual(bed.run(modules('one'), { resumes }), ['a']);
 });
 
-test('one entry takes several cached results from the run that is resumed', () => {
+test('a resumed run can reuse several cached results in one log entry', () => {
   const bed = new Bed();
   const { cell, session } = bed;
   const modules = [cached('a'), cached('b')];
@@ -293,7 +293,7 @@ test('a resume repeats a module that gets a list where it got a single value', (
   assert.deepEqual(run(over(list(1)), resuming(bed)), ['a[0]']);
 });
 
-test('a resume repeats an item only if it saw that another item of its dependency failed', () => {
+test("a resume repeats an item only if it may have read its dependency's failed outcome", () => {
   const table: readonly [ModuleSketch, unread: number, isRepeated: boolean][] = [
     [{}, 0, false],
     [{ env: { A: '${{ needs.a.outcome }}' } }, 0, true],

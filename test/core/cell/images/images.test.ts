@@ -80,7 +80,7 @@ test('the first pin of a name wins for each architecture, and survives a snapsho
   assert.deepEqual(ids(copyOf(cell).state.runs.get(run)!), ['1', '3']);
 });
 
-test('a run has a limited number of images', () => {
+test('limits the number of images pinned per run', () => {
   const { cell } = new Bed();
   const run = cell.submit([inApp('a')]);
   const images = Array.from({ length: IMAGES_PER_RUN_MAX }, (_, at) => app('1', `arch${at}`));
@@ -105,7 +105,7 @@ test('a cached module hits only in the same image, and explains a miss', () => {
   assert.equal(once('1'), 'reused');
 });
 
-test('a result without its images is not cached, and a request to reuse nothing requeues', () => {
+test('does not cache a result without image IDs, and requeues a reuse request on a cache miss', () => {
   const bed = new Bed();
   const { cell, session } = bed;
   const modules = [inApp('a', [], { cache: true })];
@@ -118,7 +118,7 @@ test('a result without its images is not cached, and a request to reuse nothing 
   assert.deepEqual([cell.module(run, 0).phase, cell.module(run, 0).failures], ['ready', 0]);
 });
 
-test('a rerun keeps the images of the results that it reuses, and resolves the others anew', () => {
+test('a rerun keeps the images of reused results, and resolves other images again', () => {
   const bed = new Bed();
   const run = bed.cell.submit([inApp('a'), inApp('b', [0])]);
   bed.execute(run, 0, '1');
@@ -174,7 +174,7 @@ test('a late result from another image is stale', () => {
   assert.equal(cell.result(run, 0, fence, made('1')), 'accepted');
 });
 
-test('a merge keeps the pin that has results', () => {
+test('a merge keeps the pinned image that has produced results', () => {
   for (const side of ['source', 'target'] as const) {
     const sides = partitioned([inApp('a'), inApp('b')]);
     const { run, target } = sides;

@@ -118,7 +118,7 @@ const cases: Record<
   [modules: ModuleSpec[], history: string, fate: string, ...catches: ReducerMutant[]]
 > = {
   'a running execution overrules a failure': [chain, '|fail 0|start 0|', 'succeeded'],
-  'a failure reaches an idle side': [chain, '|fail 0||', 'failed'],
+  'a failure propagates to an idle side': [chain, '|fail 0||', 'failed'],
   'an execution with other inputs overrules a failure': [
     chain,
     '|ok 0, fail 1|ok 0 2, start 1|ok 0',
@@ -131,14 +131,14 @@ const cases: Record<
     'failed',
     'dropped-execution-revived',
   ],
-  'many failures yield to a running execution': [
+  'a running execution overrules many failed attempts': [
     retried(12),
     `|start 0|${'fail 0, '.repeat(12)}|`,
     'succeeded',
   ],
   'the attempts of all sides add up': [retried(3), '|fail 0|fail 0|fail 0', 'failed'],
   'a shared attempt counts once': [retried(3), 'fail 0|fail 0||', 'succeeded'],
-  'two failed runs continue together': [
+  'a run that failed on every side continues from the combined results': [
     fanIn,
     '|ok 0, fail 1|fail 0, ok 1|fail 0, fail 1',
     'succeeded',
@@ -149,7 +149,11 @@ const cases: Record<
     'succeeded',
     'foreign-spec-dropped',
   ],
-  'one failure stands although another is overruled': [fanIn, '|fail 0, fail 1|ok 0|', 'failed'],
+  'a run fails if only one of its two failures is overruled': [
+    fanIn,
+    '|fail 0, fail 1|ok 0|',
+    'failed',
+  ],
   'two sides overrule one failure each': [fanIn, '|fail 0, fail 1|ok 0|start 1', 'succeeded'],
   'a cancel outranks a failure': [chain, '|fail 0|cancel|start 0', 'cancelled'],
   'a joint success outranks a cancel': [pair, '|ok 0|ok 1|cancel', 'succeeded'],
@@ -186,18 +190,26 @@ const cases: Record<
     '|ok 0, fail 2|ok 0 2, start 2|ok 0',
     'succeeded',
   ],
-  'a failed item reaches an idle side with another list': [list, '|ok 0, fail 2|ok 0 2|', 'failed'],
+  'an item failure propagates to an idle side that has a different list': [
+    list,
+    '|ok 0, fail 2|ok 0 2|',
+    'failed',
+  ],
   'a false condition overrules a failure': [
     branch,
     '|ok 0, true 1, fail 1|ok 0 2, false 1|ok 0',
     'succeeded',
   ],
-  'an ordinary cleanup does not seal a failure': [
+  'an ordinary cleanup does not make a failure final': [
     undo(false),
     '|fail 0, ok 1|ok 0|fail 0, start 1',
     'succeeded',
   ],
-  'an effectful cleanup seals a failure': [undo(true), '|fail 0, start 1|ok 0|start 0', 'failed'],
+  'an effectful cleanup makes a failure final': [
+    undo(true),
+    '|fail 0, start 1|ok 0|start 0',
+    'failed',
+  ],
 };
 
 /** Yields the merged cell for each order and grouping of a history's two or three sides. */
@@ -311,24 +323,32 @@ const used: Record<string, [modules: ModuleSpec[], history: string, fate?: strin
 };
 
 for (const [title, [modules, history, fate = 'succeeded']] of Object.entries(used))
-  testRule(`keeps the result that an effect has used: ${title}`, ['used-result-dropped'], () => {
-    for (const [cell, order] of mergesOf(specOf(modules), history)) {
-      assert.equal(finish(cell), fate, order);
-      assert.deepEqual([firstOutputOf(runOf(cell)), warningsOf(cell)], ['[0]', []], order);
-      for (const { outcome } of fate === 'succeeded' ? runOf(cell).modules : [])
-        assert.equal(outcome?.values['input'] ?? '[0]', '[0]', order);
-    }
-  });
+  testRule(
+    `keeps the result that an effectful module has used: ${title}`,
+    ['used-result-dropped'],
+    () => {
+      for (const [cell, order] of mergesOf(specOf(modules), history)) {
+        assert.equal(finish(cell), fate, order);
+        assert.deepEqual([firstOutputOf(runOf(cell)), warningsOf(cell)], ['[0]', []], order);
+        for (const { outcome } of fate === 'succeeded' ? runOf(cell).modules : [])
+          assert.equal(outcome?.values['input'] ?? '[0]', '[0]', order);
+      }
+    },
+  );
 
-testRule('warns if effects have used both results', ['used-result-unreported'], () => {
-  const spec = specOf([first, effect('left', [0]), effect('right', [0]), module('other')]);
-  for (const third of ['', '|', '|ok 0', '|ok 0 2', '|ok 0 3'])
-    for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 2, start 2${third}`)) {
-      assert.equal(finish(cell), 'succeeded', order);
-      const misled = firstOutputOf(runOf(cell)) === '[0]' ? 'right' : 'left';
-      assert.deepEqual(warningsOf(cell), [warningAbout(misled)], `${third} ${order}`);
-    }
-});
+testRule(
+  'warns if effectful modules have used the results of both sides',
+  ['used-result-unreported'],
+  () => {
+    const spec = specOf([first, effect('left', [0]), effect('right', [0]), module('other')]);
+    for (const third of ['', '|', '|ok 0', '|ok 0 2', '|ok 0 3'])
+      for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 2, start 2${third}`)) {
+        assert.equal(finish(cell), 'succeeded', order);
+        const misled = firstOutputOf(runOf(cell)) === '[0]' ? 'right' : 'left';
+        assert.deepEqual(warningsOf(cell), [warningAbout(misled)], `${third} ${order}`);
+      }
+  },
+);
 
 test('warns if both sides have finished the run with different results', () => {
   const spec = specOf([first, effect('deploy', [0])]);
@@ -337,12 +357,16 @@ test('warns if both sides have finished the run with different results', () => {
       assert.deepEqual(warningsOf(cell), length === 1 ? [] : [warningAbout('deploy')], order);
 });
 
-testRule('does not stop an effect to keep a used result', ['effect-stopped-for-result'], () => {
-  const spec = specOf([first, effect('deploy', [0]), effect('migrate', [])]);
-  const [cell] = mergesOf(spec, '|ok 0 2, start 2|ok 0, ok 1').next().value as [TestCell];
-  assert.equal(runOf(cell).modules[2]!.phase, 'claimed');
-  assert.deepEqual(warningsOf(cell), [warningAbout('deploy')]);
-});
+testRule(
+  'does not stop a running effectful module to keep a result that the other side used',
+  ['effect-stopped-for-result'],
+  () => {
+    const spec = specOf([first, effect('deploy', [0]), effect('migrate', [])]);
+    const [cell] = mergesOf(spec, '|ok 0 2, start 2|ok 0, ok 1').next().value as [TestCell];
+    assert.equal(runOf(cell).modules[2]!.phase, 'claimed');
+    assert.deepEqual(warningsOf(cell), [warningAbout('deploy')]);
+  },
+);
 
 const release = specOf([first, module('deploy', [0], { effectful: true })]);
 
@@ -359,7 +383,10 @@ const reruns: Record<string, [history: string, phases: string, ...catches: Reduc
     'rerun-original-reopened',
   ],
   'a resumed run keeps its original from continuing': ['|fail 0, resume|ok 0|', 'failed,queued'],
-  'a removed rerun still counts': ['|fail 0, rerun, ok 0, ok 1, remove|ok 0|', 'failed'],
+  'a removed rerun still keeps its original from continuing': [
+    '|fail 0, rerun, ok 0, ok 1, remove|ok 0|',
+    'failed',
+  ],
   'both runs are paused if the original has started an effect': [
     '|fail 0, rerun|ok 0, start 1|',
     'paused,paused',
@@ -378,7 +405,7 @@ const reruns: Record<string, [history: string, phases: string, ...catches: Reduc
     '|fail 0, rerun, fail 0, rerun|ok 0, ok 1|',
     'succeeded,failed,paused',
   ],
-  'a rerun is not paused for an effect that its user knew of': [
+  'a rerun is not paused for an effectful module that had already failed on its own side': [
     'ok 0, start 1|fail 1, rerun||',
     'failed,queued',
   ],
@@ -412,7 +439,7 @@ test('a later merge does not pause a rerun that its user has resumed', () => {
 });
 
 testRule(
-  'a reopened run has the files of its reused results confirmed again',
+  'a reopened run must confirm the artifacts of its reused results again',
   ['reopened-files-trusted'],
   () => {
     const made = module('made', [], {
@@ -429,7 +456,7 @@ const grouped: RunSpec = {
   concurrency: { group: 'production', cancelInProgress: false, queue: 'max' },
 };
 
-test('a reopened run goes ahead of a newer run of its group that has not started', () => {
+test('a reopened run is queued before a newer, unstarted run of its concurrency group', () => {
   for (const [cell, order] of mergesOf(grouped, '|fail 0, submit|ok 0|'))
     for (const one of [cell, copyOf(cell)])
       assert.deepEqual(

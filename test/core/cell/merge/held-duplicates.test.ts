@@ -79,7 +79,7 @@ function sides(level = LEVEL, modules = chain) {
   };
 }
 
-test('a held run gives up its execution and its group, says why, and ends with its duplicate', () => {
+test('a held run stops executing, leaves its group, reports why, and is cancelled when its duplicate succeeds', () => {
   const { here, there, ours, theirs } = sides();
   does(here, ours, 'start 0');
   does(there, theirs, 'succeed 0');
@@ -134,7 +134,7 @@ test('cells that each preferred their own duplicate do not cancel both in a thir
   }
 });
 
-test('a resume outlives its run, and reaches the duplicate that took over the pause', () => {
+test('resuming a run also resumes its duplicate after a merge, even if the run has since failed', () => {
   const { here, there, ours, theirs } = sides();
   does(there, theirs, 'pause');
   merge(there, here);
@@ -145,7 +145,7 @@ test('a resume outlives its run, and reaches the duplicate that took over the pa
 });
 
 testRule(
-  'a cancel outlives its run and travels with the tables, also from before an upgrade',
+  "a cancel reaches a duplicate run through a third cell, even after an upgrade and the run's removal",
   ['cancels-not-migrated'],
   () => {
     for (const level of [4, 5, LEVEL]) {
@@ -160,7 +160,7 @@ testRule(
   },
 );
 
-test('a cancel counts even if its reason reads like that of a duplicate', () => {
+test("a user's cancel applies to the duplicate run even if its reason resembles a deduplication message", () => {
   const { here, there, ours, theirs } = sides();
   const run = runOf(there, theirs).number;
   there.apply({ type: 'cancel', run, reason: 'the same request is run abcd' });
@@ -215,19 +215,23 @@ testRule('a rerun from before an upgrade stops a duplicate', ['reruns-not-migrat
   assert.equal(runOf(here, ours).phase, 'cancelled');
 });
 
-testRule('a rerun lets the effect of a live duplicate finish', ['live-effect-known'], () => {
-  const { here, there, ours, theirs } = sides(LEVEL, [
-    chain[0]!,
-    module('pay', [0], { effectful: true }),
-  ]);
-  does(there, theirs, 'fail 0');
-  does(here, ours, 'succeed 0', 'start 1');
-  merge(there, here);
-  const again = rerun(here, theirs);
-  const { number, modules } = runOf(here, ours);
-  here.result(number, 1, modules[1]!.fence, succeeded());
-  assert.deepEqual([runOf(here, ours).phase, runOf(here, again).phase], ['succeeded', 'paused']);
-});
+testRule(
+  'a rerun lets a duplicate run finish its running effectful module',
+  ['live-effect-known'],
+  () => {
+    const { here, there, ours, theirs } = sides(LEVEL, [
+      chain[0]!,
+      module('pay', [0], { effectful: true }),
+    ]);
+    does(there, theirs, 'fail 0');
+    does(here, ours, 'succeed 0', 'start 1');
+    merge(there, here);
+    const again = rerun(here, theirs);
+    const { number, modules } = runOf(here, ours);
+    here.result(number, 1, modules[1]!.fence, succeeded());
+    assert.deepEqual([runOf(here, ours).phase, runOf(here, again).phase], ['succeeded', 'paused']);
+  },
+);
 
 /** Fills the table of request keys with those of removed runs. */
 function fillKeys({ state }: TestCell, at: number): void {
@@ -240,7 +244,7 @@ function fillKeys({ state }: TestCell, at: number): void {
 }
 
 testRule(
-  'a forgotten key starts afresh, even when a side that remembers it returns',
+  'an evicted request key starts a new run, even after a merge with a side that still has the key',
   ['key-reuse-not-migrated'],
   () => {
     for (const [level, before, after] of [
@@ -270,7 +274,7 @@ testRule(
   },
 );
 
-test('a busy cell does not take a duplicate for a new use of its key', () => {
+test('a cell with a full request key table still recognises a duplicate run', () => {
   for (const step of ['cancel', 'succeed 0']) {
     const here = founded();
     const there = split(here, '1');
@@ -306,7 +310,7 @@ testRule(
   },
 );
 
-test('a run of a stalled merge lets its group pass, and is cancelled only if it was overtaken', () => {
+test('a run in a stalled merge stops blocking its group, and is cancelled only if a newer run starts', () => {
   for (const steps of [[], ['start 0'], ['succeed 0', 'cancel']])
     for (const isRecovered of [false, true]) {
       const here = founded();
@@ -329,7 +333,7 @@ test('a run of a stalled merge lets its group pass, and is cancelled only if it 
     }
 });
 
-test('a worker without fences does not get work that it may still report for a duplicate', () => {
+test('a worker that sends no fences cannot claim a module that it already claimed in a duplicate run', () => {
   const action = { type: 'worker', workerType: 'mail', with: 'null' } as const;
   const { here, there, ours, theirs } = sides(LEVEL, [module('mail', [], { action }), chain[0]!]);
   const settings = { types: [], labels: {}, slots: 1, cpu: 0, memory: 0, silenceMs: 5000 };

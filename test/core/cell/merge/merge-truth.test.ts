@@ -197,7 +197,7 @@ test('a run superseded while queued cleans up the work it did on the other side'
   start(here, 0, 'last');
 });
 
-test('an order of two runs that clock skew could have reversed is reported', () => {
+test('warns if clock skew could have reversed the order of two runs', () => {
   for (const gapMs of [5000, 120_000])
     for (const hasStarted of [false, true]) {
       const { there, here } = parted();
@@ -228,7 +228,7 @@ test('of two runs of a group that have both made progress, the older one is canc
   }
 });
 
-test('the duplicate that has started an effectful module continues, and the key leads to it', () => {
+test('the duplicate run that has started an effectful module continues and owns the request key', () => {
   const { there, here } = parted();
   for (const cell of [there, here])
     cell.submit([module('pay', [], effectful), module('mail', [0])], 'k');

@@ -114,7 +114,7 @@ test("an imported run's old ID never hides a later run that gets that ID", () =>
   isWhole(there);
 });
 
-test("a run's old ID does not attract the request key of the imported run that has that ID", () => {
+test("request keys resolve to the right runs when an imported run has another run's old ID", () => {
   const there = new TestCell();
   there.apply({ type: 'level', level: LEVEL });
   there.open('a');

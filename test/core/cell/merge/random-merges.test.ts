@@ -229,7 +229,7 @@ function merged(target: TestCell, source: TestCell): TestCell {
   return cell;
 }
 
-test('a random shared run has the same outlook in every order and grouping [both]', () => {
+test('a random shared run has the same expected outcome in every merge order and grouping [both]', () => {
   const seed = Number(process.env['MERGE_SEED'] ?? 1);
   const histories = fc.tuple(fc.nat(539), steps(20), steps(50), steps(50), steps(50));
   const problems: string[] = [];

@@ -103,7 +103,7 @@ test('keeps history that has expired only by the clock of a laptop', () => {
 });
 
 testRule(
-  'keeps the place of an expired run in its group',
+  'an expired run that a merge restores does not supersede a newer run of its group',
   ['returned-run-ordered-by-clock'],
   () => {
     const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
@@ -137,7 +137,7 @@ test('pauses a run once if its expired copy had failed in an effect', () => {
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('pauses before an effect that the expired copy never reached only after an idle week', () => {
+test('pauses a run with an effectful module that its expired copy never reached, but only after an idle week', () => {
   const office = officeAt();
   const run = office.submit([module('build'), module('pay', [0], { effectful: true })]);
   const laptop = laptopOf(office);
@@ -173,7 +173,7 @@ test('distinguishes a renamed copy from another run with the same ID', () => {
 });
 
 testRule(
-  'tells a waiting client whether its run was removed or has yet to arrive',
+  'distinguishes a removed run from a run that has not been merged yet',
   ['removed-run-awaited', 'unmerged-run-removed'],
   () => {
     const office = officeAt();
@@ -223,7 +223,7 @@ testRule(
   },
 );
 
-test('pauses a run from before the oldest tombstone once, if only one side has it', () => {
+test('a run that predates the oldest tombstone and exists on only one side is paused once', () => {
   const office = officeAt();
   submit(office, 'known to both');
   const laptop = laptopOf(office);

@@ -186,7 +186,7 @@ test('a run that fails again after a merge has reopened it counts as one failure
   assert.deepEqual(deliver(restored), ['ops failure 1', 'ops recovery 1']);
 });
 
-test("an approval is notified once, and a superseded run names the group's holder", () => {
+test('sends an approval notification once, and names the blocking run when a run is superseded', () => {
   const cell = newCell();
   add(cell, 'ops', ['approval']);
   const [waiting, behind] = [cell.module(start(cell), 0), cell.module(start(cell), 0)];
@@ -211,7 +211,7 @@ test('a full outbox drops the oldest notification, and reports the loss until th
   assert.deepEqual(deliveryProblems(cell.state), []);
 });
 
-test('the outbox of the whole cluster is bounded, and spares a short queue [full]', () => {
+test('bounds the cluster-wide outbox without dropping notifications from a short queue [full]', () => {
   const cell = newCell();
   add(cell, 'rare', ['failure']);
   end(cell, failed());
@@ -237,7 +237,7 @@ test('removing a receiver clears its pending notifications and error, also acros
     assert.deepEqual([keysOf(cell), deliveryProblems(cell.state)], [[], []]);
 });
 
-test('the problem of a listed receiver lasts until the pipeline drops the receiver', () => {
+test("reports a delivery error for a pipeline's receiver until the pipeline no longer lists it", () => {
   const cell = newCell();
   const notify = [{ url: 'https://typo.test/hook', format: 'json', on: ['failure'] }] as const;
   end(cell, failed(), start(cell, { notify }));
@@ -287,7 +287,7 @@ function partitioned(modules: RunSpec['modules']) {
 }
 
 testRule(
-  'a merge reports a rejection that outranks a cancel',
+  'a merge sends a failure notification if a rejection overrides a cancel',
   ['corrected-ending-unreported'],
   () => {
     const { source, target, run, merge } = partitioned([waitModule('gate', []), module('lint')]);
@@ -300,7 +300,7 @@ testRule(
 );
 
 testRule(
-  'a merge does not report a failure that a cancel outranks',
+  'a merge sends no failure notification if a cancel overrides the failure',
   ['interim-ending-notified'],
   () => {
     const container = { image: 'app', options: [], volumes: [] };

@@ -64,7 +64,7 @@ function started(level = featureLevels.packs) {
   return { cell, run, record, packs, end, fit, pack, finishAndPack };
 }
 
-test('a value may have 1 MiB, and 4 KiB in a cluster of an older level', () => {
+test('limits an output value to 1 MiB, or to 4 KiB at older levels', () => {
   for (const [level, max] of [
     [featureLevels.packs, VALUE_BYTES_MAX],
     [featureLevels.packs - 1, 4096],
@@ -95,7 +95,7 @@ test('a result that an older log cannot hold becomes a failure', () => {
   assert.match(JSON.stringify(command), /"ok":false,"values":{}.*until all nodes are upgraded/);
 });
 
-test('queries answer the same after packing and a restart, and fail without the packs', () => {
+test('queries return the same results after packing and a restart, and fail if the packs are missing', () => {
   const { cell, record, packs, end, fit, pack } = started();
   fit();
   end(1);
@@ -114,7 +114,7 @@ test('queries answer the same after packing and a restart, and fail without the 
   assert.ok(answers(cell).every((answer) => isSkeinError(answer, 'BLOB_NOT_FOUND')));
 });
 
-test('a view marks what it cannot include, and shows the rest', () => {
+test('a run view flags unavailable values and omitted logs, and includes the remaining data', () => {
   for (const [lost, logsBytes, expected] of [
     ['values', 1, [{}, true, 693, undefined]],
     ['logs', 1, [values, undefined, 0, true]],
@@ -144,7 +144,7 @@ test('a view marks what it cannot include, and shows the rest', () => {
   }
 });
 
-test('a live run gives up its logs but keeps its values', () => {
+test('the logs of a live run can be packed, but its values cannot', () => {
   const { record, fit, pack } = started();
   fit();
   assert.deepEqual([pack('values'), pack('logs')], ['RUN_LIVE', '']);
@@ -179,7 +179,7 @@ test('packs are backed up, repaired and protected from eviction until their run 
   assert.ok(!isProtected());
 });
 
-test('a merge asks for packed values if the run continues from them', () => {
+test("a merge requires a run's packed values if unfinished modules depend on them", () => {
   const { cell, run, record, packs, finishAndPack } = started();
   const target = copyOf(cell);
   goOn(target, ['a']);

@@ -15,7 +15,7 @@ function entry(at: number, isAdmin = false): AuditEntry {
   return { id: String(at), at, by, action: 'runs.submit', target: '', isAdmin };
 }
 
-test('a flood of runs drops the oldest runs, and no administrative change', () => {
+test('a full audit log evicts the oldest run entries and keeps administrative entries', () => {
   const log = emptyAuditLog();
   addAuditEntry(log, entry(0, true));
   for (let at = 1; at <= AUDIT_ENTRIES_MAX + 2; at++) addAuditEntry(log, entry(at));

@@ -105,7 +105,7 @@ test('a rerun executes the named item, but only from level 6 on', () => {
   }
 });
 
-test('a replacement also holds for other platforms, and after its run is removed', () => {
+test('replacing a cached result invalidates it on other platforms, even after the replacing run is removed', () => {
   const cell = newCell();
   const session = lastSession(cell);
   answer(cell, 'old');
@@ -170,7 +170,7 @@ test('a merge keeps the later of two removed replacements', () => {
   }
 });
 
-test('a removed replacement still hides a result of level 5 on a platform that was absent', () => {
+test('a removed replacement still invalidates a level 5 result for a platform that was offline', () => {
   const cell = newCell(5);
   const arm = { capabilities: { arch: 'arm64' } };
   const session = cell.open('b', arm);
@@ -242,7 +242,7 @@ test('a replacement that ends while its input is rebuilt runs again', () => {
   assert.equal(cell.phases(run), 'ready waiting waiting');
 });
 
-test('a replacement survives although the merge discards the record that has its key', () => {
+test('a replaced result stays invalid even if a merge discards the record with the new cache key', () => {
   for (const replacing of [0, 1]) {
     const target = newCell();
     answer(target, 'old');
@@ -281,7 +281,7 @@ test('a resumed run replaces the results of all items that end in one log entry'
   for (const at of [1, 2]) assert.equal(cell.module(last, at).reusedFrom, run);
 });
 
-test('a rerun of a failed replacement does not take the old result', () => {
+test('a rerun of a failed no-cache run does not reuse the old cached result', () => {
   const cell = newCell();
   answer(cell, 'old');
   const run = submit(cell, work, { noCache: true });
@@ -289,7 +289,7 @@ test('a rerun of a failed replacement does not take the old result', () => {
   assert.deepEqual(finish(cell, rerun(cell, run)), ['w']);
 });
 
-test('a cached module follows a named dependency only if that has no outputs', () => {
+test('rerunning a module without outputs also reruns its cached dependent', () => {
   const cell = newCell();
   const before = submit(cell, [module('sync'), cached('count', [0]), cached('plot', [1])]);
   finish(cell, before, { sync: succeeded() });
@@ -317,7 +317,7 @@ test('a rerun of failures repeats no effectful item of a list that grows', () =>
     assert.deepEqual(finish(cell, rerun(cell, before, named)), ['make[0]', 'send[0]', 'send[1]']);
 });
 
-test('an effect runs again behind a dependency that has now succeeded, even after a merge', () => {
+test('a rerun repeats effectful modules whose failed dependency now succeeds, even after a merge', () => {
   const condition = { text: 'always()', under: SUCCESS | FAILURE, open: false };
   for (const isMerged of [false, true]) {
     const target = newCell();
@@ -355,7 +355,7 @@ test('a rerun repeats an effect that `--resume` refused to repeat only if it is 
   assert.deepEqual(finish(cell, rerun(cell, run, 1)), ['deploy']);
 });
 
-test('a selected item shares no cached result that may contain its other name', async () => {
+test('a full run does not reuse the result of an `--only` item that reads its module name', async () => {
   const text = `modules:
   named: { cache: true, foreach: [a, b], run: 'echo $SKEIN_MODULE' }
   indexed: { cache: true, foreach: [a, b], run: 'echo $SKEIN_ITEM_INDEX' }`;
@@ -403,7 +403,7 @@ test('a resumed module continues from its checkpoint if its inputs are the same'
   }
 });
 
-test('a dry run follows cached results as far as they go, and changes nothing', async () => {
+test('a dry run predicts actions from the cached results without changing the state', async () => {
   const compile = async (more: string, rerunNames: string[] = []): Promise<RunSpec> => {
     const text = `modules:
   list: { cache: true, run: list }
@@ -440,7 +440,7 @@ ${more}`;
   assert.equal(stateHash(copyOf(cell).state), hash);
 });
 
-test('replacing a result without outputs outdates its dependents in all runs', () => {
+test('replacing a result without outputs invalidates its dependents in all runs', () => {
   const cell = newCell();
   const modules = [cached('sync'), module('index', [0]), cached('count', [1]), cached('plot', [2])];
   const run = (some: readonly ModuleSpec[], more: Partial<RunSpec> = {}): string[] =>
@@ -452,7 +452,7 @@ test('replacing a result without outputs outdates its dependents in all runs', (
   assert.deepEqual(run(modules), ['index']);
 });
 
-test('a slow replacement outdates a dependent that was replaced in the meantime', () => {
+test('a slow replacement invalidates a dependent that was replaced in the meantime', () => {
   const modules = [cached('sync'), cached('index', [0]), cached('count', [1])];
   const outcomes = { sync: succeeded(), index: succeeded() };
   for (const named of [1, 2]) {

@@ -13,7 +13,7 @@ import {
 } from '../../../../src/core/lib/ids.ts';
 import { TestCell, failed, module, succeeded, type ModuleSketch } from '../support/cells.ts';
 
-test('fence = (index of ClaimBatch, position), strictly rising per module', () => {
+test('a fence is derived from the log index and batch position, and increases with each claim', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -216,7 +216,7 @@ test('accepts a result with the latest fence after its session expires, even if 
   }
 });
 
-test('an older fence is accepted if ok and on the same inputs, and the newer claim is cancelled', () => {
+test('accepts a success with an older fence and the same inputs, and cancels the newer claim', () => {
   const { cell, run, older, newer, b } = claimedTwice();
   assert.equal(cell.result(run, 1, older, succeeded()), 'accepted');
   const record = cell.module(run, 1);
@@ -277,7 +277,7 @@ test('handles a result for an unknown run or module', () => {
   assert.equal(cell.result(run, 9, 1, succeeded()), 'unknown');
 });
 
-test('Cancel makes modules final at its index: later results are duplicates', () => {
+test('treats a result that arrives after Cancel as a duplicate', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);

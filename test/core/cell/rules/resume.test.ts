@@ -69,7 +69,7 @@ test('a module is reused only if its dependency gives the same outputs again', (
   assert.deepEqual(resume(succeeded({ v: 1 }), { run: 'gone-cell' }), ['runs']);
 });
 
-test('a module follows a dependency that ran again for its side effects, or failed again', () => {
+test('a module runs again if its dependency reran without outputs or failed again', () => {
   assert.deepEqual(earlier([module('a'), module('b', [0])], succeeded())(succeeded()), ['runs']);
   const excused = [module('a', [], { continueOnError: true }), module('b', [0])];
   assert.deepEqual(earlier(excused, failed())(failed()), ['runs']);

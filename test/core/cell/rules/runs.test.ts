@@ -36,7 +36,7 @@ test('a module starts as soon as its own dependencies finish', () => {
   );
 });
 
-test('a run is queued until its first claim, and succeeded when all its modules are', () => {
+test('a run is queued until its first claim, and succeeds when all its modules have succeeded', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a'), module('b', [0])]);
@@ -140,7 +140,7 @@ test('`only` and `never` select which failures are retried', () => {
   }
 });
 
-test('jitter spreads the wait over [0.5, 1.5) of itself, differently per module and per entry', () => {
+test("jitter scales each module's retry delay by a factor in [0.5, 1.5)", () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 200 } });
   const run = cell.submit(

@@ -56,7 +56,7 @@ test('failure handlers run after a failure, and the run stays failed', () => {
   assert.equal(story.phases, 'failed failed skipped succeeded succeeded');
 });
 
-test('a module whose `if` is true names the dependency that stopped it', () => {
+test('a skipped module names its failed dependency unless its own `if` is false', () => {
   const story = new Story(
     module('build', [], once),
     module('release', [0], when(SUCCESS)),

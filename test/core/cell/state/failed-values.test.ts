@@ -45,7 +45,7 @@ test('the values of a failure survive a snapshot, and are not cached', () => {
   assert.equal(cell.state.cache.size, 0);
 });
 
-test('a clean-up for other values has other inputs', () => {
+test("a clean-up module's inputs hash depends on the values of its failed dependency", () => {
   const hashes = [{}, { machine: 'vm-7' }, { machine: 'vm-8' }].map((values) => {
     const { cell, run, end } = started(rentAndTidy);
     end(0, failedWith(values));
@@ -80,7 +80,7 @@ test('values over the limit are dropped, and the error reports it', () => {
   assert.match(cell.module(run, 0).outcome!.error!.message, /^it failed; .*big/);
 });
 
-test('failed items that set values are in aligned lists, and become items only with a value', () => {
+test('value lists stay aligned when items fail, and a dependent foreach skips missing values', () => {
   const { cell, run, end, values } = started([
     module('rent', [], {
       ...once,
@@ -121,7 +121,7 @@ test('a clean-up waits until a cancelled dependency has stopped, and gets its va
   }
 });
 
-test('the repeated result of an earlier attempt gives a cancelled module no values', () => {
+test('a cancelled module ignores the values in a resent result of an earlier attempt', () => {
   const { cell, run, session, values } = started([
     module('rent', [], { retry: { attempts: 2 } }),
     module('tidy', [0], awaiting),
@@ -172,19 +172,19 @@ const omitted = /^warning: it did not get the values of the failed items of chec
 const included = /^warning: it got the values of the failed items of check \(1 of 3\); /;
 
 for (const [title, reader, names, note] of [
-  ['a foreach over values gets the successes', eachName, GOOD, omitted],
+  ['a foreach gets only the values of successful items', eachName, GOOD, omitted],
   [
-    'a module that also takes files gets the successes',
+    'a module that also reads files gets only the values of successful items',
     { ...readsNames, ...takesFiles },
     GOOD,
     omitted,
   ],
   ['a module that only takes files is not warned', takesFiles, GOOD, /^$/],
-  ['another reader gets all values', readsNames, ALL, included],
+  ['an ordinary dependent gets all values', readsNames, ALL, included],
   ['a cleanup gets all values', { ...eachName, ...always }, ALL, included],
   ['`include` gives a foreach all values', { ...eachName, failedValues: 'include' }, ALL, /^$/],
   [
-    '`omit` gives a cleanup the successes',
+    '`omit` gives a cleanup only the values of successful items',
     { ...readsNames, ...always, failedValues: 'omit' },
     GOOD,
     /^$/,
@@ -233,7 +233,7 @@ test('a cached result is reused only for the same list', () => {
   assert.deepEqual([keys[0] === keys[1], keys[1] === keys[2]], [false, true]);
 });
 
-test('the partial values of a single module come with a warning, or not at all with `omit`', () => {
+test("passes a failed module's partial values to dependents with a warning, unless `omit` is set", () => {
   const single = module('check', [], { ...once, continueOnError: true });
   const seen = [{}, { failedValues: 'omit' } as const].map((choice) => {
     const { cell, run, session, end } = started([

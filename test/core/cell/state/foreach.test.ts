@@ -52,7 +52,7 @@ function listed(
   return { cell, run, session };
 }
 
-test('each item is a module, and the module ends with the last of them', () => {
+test('a foreach module expands into one module per item, and finishes when all items finish', () => {
   const { cell, run, session } = listed(['x', 'y'], {}, [module('c', [1])]);
   assert.deepEqual(cell.events.at(-1), {
     type: 'expanded',
@@ -778,7 +778,7 @@ test('validates reported outputs that are named after Object.prototype propertie
   }
 });
 
-test('the items of a rerun start with their wave', () => {
+test('with a barrier, the items of a rerun wait for the previous wave', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const run = cell.submit(

@@ -73,7 +73,7 @@ test('the edit with more writes wins, and the next write resolves the conflict p
   assert.deepEqual(values(here), [['resolved']]);
 });
 
-test('two rows of one key both stay, and a write has to name one of them', () => {
+test('a merge keeps both rows with the same key, and a later write must specify the row', () => {
   const [here, there] = [emptyTable(), emptyTable()];
   set(here, 'here');
   set(there, 'there');
@@ -115,7 +115,7 @@ function pausedSides(level = LEVEL): [TestCell, TestCell] {
   return [first, copyOf(second)];
 }
 
-test('a resume on either side survives the merge, and so does a pause that it did not know of', () => {
+test('a resume on either side survives a merge unless the other side paused again', () => {
   for (const isReversed of [false, true])
     for (const isPausedAgain of [false, true]) {
       const [resumed, other] = pausedSides();
@@ -172,7 +172,7 @@ test('an unknown table, a wrong key and a wrong value are refused and change not
   assert.equal(cell.state.queuePaused?.reason, 'why');
 });
 
-test('a pause that is resent after the resume stays ended, also in the merge target', () => {
+test('ignores a pause that is resent after the resume, even in the merge target', () => {
   const [first, second] = pausedSides();
   const pause = { type: 'queuePause', on: true, reason: '', write: 'w' } as const;
   first.apply(pause);

@@ -58,7 +58,7 @@ function restored(
   return { bed, state, triggers, offer };
 }
 
-test('a missed time is held, and the next one starts with any overlap or concurrency group', () => {
+test('after a restore, the run for a missed time is held without blocking the next scheduled run', () => {
   const groups = [false, true].map((cancelInProgress) => ({
     concurrency: { group: 'g', cancelInProgress, queue: 'single' } as const,
   }));
@@ -79,12 +79,12 @@ test('a missed time is held, and the next one starts with any overlap or concurr
     }
 });
 
-test('a log recovery gives its own reason', () => {
+test('a run held after log recovery gives the recovery as its pause reason', () => {
   const { offer } = restored({ files }, effectful, 'recovery');
   assert.match(offer().paused?.reason ?? '', /^recovered from a damaged log/);
 });
 
-test('a trigger without effects is neither named nor held', () => {
+test('a restore does not list or hold a trigger without effectful modules', () => {
   const { offer, triggers } = restored({ files }, spec([module('a')]));
   assert.deepEqual([triggers, offer().paused], [[], null]);
 });
@@ -124,7 +124,7 @@ test('cancelling a held run does not repeat its clean-up', () => {
   assert.equal(state.runs.get(run)!.phase, 'cancelled');
 });
 
-test('a rehearsal leaves no run that could start its clean-up', () => {
+test('a restore rehearsal pauses runs, and cancels those that have a clean-up module', () => {
   for (const [run, phase] of [
     [effectful, 'paused'],
     [withCleanUp, 'cancelled'],

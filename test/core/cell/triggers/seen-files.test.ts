@@ -84,7 +84,7 @@ test('a file stays seen without its request key and history, after an edit and a
   assert.equal(fire(copy, 'c', HERE, 'not a digest'), 'error');
 });
 
-test('a file that started no run is not seen', () => {
+test('marks a file as seen only once it has started a run', () => {
   const { cell, row } = withTrigger();
   const admission = () => fileAdmission(cell.state, { trigger: row, digests: [digestOf('a')] });
   change(cell, row, 'pause');
@@ -117,7 +117,7 @@ test('a merge takes the union in either direction, unless the trigger was remove
   assert.equal(other.state.tables.triggerFiles.rows.size, 0);
 });
 
-test('a file is forgotten only for its own place, and a resent request forgets nothing', () => {
+test('forgetting files affects only the given location, and a resent request has no effect', () => {
   const { cell, row } = withTrigger();
   fire(cell, 'a');
   fire(cell, 'b', THERE);
@@ -149,7 +149,7 @@ test('the number of file triggers is limited, and those that exist can be edited
   assert.equal(put(cell, { path: '/other' }).type, 'ok');
 });
 
-test('the view names the watchers, and says why a node does not watch', () => {
+test('the trigger view lists the watching nodes, and explains why other nodes are not watching', () => {
   const { cell, row } = withTrigger({ labels: ['nas'] });
   const watch = () => listTriggers(cell.state)[0]!.watch;
   cell.open('a');
@@ -171,7 +171,7 @@ test('the view names the watchers, and says why a node does not watch', () => {
   assert.deepEqual(watchedTriggers(cell.state, 'd'), []);
 });
 
-test('the revision changes with what a watcher must know, and not with each file', () => {
+test('the watch revision changes with the trigger or its watchers, but not with each new file', () => {
   const { cell, row } = withTrigger();
   const changes = (act: () => unknown): boolean => {
     const before = watchRevision(cell.state);

@@ -119,7 +119,7 @@ test('an early event is kept for every module that waits for it, and dropped wit
   assert.equal(cell.module(run, 2).outcome?.values['n'], '1');
 });
 
-test('only a duration or an explicit timeout ends a wait, and only they keep log time running', () => {
+test('a wait expires only if it has a duration or timeout, and otherwise lets the cell go idle', () => {
   const cell = newCell();
   const pause = waitModule('pause', [], { kind: 'duration', durationMs: 1000 });
   const run = submit(cell, [waitModule('gate', []), pause, waitModule('late', [], {}, 2000)]);
@@ -156,7 +156,7 @@ test('a wait does not begin during a pause, before its wave, or if its condition
   assert.equal(cell.module(run, 3).phase, 'skipped');
 });
 
-test('a waiting run holds its group, and the runs behind it name it', () => {
+test('a run awaiting approval blocks its concurrency group, and queued runs report it as the cause', () => {
   const cell = newCell();
   const concurrency = { group: 'prod', cancelInProgress: false, queue: 'single' } as const;
   const [holder, second, third] = [1, 2, 3].map(() => {
@@ -278,7 +278,7 @@ function parted(cell: TestCell): TestCell {
   return other;
 }
 
-test('the side that may not run effectful modules takes no answer and lets nothing time out', () => {
+test('a partition side that may not run effectful modules rejects approvals and suspends their timeouts', () => {
   const { cell, run } = waiting([release[0]!, waitModule('gate', [0], {}, 1000), release[2]!]);
   const other = parted(cell);
   assert.match(answer(other, run, 'approve'), /^WAIT_NOT_OPEN .* partitioned/);
@@ -316,7 +316,7 @@ test('a merge fails a run whose later modules would get results that nobody appr
   }
 });
 
-test('a merge imports a kept event, but no approval of other inputs', () => {
+test('a merge imports an early event, but not an approval given for different inputs', () => {
   const cell = newCell();
   const run = submit(cell, [
     module('build'),
@@ -349,7 +349,7 @@ test('a merge imports a kept event, but no approval of other inputs', () => {
   assert.equal(other.module(run, 2).phase, 'cancelled');
 });
 
-test('a rejection wins a merge if both sides took an answer', () => {
+test('a rejection on one side overrides an approval on the other side in a merge', () => {
   for (const isTargetRejecting of [true, false]) {
     const { cell, run } = waiting();
     const other = parted(cell);

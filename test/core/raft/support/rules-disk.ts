@@ -72,7 +72,7 @@ const fsync: Rule[] = [
   },
   {
     rule: 'fsync (b)',
-    name: 'a vote, granted or for oneself, waits until term and vote are synced',
+    name: 'a vote, including a self-vote, counts only after the term and vote are synced',
     check(mutants) {
       const cell = new Cell({ voters: 'ABC', mutants });
       const granted = persistCarrying(
@@ -146,7 +146,7 @@ const fsync: Rule[] = [
   },
   {
     rule: 'fsync (d)',
-    name: 'a snapshot is acknowledged once it is in force on disk',
+    name: 'a snapshot is acknowledged only after it is persisted',
     check(mutants) {
       const cell = new Cell({ voters: 'ABC', others: 'D', mutants });
       const meta: SnapshotMeta = { index: 10, term: 3, config: cell.raft('A').config };
@@ -187,7 +187,7 @@ const joint: Rule[] = [
   },
   {
     rule: 'raft: membership',
-    name: 'a leader that leaves hands over inside the joint phase, and the next one appends the final entry',
+    name: 'a leaving leader transfers leadership in the joint phase, and its successor appends the final configuration',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.change('A', 'B', 'C');

@@ -59,7 +59,7 @@ const fastPath: Rule[] = [
   },
   {
     rule: 'rule 8',
-    name: 'a receiver whose own connection is gone too redials before it answers',
+    name: 'a voter that has also lost its connection to the leader redials before answering a PreVote',
     check(mutants) {
       for (const [state, granted] of [
         ['gone', true],

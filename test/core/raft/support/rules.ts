@@ -115,7 +115,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 1',
-    name: 'the term in a rejection is adopted and synced: a long log with a low term is not blocked by a short one with a high term',
+    name: 'a candidate persists the higher term of a rejection, so a voter with a shorter log cannot block it',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.isolate('B');
@@ -203,7 +203,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 2',
-    name: 'leadership goes to voters only',
+    name: 'leadership can be transferred only to a voter',
     check(mutants) {
       const cell = led('ABC', mutants, 'D');
       assert.equal(ofType(cell.transfer('A', 'D'), 'refused').length, 1);
@@ -228,7 +228,7 @@ const elections: Rule[] = [
   },
   {
     rule: 'rule 4',
-    name: 'a leader without a majority steps down after E',
+    name: 'a leader without a majority steps down after an election timeout',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.isolate('A');
@@ -327,7 +327,7 @@ const leadership: Rule[] = [
   },
   {
     rule: 'rule 6',
-    name: 'no change, no read and no planning before the Noop is committed',
+    name: 'a new leader allows no membership changes, reads or planning until its Noop is committed',
     check(mutants) {
       const cell = led('ABC', mutants);
       cell.campaign('B');

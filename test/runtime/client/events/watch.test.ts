@@ -76,7 +76,7 @@ test('feed: reports pause and resume, both live and as current state', () => {
   assert.deepEqual(phases(late).slice(3), ['run running', 'module succeeded', 'run succeeded']);
 });
 
-test('feed: the end topic of a run has its final event, live, from history and from a snapshot', () => {
+test("feed: a run's end topic delivers only its final event, whether live, from history or from a snapshot", () => {
   const followed = new Followed();
   const [run, other] = [followed.submit(), followed.submit()];
   const watch = (): RunEvent[] => {
@@ -278,7 +278,7 @@ test('a node without a log delivers all events in order', () => {
   ]);
 });
 
-test('events wait for a slow link, and renewals meanwhile repeat none of them', () => {
+test('throttles events on a slow link, and does not repeat them when the subscription is renewed', () => {
   const made = pair();
   const { followed, server } = made;
   const count = 3000;

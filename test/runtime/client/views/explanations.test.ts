@@ -225,7 +225,7 @@ test('a fully cached run explains why it is waiting', () => {
   );
 });
 
-test('a wait that has not opened lists no nodes', async () => {
+test('the explanation of a wait module that has not started lists no nodes', async () => {
   const cluster = steadyCluster({ seed: 'closed-wait', nodes: 1 });
   const api = apiOf(cluster.nodes[0]!);
   const wait = { kind: 'event', event: 'go', message: '', durationMs: 0 } as const;
