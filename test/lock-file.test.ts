@@ -25,7 +25,7 @@ test('the lock file names the binaries of every platform', () => {
   assert.deepEqual(missing, []);
 });
 
-test('the binaries that are installed with Skein are those of its esbuild', () => {
+test('the optional platform binaries match the installed version of esbuild', () => {
   const read = (file: string): Locked & { devDependencies?: Readonly<Record<string, string>> } =>
     JSON.parse(readFileSync(new URL(`../${file}`, import.meta.url), 'utf8')) as Locked;
   const own = read('package.json');

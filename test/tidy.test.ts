@@ -402,7 +402,7 @@ test('tests that run in parallel do not use the real clock', () => {
   assert.deepEqual(found, [], 'list it in test/support/files.ts');
 });
 
-test('imports point one way: node → io → runtime → core; the simulator never meets io', () => {
+test('imports point one way (node → io → runtime → core), and the simulator never imports io', () => {
   const wrong: string[] = [];
   for (const source of sources.filter(({ file }) => /^(?:src|sim)\//.test(file))) {
     const room = roomOf(source.file);

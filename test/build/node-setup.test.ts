@@ -39,16 +39,20 @@ test('leaves the installed Node.js in use if no binary works', { skip }, (t) => 
     assert.deepEqual([status, hasBinary], [0, false]);
 });
 
-test('an old Node.js without a newer binary gets instructions', { skip }, (t) => {
-  const old = oldNode();
-  if (old === undefined) return t.skip('no Node.js older than 22 on this machine');
-  const { status, stderr } = install(t, '', WORKS, old);
-  assert.equal(status, 1);
-  assert.match(stderr, /is too old[^]*No matching version\nInstall Node\.js 24/);
-  const check = spawnSync(old, [join(root, '.build/check-node.mjs')], { encoding: 'utf8' });
-  assert.equal(check.status, 1);
-  assert.match(check.stderr, /Run `npm ci`/);
-});
+test(
+  'prints upgrade instructions if Node.js is too old and no newer binary is available',
+  { skip },
+  (t) => {
+    const old = oldNode();
+    if (old === undefined) return t.skip('no Node.js older than 22 on this machine');
+    const { status, stderr } = install(t, '', WORKS, old);
+    assert.equal(status, 1);
+    assert.match(stderr, /is too old[^]*No matching version\nInstall Node\.js 24/);
+    const check = spawnSync(old, [join(root, '.build/check-node.mjs')], { encoding: 'utf8' });
+    assert.equal(check.status, 1);
+    assert.match(check.stderr, /Run `npm ci`/);
+  },
+);
 
 test('the package node resolves to this installer, and only a checkout installs it', () => {
   const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {

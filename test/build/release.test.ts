@@ -68,7 +68,7 @@ test('the lock file, the Python client and the manual have the version of the pa
 });
 
 test(
-  'a build records the commit of its checkout or archive, and no other [full]',
+  'a build records the commit of its checkout or archive, but not of an enclosing repository [full]',
   needs('git', 'bash'),
   (t) => {
     const shell = repository(t);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { runCachedScript } from '../../src/cli/cached-script.ts';
 
-test('code is saved until a process succeeds, and again if it is damaged or outdated', (t) => {
+test('the code cache is rewritten until a process succeeds, and whenever it is damaged or outdated', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'skein-cached-script-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const [file, entry] = [join(directory, 'one.js'), join(directory, 'one.js.code')];

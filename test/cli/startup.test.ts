@@ -10,7 +10,7 @@ import { commandTree, programOf, TestBed } from './harness.ts';
 
 const script = import.meta.filename;
 
-test('every name and alias declares its command without the others', async () => {
+test('each command name or alias registers only its own command', async () => {
   const namesIn = ({ commands }: DocumentedCommand): string[] =>
     commands.flatMap((command) => [command.name(), ...command.aliases()]);
   for (const name of namesIn(commandTree()[0]!)) {

@@ -143,7 +143,7 @@ type Check = (
 type Pair = (world: ConformanceWorld, start: Start) => Promise<[Witness, Witness]>;
 
 function linkTests(check: Check, pair: Pair): void {
-  check('a learned peer comes up once on both sides, with its boot id', async (world, start) => {
+  check('both peers report a new connection once, with the boot ID', async (world, start) => {
     const [a, b] = await pair(world, start);
     await world.settle();
     assert.deepEqual(a.links, [`up ${b.id} ${b.bootId}`]);
@@ -171,7 +171,7 @@ function linkTests(check: Check, pair: Pair): void {
     },
   );
 
-  check('a crash brings the peer down, and sending to it fails', async (world, start) => {
+  check('a crashed peer is reported as down, and sending to it fails', async (world, start) => {
     const [a, b] = await pair(world, start);
     await b.node.crash();
     await world.until(() => !a.isUp(b), 'the peer is down');
@@ -235,7 +235,7 @@ function linkTests(check: Check, pair: Pair): void {
   });
 
   check(
-    'stop is idempotent, silences the node and tells the others by closing',
+    'stop is idempotent, ends event delivery and closes all connections',
     async (world, start) => {
       const [a, b] = await pair(world, start);
       a.call((transport) => transport.stop());

@@ -27,7 +27,7 @@ const cases: readonly [Partial<Trace>, ...string[]][] = [
   [{ jobs: { b: 'skipped' } }, 'job b: expected succeeded, got skipped'],
 ];
 
-test('traces differ in their lines, order and results, but not in how lanes interleave', () => {
+test('trace comparison checks lines, order and results, but ignores the interleaving of lanes', () => {
   for (const [change, ...expected] of cases)
     assert.deepEqual(differences(given, reference, { ...reference, ...change }), expected);
 });

@@ -155,7 +155,7 @@ async function healthExit(port: number): Promise<number> {
   return code;
 }
 
-test('the health check follows /readyz', async () => {
+test('the health check succeeds only if /readyz does', async () => {
   let ready = true;
   const paths: (string | undefined)[] = [];
   const server = createServer((request, response) => {

@@ -76,7 +76,7 @@ async function runNpm(command: string, stage: string): Promise<void> {
 }
 
 test(
-  'the image builds from what the Dockerfile copies, and its program works [full]',
+  'the files that the Dockerfile copies are enough to build a working program [full]',
   { skip: process.platform === 'win32' && 'the image is built on Linux' },
   async (t) => {
     const root = mkdtempSync(path.join(tmpdir(), 'skein-image-'));

@@ -37,7 +37,7 @@ async function run(host: EngineHost, ...steps: readonly object[]): Promise<void>
   await host.run(`echo '${pipeline}' > pipeline.json; skein run pipeline.json`);
 }
 
-test("images travel to and from containerd's store", { skip }, async (t) => {
+test("images are transferred to and from containerd's store", { skip }, async (t) => {
   const lan = makeLan(3);
   const env = { SKEIN_KEY: randomBytes(32).toString('base64url') };
   const first = new EngineHost('containerd', lan.host(0), env);

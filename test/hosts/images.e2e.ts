@@ -60,7 +60,7 @@ async function transfers(host: EngineHost): Promise<readonly string[]> {
   return (await host.run('cat node.log')).match(/\d+ of \d+ layers/g) ?? [];
 }
 
-test('images travel between Docker and podman', { skip }, async (t) => {
+test('images are transferred between Docker and podman', { skip }, async (t) => {
   const lan = makeLan(2);
   const env = { SKEIN_KEY: randomBytes(32).toString('base64url') };
   const docker = new EngineHost('docker', lan.host(0), env);
@@ -83,25 +83,28 @@ test('images travel between Docker and podman', { skip }, async (t) => {
     assert.equal((await transfers(podman)).length, 1);
   });
 
-  await t.test('after a change to the top layer, only that layer travels', async () => {
+  await t.test('after a change to the top layer, only that layer is transferred', async () => {
     await build(docker, 'app', 'base:dev', 'echo two');
     const bytes = await runOn(podman, 'app:dev', 'two');
     assert.ok(bytes < BASE_BYTES / 10, `${bytes} bytes`);
     assert.equal((await transfers(podman)).at(-1), '1 of 3 layers');
   });
 
-  await t.test("a newer build on the other host wins, and the user's tag stays", async () => {
-    const idInDocker = (): Promise<string> => docker.run('docker images -q app:dev');
-    const own = await idInDocker();
-    const [copy] = /localhost\/skein-image:\w+/.exec(
-      await podman.run("podman images --format '{{.Repository}}:{{.Tag}}'"),
-    )!;
-    await build(podman, 'app', copy, 'echo three');
-    const bytes = await runOn(docker, 'app:dev', 'three');
-    assert.ok(bytes < BASE_BYTES / 10, `${bytes} bytes`);
-    assert.deepEqual(await transfers(docker), ['1 of 4 layers']);
-    assert.equal(await idInDocker(), own);
-  });
+  await t.test(
+    "uses a newer build from the other host without changing the user's local tag",
+    async () => {
+      const idInDocker = (): Promise<string> => docker.run('docker images -q app:dev');
+      const own = await idInDocker();
+      const [copy] = /localhost\/skein-image:\w+/.exec(
+        await podman.run("podman images --format '{{.Repository}}:{{.Tag}}'"),
+      )!;
+      await build(podman, 'app', copy, 'echo three');
+      const bytes = await runOn(docker, 'app:dev', 'three');
+      assert.ok(bytes < BASE_BYTES / 10, `${bytes} bytes`);
+      assert.deepEqual(await transfers(docker), ['1 of 4 layers']);
+      assert.equal(await idInDocker(), own);
+    },
+  );
 
   // The registry listens on the loopback interface of one host, so only that node can pull.
   await t.test('one node pulls an image by its digest', { skip: noRegistry }, async () => {

@@ -145,7 +145,7 @@ test(
     });
 
     await t.test(
-      'a running node reports a silent bootstrap address, and joins after a restart',
+      'a running node reports an unreachable bootstrap address, and joins after a restart',
       async () => {
         const alone = await b.up('--name', 'branta', '--bootstrap', `${a.host.address}:9001`);
         writeFileSync(join(b.home, 'p.yaml'), 'name: earlier\nmodules: { m: { run: "true" } }\n');

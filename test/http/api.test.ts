@@ -461,7 +461,7 @@ test('rerun creates one run per key, and rejects a live run or an invalid body',
   assert.equal((await post({ failed: true }, 'l')).statusCode, 400);
 });
 
-test('pause and resume a run and the queue; explanations, modules and the queue fit their schemas', async () => {
+test('pause, resume, explain, module and queue responses match their schemas', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   const post = (url: string, payload?: object) =>
@@ -524,7 +524,7 @@ test('pause and resume a run and the queue; explanations, modules and the queue 
   assert.equal((await post(`${runs}/7f01:pause`)).statusCode, 409);
 });
 
-test('health follows the node: 503 with the reason when not ready, while livez answers', async () => {
+test('health checks return 503 with a reason when the node is not ready, while /livez returns 200', async () => {
   const { api, request } = testServer();
   const paths = ['/readyz', '/healthz', '/health', '/api/health', '/api/v1/health'];
   for (const url of paths) assert.deepEqual((await request({ url })).json(), { status: 'healthy' });

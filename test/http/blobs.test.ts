@@ -22,7 +22,7 @@ import { testServer } from './support.ts';
 const octets = { 'content-type': 'application/octet-stream' };
 const missing = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
 
-test('a file is stored, listed, given back with its length, verified and removed', async () => {
+test('a file can be uploaded, listed, downloaded, verified and removed', async () => {
   const { request } = testServer();
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 10);
   const put = await request({

@@ -60,7 +60,7 @@ test('a browser gets the web UI without a token, and other clients get the API',
   }
 });
 
-test('the routes of .NET workers say how to add a node', async () => {
+test('the .NET worker routes return 404 with instructions for adding a node', async () => {
   const { request } = testServer();
   for (const path of ['workers/register', 'workers/heartbeat', 'execution/execute']) {
     const { statusCode, body } = await request({
@@ -73,7 +73,7 @@ test('the routes of .NET workers say how to add a node', async () => {
   }
 });
 
-test('the job of a silent agent goes to another, and its late result is refused [full]', async () => {
+test('reassigns the job of an unresponsive agent, and rejects its late result [full]', async () => {
   const { cluster, servers } = accessCluster('compat-silence', 1);
   const call = servers[0]!;
   const silent = await create(call, '/nodes/register', {});

@@ -118,7 +118,7 @@ test('over the unix socket neither Host nor token matter; over TCP they do', asy
   assert.equal((await read(`${listener.url}/livez`, { host: 'evil.example' })).status, 403);
 });
 
-test('a server that is bound already is served, and stays open when HTTP closes', async (t) => {
+test('serves HTTP on an already bound socket, and leaves the socket open on close', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-http-'));
   const socketPath = join(folder, 'lock.sock');
   const server = createServer().listen(socketPath);

@@ -24,7 +24,7 @@ for (const [name, text] of Object.entries({
 }))
   writeFileSync(path.join(folder, name), text);
 
-test('every view is the same document, without a token and with a strict policy', async () => {
+test('all web UI routes serve the same document without a token, under a strict CSP', async () => {
   const { request } = testServer({ pageFolder: folder, token: 'secret' });
   for (const url of [
     '/',

@@ -7,7 +7,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
 import { testServer } from './support.ts';
 
-test('rows are written and read over HTTP, and bad requests say what is wrong', async () => {
+test('rows are written and read over HTTP, and invalid requests get descriptive errors', async () => {
   const cluster = steadyCluster({ seed: 'tables', nodes: 2 });
   const [a, b] = cluster.nodes.map(({ runtime }) => createNodeApi(runtime!));
   const { request } = testServer({ api: a! });

@@ -39,7 +39,7 @@ async function imported(
   return { pipeline, module: pipeline.modules['a']! };
 }
 
-test('`when` takes its types from the text', () => {
+test('`when` infers the types of its operands from their literals', () => {
   const cases = {
     'true == true': true,
     "true == 'true'": false,
@@ -150,7 +150,7 @@ test('a script checks an inserted value before it starts', async () => {
   assert.equal(later.module['todo'], undefined);
 });
 
-test('a test for an error needs attention unless it also accepts a failure', async () => {
+test('a condition on the Errored status becomes a todo unless it also accepts Failed', async () => {
   const cases = [
     [{ depends: 'x.Errored' }, true],
     [{ depends: 'x.Failed && !x.Errored' }, true],
@@ -168,7 +168,7 @@ test('a test for an error needs attention unless it also accepts a failure', asy
   }
 });
 
-test("the workflow's deadline is exact only for one pod, and spares the exit handler", async () => {
+test('a workflow deadline is translated only for a single pod, and does not apply to the exit handler', async () => {
   const spec = { activeDeadlineSeconds: 60, onExit: 'work' };
   const several = await imported({ container }, {}, spec);
   assert.match(String(several.pipeline['todo']), /no deadline/);

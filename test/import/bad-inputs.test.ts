@@ -18,9 +18,9 @@ async function faults(text: string): Promise<string[]> {
 }
 
 const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[] = [
-  ['nothing', '', ['1:1 not valid JSON | found the end of the text']],
+  ['an empty file', '', ['1:1 not valid JSON | found the end of the text']],
   ['a truncated document', '{"workflow": {\n "x": [1,, 2] }}', ['2:10 not valid JSON | found `,`']],
-  ['a list', '[]', ['1:1 the document must be a map | found a list of 0']],
+  ['a top-level list', '[]', ['1:1 the document must be a map | found a list of 0']],
   [
     'a document without a workflow',
     '{"name": "x"}',
@@ -31,7 +31,11 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
     document([{ id: 'a' }], { schemaVersion: '2.1' }),
     ['1:33 WfFormat `2.1` is not supported | allowed 1.0 to 1.6'],
   ],
-  ['no tasks', document([]), [/^1:\d+ the workflow has no tasks \| allowed at least one task$/]],
+  [
+    'a workflow without tasks',
+    document([]),
+    [/^1:\d+ the workflow has no tasks \| allowed at least one task$/],
+  ],
   [
     'a task without a name',
     '{"workflow": {"tasks": [\n{"runtime": 1}]}}',
@@ -82,7 +86,11 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
     '{"workflow": {"tasks": [{"name": "a", "parents": ["c"]},{"name": "b", "parents": ["a"]},{"name": "c", "parents": ["b"]},{"name": "d", "parents": ["c"]}]}}',
     [/^1:50 the tasks form a dependency cycle: a → c → b → a \| allowed a graph without cycles$/],
   ],
-  ['itself', '{"workflow": {"tasks": [{"name": "a", "parents": ["a"]}]}}', [/cycle: a → a/]],
+  [
+    'a task that depends on itself',
+    '{"workflow": {"tasks": [{"name": "a", "parents": ["a"]}]}}',
+    [/cycle: a → a/],
+  ],
   [
     'an execution record without a task',
     '{"workflow": {"specification": {"tasks": [{"id": "align_1"}]}, "execution": {"tasks": [\n{"id": "alignn_1"}]}}}',
@@ -100,7 +108,7 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
 ];
 
 for (const [what, text, expected] of cases) {
-  test(what, async () => {
+  test(`rejects ${what}`, async () => {
     const found = await faults(text);
     assert.equal(found.length, expected.length, found.join('\n'));
     for (const [i, pattern] of expected.entries()) {

@@ -85,7 +85,7 @@ test('a job gets the repository if it runs git or asks for history', () => {
   });
 });
 
-test('a restore and a save of one key are one cache of the project', () => {
+test('restore and save steps with the same key become one project-scoped cache', () => {
   const { module } = imported(
     `{ id: c, uses: actions/cache/restore@v4, with: { path: deps, key: k-1, restore-keys: k- } },
     { uses: actions/cache/save@v4, if: always(), with: { path: deps, key: '\${{ steps.c.outputs.cache-primary-key }}' } }`,
@@ -146,7 +146,7 @@ test('an action that cannot be translated exactly stops the module [full]', () =
     assert.match(String(imported(steps).module.todo), reason);
 });
 
-test('a download does not merge what several combinations upload under one name', () => {
+test('downloading an artifact that several matrix combinations upload becomes a todo', () => {
   const steps = `${use('actions/upload-artifact', 'path: x')}, ${use('actions/download-artifact')}`;
   const { module } = imported(steps, 'strategy: { matrix: { os: [a, b] } },');
   assert.match(String(module.todo), /several combinations/);
@@ -174,7 +174,7 @@ test('a cache whose key hashes files is omitted from a job without a checkout', 
   ]);
 });
 
-test('a setup action keeps what it does besides installing its tool', () => {
+test('translates the additional options of setup actions', () => {
   const first = (step: string): unknown => imported(step).module.steps?.[0];
   const run = (step: string): string => imported(step).module.steps![0]!.run;
   assert.match(run('{ uses: dtolnay/rust-toolchain@miri }'), /install nightly .*--component miri/);

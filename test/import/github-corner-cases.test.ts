@@ -41,7 +41,7 @@ function withAction(t: TestContext, caller: object, step: object): ReturnType<ty
   return imported(t, { jobs: { a: job } }, { 'act/action.yml': { inputs: { word: {} }, runs } });
 }
 
-test('a job that waits for a failure and needs nothing is skipped', async (t) => {
+test('skips a job that runs only on failure and has no dependencies', async (t) => {
   for (const condition of ['failure()', 'cancelled()', '!success()'])
     assert.match(
       (await imported(t, { jobs: { a: { ...JOB, if: condition } } })).yaml,
@@ -67,7 +67,7 @@ test('the conditions around a composite action may embed status functions', asyn
   assert.deepEqual(attention, []);
 });
 
-test('a composite action that overwrites what its input reads needs attention', async (t) => {
+test('flags a composite action that overwrites an environment variable used by its input', async (t) => {
   const run = `printf 'V<<END\\nnew\\nEND\\n' >> "$GITHUB_ENV"`;
   const { attention } = await withAction(t, { with: { word: '@{{ env.V }}' } }, { run });
   assert.match(attention.join('\n'), /changes V/);
@@ -92,7 +92,7 @@ test('an input or output of a composite action may not read a variable that is s
   assert.match(attention.join('\n'), /an output that reads V/);
 });
 
-test('the jobs behind a called workflow that skips a job test its result', async (t) => {
+test('downstream jobs check the result of a called workflow that skips a job', async (t) => {
   const jobs = {
     call: { uses: `./${CALLED}` },
     gate: { ...JOB, needs: 'call', if: "always() && !contains(needs.*.result, 'failure')" },

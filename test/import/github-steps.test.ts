@@ -72,7 +72,7 @@ test('determines the context of an expression in a script', () => {
   }
 });
 
-test('a value that is only data stays an expression', () => {
+test('keeps an expression unchanged if its value is used only as data', () => {
   for (const run of [
     '@{{ matrix.plain }}',
     'echo \'\' "@{{ matrix.code }}" @{{ steps.first.outputs.a }} @{{ env.FOUND }}',
@@ -83,7 +83,7 @@ test('a value that is only data stays an expression', () => {
   }
 });
 
-test('only the values that the workflow lists become code', () => {
+test('only values that the workflow enumerates are inserted as shell code', () => {
   const { step, attention } = imported({ run: "@{{ inputs.pick }} '@{{ inputs.text }}'" });
   assert.equal(attention, '');
   assert.deepEqual(step['env'], {
@@ -131,7 +131,7 @@ test('[full] an inexact translation is flagged, and the pipeline stays valid', a
   }
 });
 
-test('a value that GitHub supplies is never empty because it is unknown', () => {
+test('an unknown GitHub context value never defaults to an empty string', () => {
   const step = {
     run: 'a',
     if: "github.event_name == 'push' || github.event.pull_request.draft == false || vars.Stop != 'yes'",

@@ -78,7 +78,7 @@ ${job('name: A')}
   );
 });
 
-test('a run is a push only on a branch whose pushes start the workflow', async () => {
+test('the event defaults to push only on branches that match the push filter', async () => {
   const text = `on: { push: { branches: [main] }, pull_request: null }
 ${job("if: github.event_name == 'push'")}`;
   assert.equal((await compiled(text, {}, 'main')).params['github_event_name'], 'push');
@@ -95,7 +95,7 @@ test('GITHUB_EVENT_NAME follows the branch even if no condition reads the event'
   assert.deepEqual(['main', 'topic'].map(eventOn), ['push', 'pull_request']);
 });
 
-test('the event follows github_ref, and cannot be one whose payload is missing [full]', async () => {
+test('derives the event from github_ref, and rejects an event whose payload is missing [full]', async () => {
   const on = 'on: { push: { branches: [main] }, pull_request: null, release: null }';
   const text = `${on}\n${job("if: github.event_name == 'push'")}`;
   for (const [branch, ref, event] of [
@@ -113,7 +113,7 @@ test('the event follows github_ref, and cannot be one whose payload is missing [
   await assert.rejects(compiled(draft, { github_ref: 'refs/pull/7/merge' }), /github_event_name/);
 });
 
-test('a run for an event with a path filter asks whether the filter passes [full]', async () => {
+test('an event with a path filter requires the github_paths_match parameter [full]', async () => {
   const always = `on: { push: { paths-ignore: [docs] } }\n${job('name: A')}`;
   await assert.rejects(compiled(always), /`github_paths_match` is missing/);
   const { a, yaml } = imported(always);
@@ -216,7 +216,7 @@ test('each combination requires the system, architecture and labels of its runne
   ]);
 });
 
-test('only a job for a disposable runner is kept from changing its node', () => {
+test('only jobs that run directly on GitHub-hosted runners are prevented from modifying the node', () => {
   const of = (keys: string): [Json | undefined, boolean] => {
     const { a } = imported(`jobs: { a: { ${keys}, steps: [{ run: sudo apt-get install x }] } }`);
     return [a['home'], 'todo' in a];
@@ -238,7 +238,7 @@ test('a matrix may have expressions in its items [full]', async () => {
   assert.deepEqual(await values('topic'), [{ v: 1 }, { v: 2 }]);
 });
 
-test('groups belong to the project, and the timeout is that of GitHub', async () => {
+test("concurrency groups are project-scoped, and the default timeout matches GitHub's", async () => {
   const { concurrency, modules } = await compiled(
     `name: CI
 concurrency: { group: '\${{ github.workflow }}-\${{ github.ref }}', cancel-in-progress: true }
@@ -264,7 +264,7 @@ test('an environment waits for an approval, even with always()', async () => {
   );
 });
 
-test('services keep their ports, variables and health checks [full]', async () => {
+test('services keep their ports, environment variables and health checks [full]', async () => {
   const { modules } = await compiled(`jobs:
   a:
     runs-on: ubuntu-latest

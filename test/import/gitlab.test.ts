@@ -126,7 +126,7 @@ a:
   ]);
 });
 
-test('a manual job blocks unless it may fail', () => {
+test('a manual job blocks later stages unless it is allowed to fail', () => {
   const { modules } = imported(`gate: { stage: build, script: ls, rules: [{ when: manual }] }
 optional: { stage: build, script: ls, when: manual }
 later: { script: ls }`);
@@ -179,7 +179,7 @@ manual: { extends: .deploy, rules: [{ when: manual }] }`);
   });
 });
 
-test('a secret that several environments read needs attention', () => {
+test('a secret that is read in several environments becomes a todo', () => {
   const stops = (other: string, name: string): boolean =>
     'todo' in
     imported(`a: { script: deploy $${name}, environment: live }

@@ -22,7 +22,7 @@ test('deferred work runs after the present event and before any other one', asyn
   assert.deepEqual(order, ['event', 'deferred', 'next event']);
 });
 
-test('wall time is wall time, randomness is in range', () => {
+test('the wall clock matches Date.now(), and random values are in range', () => {
   assert.ok(Math.abs(realClock().wall() - Date.now()) < 1000);
   const random = realRandom();
   for (let i = 0; i < 100; i++) {

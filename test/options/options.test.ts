@@ -90,7 +90,7 @@ test('secrets come from the environment only', () => {
   assert.deepEqual([key, httpToken], ['abc', '0123456789abcdef']);
 });
 
-test('the address for a stalled cluster is checked, and never quoted', () => {
+test('validates SKEIN_NOTIFY_STALLED without printing its value', () => {
   const of = (url: string) => resolveOptions({}, { SKEIN_NOTIFY_STALLED: url }).notifyStalled;
   assert.equal(of('ntfy+https://example.com/ops'), 'ntfy+https://example.com/ops');
   assert.throws(() => of('ftp://me:hunter2@example.com'), {

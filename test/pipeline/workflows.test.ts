@@ -32,24 +32,28 @@ const expected: Readonly<Record<string, readonly RegExp[]>> = {
   ],
 };
 
-test('the workflows of three projects', { skip }, async (t) => {
-  const files = readdirSync(folder).filter((name) => /\.ya?ml$/.test(name));
-  assert.deepEqual(files.toSorted(), Object.keys(expected));
-  for (const file of files) {
-    await t.test(file, async () => {
-      const problems = await problemsOf(readFileSync(path.join(folder, file), 'utf8'), file);
-      for (const problem of problems)
-        assert.ok(problem.line > 0 && problem.column > 0, problem.message);
-      const messages = problems.map(({ message }) => message);
-      for (const pattern of expected[file] ?? [])
-        assert.ok(
-          messages.some((message) => pattern.test(message)),
-          `${pattern} among\n${messages.join('\n')}`,
-        );
-      // Every error about a GitHub Actions key must have a hint.
-      for (const { message, hint } of problems)
-        if (/^unknown key `(runs-on|uses|permissions|image|container)`/.test(message))
-          assert.notEqual(hint, '', message);
-    });
-  }
-});
+test(
+  'loading real GitHub workflows as pipelines gives errors with locations and hints',
+  { skip },
+  async (t) => {
+    const files = readdirSync(folder).filter((name) => /\.ya?ml$/.test(name));
+    assert.deepEqual(files.toSorted(), Object.keys(expected));
+    for (const file of files) {
+      await t.test(file, async () => {
+        const problems = await problemsOf(readFileSync(path.join(folder, file), 'utf8'), file);
+        for (const problem of problems)
+          assert.ok(problem.line > 0 && problem.column > 0, problem.message);
+        const messages = problems.map(({ message }) => message);
+        for (const pattern of expected[file] ?? [])
+          assert.ok(
+            messages.some((message) => pattern.test(message)),
+            `${pattern} among\n${messages.join('\n')}`,
+          );
+        // Every error about a GitHub Actions key must have a hint.
+        for (const { message, hint } of problems)
+          if (/^unknown key `(runs-on|uses|permissions|image|container)`/.test(message))
+            assert.notEqual(hint, '', message);
+      });
+    }
+  },
+);

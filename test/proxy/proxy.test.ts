@@ -137,7 +137,7 @@ test('servers on loopback and the LAN are reached directly', async (t) => {
   assert.deepEqual(proxied, []);
 });
 
-test('errors name the proxy but not its password, and are not final', async (t) => {
+test('proxy errors are retryable, and name the proxy without its password', async (t) => {
   useProxy(t);
   setProxy('hush-wrong');
   const traced = await trace('http://far.test/');
@@ -175,7 +175,7 @@ test('NO_PROXY accepts domains, ports and ranges, and this host is always exempt
 const noGit = spawnSync('git', ['--version']).status !== 0 && 'needs git';
 
 test(
-  'git takes the same routes, and a redirect suggests the .git suffix',
+  'git uses the same proxy rules, and a redirect suggests the .git suffix',
   { skip: noGit },
   async (t) => {
     useProxy(t);

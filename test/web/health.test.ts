@@ -55,7 +55,7 @@ function described(up: string, down: string, { facts, health, status }: Case = {
   return [state, title, note, heading, text, ...actions].join('|');
 }
 
-test('a healthy cluster promises only the failures that it can survive', () => {
+test('a healthy cluster reports its actual fault tolerance', () => {
   const status = { standbys: [{ nodeId: 'b', name: 'b', alive: true }] };
   const health = { takeoverMs: 15_000 };
   assert.deepEqual(
@@ -78,7 +78,7 @@ test('a healthy cluster promises only the failures that it can survive', () => {
   );
 });
 
-test('a problem says what happened and what still works', () => {
+test('describes each cluster problem and its effect on runs', () => {
   const facts = { quorum: false };
   assert.deepEqual(
     [

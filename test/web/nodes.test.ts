@@ -46,13 +46,13 @@ test('runs pause or stop if too few nodes would be left', () => {
   assert.equal(titles({ successors: [] }, [])[0], 'Runs would stop until a returns');
 });
 
-test('the pause before a takeover has its real length', () => {
+test('shows the actual takeover delay', () => {
   const [first] = consequencesOf({ ...harmless, successors: [] }, ['b'], 30_000);
   assert.equal(first?.title, 'Runs would pause for about 30 seconds');
   assert.equal(first.note, 'Then b takes over.');
 });
 
-test('a node that rests on purpose is not shown as a problem', () => {
+test('a sleeping or off-hours node is not shown as a problem', () => {
   const stateWith = (code: string): string =>
     statusOf({ state: 'alive', troubles: [{ code, text: '', forMs: 0 }] }, 0, 0).state;
   assert.deepEqual(['off-hours', 'kept-awake', 'disk-full'].map(stateWith), [

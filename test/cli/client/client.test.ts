@@ -277,7 +277,7 @@ test('a request is repeated after a 429 only if the node marks it as retryable',
   );
 });
 
-test('a blob is not removed from a second node when the answer of the first is lost', async (t) => {
+test('does not retry a blob removal on another node if the first response is lost', async (t) => {
   const broken = await serve(t, (request) => void request.socket.destroy());
   let asked = 0;
   const second = await serve(t, (request, response) => {
@@ -313,7 +313,7 @@ test('a write goes to the fallback only if the command has reached no other node
   assert.deepEqual(received, ['/read', '/first']);
 });
 
-test('a write that a node did not record is in doubt only if another node may have it', async (t) => {
+test('a rejected write has an unknown outcome only if some node may have recorded it', async (t) => {
   const body = JSON.stringify({ code: 'NO_QUORUM', detail: 'waiting', unrecorded: true });
   const waiting = await serve(t, (_request, response) => void response.writeHead(503).end(body));
   const broken = await serve(t, (request) => void request.socket.destroy());

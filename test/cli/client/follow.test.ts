@@ -127,7 +127,7 @@ test('a failed run exits with 1 and prints its last output without control seque
   assert.match(folded.stdout, /::group::output of FetchData\nline one\nline two\n::endgroup::/);
 });
 
-test('-o jsonl gives the events, -o json the run', async (t) => {
+test('-o jsonl prints the events, and -o json prints the run', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   playWaves(api, (await api.submit(fakeSpec())).runId);

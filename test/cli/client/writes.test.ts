@@ -66,7 +66,7 @@ test('only an error with an unknown outcome gets the advice to repeat the write'
   assert.equal(hint(new SkeinError('RUN_FINAL', '')), undefined);
 });
 
-test("a node's own remedy for a missing quorum replaces the usual one", () => {
+test('a specific NO_QUORUM hint from the node replaces the default hint', () => {
   const shown = (hint: string): unknown =>
     (withAdvice(new SkeinError('NO_QUORUM', '', { hint }), 'Repeat.') as SkeinError).data['hint'];
   assert.equal(shown('Use the key.'), 'Use the key. The request may have been recorded. Repeat.');

@@ -55,7 +55,7 @@ test('-o prints the same data in machine-readable form', async (t) => {
   );
 });
 
-test('runs list filters, and says when there are more', async (t) => {
+test('runs list filters by phase, and shows the total when the list is truncated', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   api.play((await api.submit(fakeSpec())).runId);
@@ -71,7 +71,7 @@ test('runs list filters, and says when there are more', async (t) => {
   assert.match((await bed.run(['ps', '--limit', '1'])).stderr, /2 runs in total/);
 });
 
-test('runs view shows modules and the summary; a prefix is enough', async (t) => {
+test('runs view accepts an ID prefix, and shows the modules and the summary', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   api.play((await api.submit(fakeSpec())).runId);
@@ -436,7 +436,7 @@ test('pipeline subcommands work without a node', async (t) => {
   assert.match(param.stderr, /PARAM_INVALID[^]*cfr[^]*crf/);
 });
 
-test('key show prints the join line, and never makes a key', async (t) => {
+test('key show prints the join command, and never creates a key', async (t) => {
   const bed = new TestBed(t);
   const none = await bed.run(['key', 'show']);
   assert.equal(none.code, 2);
@@ -658,7 +658,7 @@ test('a file gives the same parameters as the command line', async (t) => {
   }
 });
 
-test('a parameter that is given twice is a list, or refused', async (t) => {
+test('repeating a parameter builds a file list, but conflicting scalar values are rejected', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(

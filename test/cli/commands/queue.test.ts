@@ -102,7 +102,7 @@ test('runs rm removes each finished run once; runs list filters by --since and -
   assert.deepEqual(await list(), ['7f01']);
 });
 
-test('queue: stats, pause and resume; status says that it is paused', async (t) => {
+test('queue shows statistics, pauses and resumes, and status reports the pause', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   assert.equal(
@@ -315,7 +315,7 @@ test('node view shows the details of a node', async (t) => {
   assert.equal((await bed.run(['node', 'view', 'nobody'])).code, 2);
 });
 
-test('wait says that the run or the queue is paused', async (t) => {
+test('runs wait reports that the run or the queue is paused', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

@@ -184,7 +184,7 @@ test('closing the terminal drains the node, even on repeated SIGHUP, unless it i
   await outliving.done;
 });
 
-test('a signal during the start is obeyed once the node is up', async (t) => {
+test('a signal during startup is handled once the node has started', async (t) => {
   const bed = new TestBed(t);
   const { startNode, stops, exit } = fakeStart(false);
   const gate = Promise.withResolvers<void>();

@@ -70,7 +70,7 @@ test(
   },
 );
 
-test('a directory that a shared primary group can write to is refused', { skip }, (t) => {
+test('rejects a directory that is writable by a shared primary group', { skip }, (t) => {
   const parent = scratch(t);
   chmodSync(parent, 0o770);
   const user = { username: 'not-the-name-of-the-group', gid: statSync(parent).gid };

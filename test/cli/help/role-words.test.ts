@@ -30,7 +30,7 @@ test('a role command or flag exits with 2 and names the equivalent', async (t) =
   }
 });
 
-test('the same words are left alone in other commands', () => {
+test('role names are accepted in other commands and as argument values', () => {
   for (const words of [
     'worker list',
     'worker --help',

@@ -32,7 +32,7 @@ test('formats durations', () => {
   );
 });
 
-test('node labels carry the end of the peer id', () => {
+test('node labels include a suffix of the peer ID', () => {
   assert.equal(nodeLabel('n', '12D3KooWabcdefgh12345678'), 'n (12345678)');
   assert.equal(nodeLabel('n', ''), 'n');
 });

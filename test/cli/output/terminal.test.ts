@@ -152,7 +152,7 @@ test('the live display is sanitised, and keeps its own colours', async (t) => {
   assert.ok(stdout.includes('\u001b[31mfailed\u001b[39m') && stdout.includes('\u001b[2K'));
 });
 
-test('in a pipe, text for people is sanitised and data keeps its value', async (t) => {
+test('piped output is sanitised in human-readable formats and lossless in machine-readable formats', async (t) => {
   const { bed, runId, fail, printed } = await hostileCluster(t);
   fail();
   const piped = async (...command: string[]): Promise<string> => (await bed.run(command)).stdout;

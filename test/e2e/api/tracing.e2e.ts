@@ -117,70 +117,73 @@ scenario('traces', { skip }, async (cluster, step, t) => {
   };
 
   const first = await run('traced.yaml');
-  await step('a run is one trace, and every kind of module knows its span', async () => {
-    assert.equal(
-      first.phase,
-      'succeeded',
-      JSON.stringify(first.moduleList.map((one) => one.error)),
-    );
-    const spans = await traceOf(first);
-    const [root, ...otherRoots] = rootsOf(first);
-    assert.deepEqual(otherRoots, []);
-    assert.deepEqual(
-      [root!.name, root!.kind, root!.path, root!.authorization, root!.resource],
-      [
-        'RUN traced',
-        'SPAN_KIND_SERVER',
-        '/v1/traces',
-        'Bearer collector-token',
-        { 'service.name': 'builds' },
-      ],
-    );
-    assert.equal(Math.round(root!.endedAt), Date.parse(first.finishedAt!));
-    const ids = new Set(spans.map(({ spanId }) => spanId));
-    assert.equal(ids.size, spans.length);
-    for (const span of spans.filter((one) => one.parentId !== '')) {
-      assert.ok(ids.has(span.parentId), `${span.name} has no parent`);
-      assert.ok(span.startedAt >= root!.startedAt, `${span.name} starts before its run`);
-      // Python's SDK reads the machine's clock. Skein's spans use log time, which may lag behind.
-      const lagMaxMs = span.name === 'fit' ? CLOCKS_AGREE_MS : 0;
-      const lateMs = span.endedAt - root!.endedAt;
-      assert.ok(lateMs <= lagMaxMs, `${span.name} ends ${lateMs} ms after its run`);
-    }
+  await step(
+    'a run produces one trace, and every kind of module receives its span context',
+    async () => {
+      assert.equal(
+        first.phase,
+        'succeeded',
+        JSON.stringify(first.moduleList.map((one) => one.error)),
+      );
+      const spans = await traceOf(first);
+      const [root, ...otherRoots] = rootsOf(first);
+      assert.deepEqual(otherRoots, []);
+      assert.deepEqual(
+        [root!.name, root!.kind, root!.path, root!.authorization, root!.resource],
+        [
+          'RUN traced',
+          'SPAN_KIND_SERVER',
+          '/v1/traces',
+          'Bearer collector-token',
+          { 'service.name': 'builds' },
+        ],
+      );
+      assert.equal(Math.round(root!.endedAt), Date.parse(first.finishedAt!));
+      const ids = new Set(spans.map(({ spanId }) => spanId));
+      assert.equal(ids.size, spans.length);
+      for (const span of spans.filter((one) => one.parentId !== '')) {
+        assert.ok(ids.has(span.parentId), `${span.name} has no parent`);
+        assert.ok(span.startedAt >= root!.startedAt, `${span.name} starts before its run`);
+        // Python's SDK reads the machine's clock. Skein's spans use log time, which may lag behind.
+        const lagMaxMs = span.name === 'fit' ? CLOCKS_AGREE_MS : 0;
+        const lateMs = span.endedAt - root!.endedAt;
+        assert.ok(lateMs <= lagMaxMs, `${span.name} ends ${lateMs} ms after its run`);
+      }
 
-    const named = (name: string): Span[] =>
-      spans.filter(({ attributes }) => attributes['cicd.pipeline.task.name'] === name);
-    const moduleOf = (name: string): RunJson['moduleList'][number] =>
-      first.moduleList.find((module) => module.name === name)!;
-    for (const name of [
-      'command',
-      'steps',
-      'items[1]',
-      'script[0]',
-      'script[1]',
-      'python[0]',
-      'python[1]',
-    ]) {
-      const { values, tail } = moduleOf(name);
-      const given = name === 'steps' ? tail.trim() : values['parent'];
-      assert.equal(given, `00-${root!.traceId}-${named(name)[0]!.spanId}-01`, name);
-    }
-    assert.equal(moduleOf('python[0]').values['pid'], moduleOf('python[1]').values['pid']);
-    assert.equal(named('items[1]')[0]!.parentId, named('items')[0]!.spanId);
-    assert.equal(spans.find(({ name }) => name === 'fit')?.parentId, named('train')[0]!.spanId);
-    assert.deepEqual(
-      [...named('retried'), ...named('skipped')].map(({ status, attributes }) => [
-        attributes['cicd.pipeline.task.run.result'],
-        status,
-      ]),
-      [
-        ['failure', 'STATUS_CODE_ERROR'],
-        ['success', 'STATUS_CODE_UNSET'],
-        ['skip', 'STATUS_CODE_UNSET'],
-      ],
-    );
-    assert.doesNotMatch(lines.join(), /hunter2/);
-  });
+      const named = (name: string): Span[] =>
+        spans.filter(({ attributes }) => attributes['cicd.pipeline.task.name'] === name);
+      const moduleOf = (name: string): RunJson['moduleList'][number] =>
+        first.moduleList.find((module) => module.name === name)!;
+      for (const name of [
+        'command',
+        'steps',
+        'items[1]',
+        'script[0]',
+        'script[1]',
+        'python[0]',
+        'python[1]',
+      ]) {
+        const { values, tail } = moduleOf(name);
+        const given = name === 'steps' ? tail.trim() : values['parent'];
+        assert.equal(given, `00-${root!.traceId}-${named(name)[0]!.spanId}-01`, name);
+      }
+      assert.equal(moduleOf('python[0]').values['pid'], moduleOf('python[1]').values['pid']);
+      assert.equal(named('items[1]')[0]!.parentId, named('items')[0]!.spanId);
+      assert.equal(spans.find(({ name }) => name === 'fit')?.parentId, named('train')[0]!.spanId);
+      assert.deepEqual(
+        [...named('retried'), ...named('skipped')].map(({ status, attributes }) => [
+          attributes['cicd.pipeline.task.run.result'],
+          status,
+        ]),
+        [
+          ['failure', 'STATUS_CODE_ERROR'],
+          ['success', 'STATUS_CODE_UNSET'],
+          ['skip', 'STATUS_CODE_UNSET'],
+        ],
+      );
+      assert.doesNotMatch(lines.join(), /hunter2/);
+    },
+  );
 
   await step('the next run is another trace, and still hits the cache', async () => {
     const second = await run('traced.yaml');

@@ -86,7 +86,7 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
   await until('the first payment', async () => (await phasesOn(original)) === 'succeeded');
   assert.match(await cli('n0', 'key', 'rotate'), /kept in \S+cluster\.key\.retired-\w+ on n0/);
 
-  await step('a backup that lacks any file of a trigger says so', async () => {
+  await step('checking a backup reports triggers with missing files', async () => {
     const state: BackupRecord[] = [];
     const blobs: BackupRecord[][] = [];
     const summary = await decodeBackup(createReadStream(path('backup')), {
@@ -129,21 +129,24 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
     },
   );
 
-  await step('a restore holds the earlier time and file, and runs a later file', async () => {
-    await cluster.kill(original);
-    const output = await cli('n2', 'restore', path('backup'));
-    assert.match(output, /Trigger bills .*\nTrigger daily /);
-    assert.deepEqual(output.match(/\w+(?= cannot recognise webhook deliveries)/g), ['daily']);
-    const node = await cluster.launch('n2', { args, bootstrap: [] });
-    await cluster.ready([node]);
-    await until('two held runs', async () => (await phasesOn(node)) === 'paused paused');
-    writeFileSync(path('in', 'new'), 'new\n');
-    await until(
-      'the next payment',
-      async () => (await phasesOn(node)) === 'paused paused succeeded',
-    );
-    assert.equal(readFileSync(path('paid'), 'utf8'), 'old\nnew\n');
-    await fail(node);
-    await until('a notification', () => notifications > 0);
-  });
+  await step(
+    'a restore pauses triggered runs for earlier times and files, but a new file runs normally',
+    async () => {
+      await cluster.kill(original);
+      const output = await cli('n2', 'restore', path('backup'));
+      assert.match(output, /Trigger bills .*\nTrigger daily /);
+      assert.deepEqual(output.match(/\w+(?= cannot recognise webhook deliveries)/g), ['daily']);
+      const node = await cluster.launch('n2', { args, bootstrap: [] });
+      await cluster.ready([node]);
+      await until('two held runs', async () => (await phasesOn(node)) === 'paused paused');
+      writeFileSync(path('in', 'new'), 'new\n');
+      await until(
+        'the next payment',
+        async () => (await phasesOn(node)) === 'paused paused succeeded',
+      );
+      assert.equal(readFileSync(path('paid'), 'utf8'), 'old\nnew\n');
+      await fail(node);
+      await until('a notification', () => notifications > 0);
+    },
+  );
 });

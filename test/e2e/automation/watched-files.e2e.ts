@@ -66,18 +66,21 @@ scenario('a watched directory', { size: 1 }, async (cluster, step) => {
     },
   );
 
-  await step('files wait for a watcher and for the end of a pause', async () => {
-    await add({ labels: 'share' });
-    assert.match((await watch()).problems.join(), /^no node watches/);
-    await skein('trigger', 'pause', 'count');
-    for (let at = 0; at < 10; at++) write(`paused-${at}.txt`);
-    for (const name of ['n1', 'n2']) await cluster.launch(name, { args: ['--label', 'share'] });
-    await cluster.ready();
-    await until('both nodes watch', async () => (await watch()).watchers.join() === 'n1,n2');
-    await never('a file ran during the pause', () => lines().length > 1, QUIET_MS);
-    await skein('trigger', 'resume', 'count');
-    await oneRunEach();
-  });
+  await step(
+    'files start runs only once a node watches the directory and the trigger is resumed',
+    async () => {
+      await add({ labels: 'share' });
+      assert.match((await watch()).problems.join(), /^no node watches/);
+      await skein('trigger', 'pause', 'count');
+      for (let at = 0; at < 10; at++) write(`paused-${at}.txt`);
+      for (const name of ['n1', 'n2']) await cluster.launch(name, { args: ['--label', 'share'] });
+      await cluster.ready();
+      await until('both nodes watch', async () => (await watch()).watchers.join() === 'n1,n2');
+      await never('a file ran during the pause', () => lines().length > 1, QUIET_MS);
+      await skein('trigger', 'resume', 'count');
+      await oneRunEach();
+    },
+  );
 
   await step('each file has one run although the leader is killed', async () => {
     const [leader, before] = [await cluster.leader(), written.length];

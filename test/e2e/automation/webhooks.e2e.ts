@@ -140,39 +140,42 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     },
   );
 
-  await step('a JSON number keeps its spelling unless only its value is allowed', async () => {
-    await add(
-      cluster,
-      'numbers',
-      { params: { major: 'major', version: 'version' } },
-      {
-        params: {
-          major: { type: 'string', enum: ['1', '2'], default: '2' },
-          version: { type: 'string', default: '0' },
+  await step(
+    'a JSON number keeps its original text unless the enum allows only its normalised form',
+    async () => {
+      await add(
+        cluster,
+        'numbers',
+        { params: { major: 'major', version: 'version' } },
+        {
+          params: {
+            major: { type: 'string', enum: ['1', '2'], default: '2' },
+            version: { type: 'string', default: '0' },
+          },
+          modules: { note: { run: 'echo ${{ params.major }} ${{ params.version }} >> "$LEDGER"' } },
         },
-        modules: { note: { run: 'echo ${{ params.major }} ${{ params.version }} >> "$LEDGER"' } },
-      },
-    );
-    const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => object };
-    const given = (version: string): object => ({
-      major: rawJSON('1.0'),
-      version: rawJSON(version),
-    });
-    const { runId, detail } = await notify(a, 'numbers', given('3.10'));
-    assert.ok(runId !== undefined, detail);
-    assert.equal(await noted(cluster, runId), '1 3.10');
-    for (const [path, version] of [
-      [`runs/${runId}:rerun`, '3.20'],
-      ['triggers/numbers:run', '3.30'],
-    ] as const) {
-      const send = (params: object) => a.ask('POST', `/api/v1/${path}`, { params });
-      assert.equal(
-        await noted(cluster, ((await send(given(version))).body as Response).runId),
-        `1 ${version}`,
       );
-      assert.match(JSON.stringify((await send({ major: '1.0' })).body), /PARAM_INVALID/);
-    }
-  });
+      const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => object };
+      const given = (version: string): object => ({
+        major: rawJSON('1.0'),
+        version: rawJSON(version),
+      });
+      const { runId, detail } = await notify(a, 'numbers', given('3.10'));
+      assert.ok(runId !== undefined, detail);
+      assert.equal(await noted(cluster, runId), '1 3.10');
+      for (const [path, version] of [
+        [`runs/${runId}:rerun`, '3.20'],
+        ['triggers/numbers:run', '3.30'],
+      ] as const) {
+        const send = (params: object) => a.ask('POST', `/api/v1/${path}`, { params });
+        assert.equal(
+          await noted(cluster, ((await send(given(version))).body as Response).runId),
+          `1 ${version}`,
+        );
+        assert.match(JSON.stringify((await send({ major: '1.0' })).body), /PARAM_INVALID/);
+      }
+    },
+  );
 
   await step('a delivery through two nodes is one run, and live runs are limited', async () => {
     const both = await Promise.all([a, b].map((node) => notify(node, 'plain', { n: 1 })));
@@ -249,34 +252,37 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     }
   });
 
-  await step('a failed fetch shows in the view', async () => {
+  await step('trigger view shows a failed fetch', async () => {
     await deliver(a, 'ci', { ref: 'refs/heads/main', after: 'f'.repeat(40) });
     await until('the failure', async () => (await historyOf(b, 'ci'))[0]!.outcome === 'failed');
     assert.match(await skein(cluster, 'trigger', 'view', 'ci'), /cannot fetch f{12} from /);
   });
 
-  await step('a slow fetch is answered as pending, and is not overtaken', async () => {
-    const [slow, next] = [push('4'), push('5', 'refs/tags/v5')];
-    write(cluster.root, { [`hold-${slow.after}`]: '' });
-    const answers = [deliver(a, 'ci', slow)];
-    await until('the record', async () => (await historyOf(b, 'ci'))[0]!.outcome === 'fetching');
-    answers.push(deliver(a, 'ci', next));
-    for (const { code, status } of await Promise.all(answers))
-      assert.deepEqual([code, status], [202, 'pending']);
-    rmSync(join(cluster.root, `hold-${slow.after}`));
-    const history = await until('both runs', async () => {
-      const latest = (await historyOf(b, 'ci')).slice(0, 2);
-      return latest.every(({ outcome }) => outcome === 'fired') && latest;
-    });
-    const runs = await Promise.all(history.map(({ runId }) => cluster.final(runId!)));
-    assert.deepEqual(
-      runs.map(({ git: made }) => [made?.commit, made?.tag]),
-      [
-        [next.after, 'v5'],
-        [slow.after, ''],
-      ],
-    );
-  });
+  await step(
+    'deliveries return "pending" during a slow fetch, and their runs start in order',
+    async () => {
+      const [slow, next] = [push('4'), push('5', 'refs/tags/v5')];
+      write(cluster.root, { [`hold-${slow.after}`]: '' });
+      const answers = [deliver(a, 'ci', slow)];
+      await until('the record', async () => (await historyOf(b, 'ci'))[0]!.outcome === 'fetching');
+      answers.push(deliver(a, 'ci', next));
+      for (const { code, status } of await Promise.all(answers))
+        assert.deepEqual([code, status], [202, 'pending']);
+      rmSync(join(cluster.root, `hold-${slow.after}`));
+      const history = await until('both runs', async () => {
+        const latest = (await historyOf(b, 'ci')).slice(0, 2);
+        return latest.every(({ outcome }) => outcome === 'fired') && latest;
+      });
+      const runs = await Promise.all(history.map(({ runId }) => cluster.final(runId!)));
+      assert.deepEqual(
+        runs.map(({ git: made }) => [made?.commit, made?.tag]),
+        [
+          [next.after, 'v5'],
+          [slow.after, ''],
+        ],
+      );
+    },
+  );
 
   await step('a delivery is held through an election', async () => {
     const leader = await cluster.leader();

@@ -52,38 +52,41 @@ scenario('benchmarks and temporary nodes', { size: 2 }, async (cluster, step) =>
     assert.equal((await leader.get<{ count: number }>('/api/v1/blobs')).count, 0);
   });
 
-  await step("the example workflow's node works, hands over its artifact and leaves", async () => {
-    writeFileSync(join(cluster.root, 'ci.yaml'), PIPELINE);
-    const submitted = await skein('run', join(cluster.root, 'ci.yaml'), '--detach', '-o', 'name');
-    const { jobs } = parse(readFileSync(WORKFLOW, 'utf8')) as {
-      jobs: { node: { steps: { run: string }[] } };
-    };
-    const command = `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`;
-    writeFileSync(join(cluster.root, 'skein'), command, { mode: 0o755 });
-    const key = /SKEIN_KEY=([\w-]+)/.exec(await skein('key', 'show'))![1]!;
-    const runner = spawnTied('bash', ['-e', '-c', jobs.node.steps.at(-1)!.run], {
-      ...cluster.env,
-      PATH: `${cluster.root}:${process.env['PATH']}`,
-      RUNNER_TEMP: join(cluster.root, 'runner'),
-      SKEIN_KEY: key,
-      SKEIN_BOOTSTRAP: `127.0.0.1:${await cluster.port(leader.name)}`,
-      SKEIN_EXIT_WHEN_IDLE: '3s',
-      SKEIN_P2P_HOST: '127.0.0.1',
-      SKEIN_P2P_PORT: '0',
-      SKEIN_HTTP_PORT: '0',
-    });
-    runner.stdout?.resume();
-    assert.deepEqual(await once(runner, 'exit'), [0, null]);
-    const { moduleList } = await cluster.final(submitted.trim(), leader);
-    const stores = await Promise.all([leader, other].map((node) => node.get('/api/v1/blobs')));
-    assert.ok(JSON.stringify(stores).includes(moduleList[0]!.files['numbers']!.cid));
-    const listed = async (): Promise<number> =>
-      (await leader.get<NodeListJson>('/api/v1/nodes')).count;
-    await until('the temporary node is no longer listed', async () => (await listed()) === 2);
-    assert.deepEqual((await leader.status()).health?.offline, []);
-  });
+  await step(
+    "the example workflow's node runs a module, transfers its artifact and exits",
+    async () => {
+      writeFileSync(join(cluster.root, 'ci.yaml'), PIPELINE);
+      const submitted = await skein('run', join(cluster.root, 'ci.yaml'), '--detach', '-o', 'name');
+      const { jobs } = parse(readFileSync(WORKFLOW, 'utf8')) as {
+        jobs: { node: { steps: { run: string }[] } };
+      };
+      const command = `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`;
+      writeFileSync(join(cluster.root, 'skein'), command, { mode: 0o755 });
+      const key = /SKEIN_KEY=([\w-]+)/.exec(await skein('key', 'show'))![1]!;
+      const runner = spawnTied('bash', ['-e', '-c', jobs.node.steps.at(-1)!.run], {
+        ...cluster.env,
+        PATH: `${cluster.root}:${process.env['PATH']}`,
+        RUNNER_TEMP: join(cluster.root, 'runner'),
+        SKEIN_KEY: key,
+        SKEIN_BOOTSTRAP: `127.0.0.1:${await cluster.port(leader.name)}`,
+        SKEIN_EXIT_WHEN_IDLE: '3s',
+        SKEIN_P2P_HOST: '127.0.0.1',
+        SKEIN_P2P_PORT: '0',
+        SKEIN_HTTP_PORT: '0',
+      });
+      runner.stdout?.resume();
+      assert.deepEqual(await once(runner, 'exit'), [0, null]);
+      const { moduleList } = await cluster.final(submitted.trim(), leader);
+      const stores = await Promise.all([leader, other].map((node) => node.get('/api/v1/blobs')));
+      assert.ok(JSON.stringify(stores).includes(moduleList[0]!.files['numbers']!.cid));
+      const listed = async (): Promise<number> =>
+        (await leader.get<NodeListJson>('/api/v1/nodes')).count;
+      await until('the temporary node is no longer listed', async () => (await listed()) === 2);
+      assert.deepEqual((await leader.status()).health?.offline, []);
+    },
+  );
 
-  await step('bench says what it cannot measure', async () => {
+  await step('bench explains skipped measurements', async () => {
     await skein('node', 'drain', leader.name);
     await cluster.kill(other);
     const isOffline = async (): Promise<boolean> =>

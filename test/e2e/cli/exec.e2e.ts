@@ -25,7 +25,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
       (await start(empty, ['runs', 'view', 'latest', '-o', 'json']).done).stdout,
     ) as RunJson;
 
-  await step('arguments and variables arrive exactly as typed', async () => {
+  await step('arguments and environment variables are passed unchanged', async () => {
     const words = [...AWKWARD, '', 'two\nlines', '{}', '--help', '--'];
     assert.deepEqual(await exec(empty, ['--literal', 'printf', '[%s]', ...words]), {
       code: 0,
@@ -40,7 +40,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     assert.equal(spec.modules[0]!.timeoutMs, 0);
   });
 
-  await step('an item is a value and never code', async () => {
+  await step('an item is never interpreted as shell code', async () => {
     const stdin = AWKWARD.join('\n');
     const script = `printf '%s|' {} "<{}>" '<{}>' "$(printf %s {})"`;
     const expected = AWKWARD.map((item) => `${item}|<${item}>|<${item}>|${item}|`).join('');
@@ -83,7 +83,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     assert.match(full.stderr, /add --stdin\n.*Cannot write standard output/s);
   });
 
-  await step('each item gets only its own file, and its results come back', async () => {
+  await step('each item receives only its own file, and its outputs are downloaded', async () => {
     const names = [
       'a b.txt',
       '-x.txt',
@@ -103,45 +103,51 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     assert.deepEqual(user.find('{.skein*,skein-*,**/*~}'), []);
   });
 
-  await step('changed files replace what was sent, and other local files are kept', async () => {
-    const user = new Workspace(cluster, {
-      'd/same': '1',
-      'd/changed': '1',
-      'd/gone': '1',
-      mine: '1',
-    });
-    const before = statSync(join(user.cwd, 'd/same')).ino;
-    const script = `cp -p d/changed t; printf 2 > d/changed; touch -r t d/changed; rm t d/gone; printf 2 > mine; ln -s same d/link; ln -s d dir`;
-    assert.equal((await exec(user, ['--in', 'd', '--shell', script])).code, 0);
-    const contents = ['d/changed', 'd/gone', 'mine', 'mine.~1~'].map((name) => user.read(name));
-    assert.deepEqual(contents, ['2', '1', '2', '1']);
-    assert.equal(statSync(join(user.cwd, 'd/same')).ino, before);
-    const links = ['d/link', 'dir'].map((name) => readlinkSync(join(user.cwd, name)));
-    assert.deepEqual(links, ['same', 'd']);
-    const named = ['--out', 'o/a', '--out', '*.b', '--shell', 'mkdir o; touch o/a x.b x.c'];
-    assert.equal((await exec(user, named)).code, 0);
-    assert.deepEqual(user.find('{o/*,x.*}'), ['o/a', 'x.b']);
-  });
+  await step(
+    'changed files overwrite the uploaded originals, and other local files are kept or backed up',
+    async () => {
+      const user = new Workspace(cluster, {
+        'd/same': '1',
+        'd/changed': '1',
+        'd/gone': '1',
+        mine: '1',
+      });
+      const before = statSync(join(user.cwd, 'd/same')).ino;
+      const script = `cp -p d/changed t; printf 2 > d/changed; touch -r t d/changed; rm t d/gone; printf 2 > mine; ln -s same d/link; ln -s d dir`;
+      assert.equal((await exec(user, ['--in', 'd', '--shell', script])).code, 0);
+      const contents = ['d/changed', 'd/gone', 'mine', 'mine.~1~'].map((name) => user.read(name));
+      assert.deepEqual(contents, ['2', '1', '2', '1']);
+      assert.equal(statSync(join(user.cwd, 'd/same')).ino, before);
+      const links = ['d/link', 'dir'].map((name) => readlinkSync(join(user.cwd, name)));
+      assert.deepEqual(links, ['same', 'd']);
+      const named = ['--out', 'o/a', '--out', '*.b', '--shell', 'mkdir o; touch o/a x.b x.c'];
+      assert.equal((await exec(user, named)).code, 0);
+      assert.deepEqual(user.find('{o/*,x.*}'), ['o/a', 'x.b']);
+    },
+  );
 
-  await step('the files of failed and of conflicting items are set aside', async () => {
-    const user = new Workspace(cluster, { a: 'whole', b: 'whole' });
-    const script = 'printf part > {}; test {} != a || exit 7';
-    const failed = await exec(user, ['-j', '1', '--shell', script], { stdin: 'a\nvalue\nb\n' });
-    assert.equal(failed.code, 7);
-    assert.match(failed.stderr, /item "a" failed on n\d: exit code 7\n.*1 of 3 items failed/);
-    assert.deepEqual(
-      [user.read('a'), user.read('b'), user.read('value')],
-      ['whole', 'part', 'part'],
-    );
-    assert.equal(user.read(user.find('skein-*/1/a')[0]!), 'part');
-    const clash = await exec(user, ['--shell', 'echo {} > same'], { stdin: 'x\ny\n' });
-    assert.equal(clash.code, 125);
-    assert.match(clash.stderr, /item "x" and item "y" both wrote same/);
-    assert.deepEqual(
-      user.find('**/same').map((name) => user.read(name)),
-      ['x\n', 'y\n'],
-    );
-  });
+  await step(
+    'outputs of failed or conflicting items are saved in a separate directory',
+    async () => {
+      const user = new Workspace(cluster, { a: 'whole', b: 'whole' });
+      const script = 'printf part > {}; test {} != a || exit 7';
+      const failed = await exec(user, ['-j', '1', '--shell', script], { stdin: 'a\nvalue\nb\n' });
+      assert.equal(failed.code, 7);
+      assert.match(failed.stderr, /item "a" failed on n\d: exit code 7\n.*1 of 3 items failed/);
+      assert.deepEqual(
+        [user.read('a'), user.read('b'), user.read('value')],
+        ['whole', 'part', 'part'],
+      );
+      assert.equal(user.read(user.find('skein-*/1/a')[0]!), 'part');
+      const clash = await exec(user, ['--shell', 'echo {} > same'], { stdin: 'x\ny\n' });
+      assert.equal(clash.code, 125);
+      assert.match(clash.stderr, /item "x" and item "y" both wrote same/);
+      assert.deepEqual(
+        user.find('**/same').map((name) => user.read(name)),
+        ['x\n', 'y\n'],
+      );
+    },
+  );
 
   await step('a directory before a placeholder exists on the node, but is empty', async () => {
     const user = new Workspace(cluster, {
@@ -174,7 +180,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     assert.equal(user.read('../results/model'), '1');
   });
 
-  await step('a {} in the command of a script does not skip it', async () => {
+  await step('a command with {} and no piped input fails and suggests --literal', async () => {
     const { code, stderr } = await empty.run(`skein exec -- awk 'BEGIN {}' < /dev/null`);
     assert.equal(code, 125);
     assert.match(stderr, /nothing is piped to it\nhint: .*--literal/);
@@ -196,7 +202,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     await until('the run is cancelled', async () => (await latest()).phase === 'cancelled');
   });
 
-  await step('more than 10,000 items form one run, which says why it waits', async () => {
+  await step('more than 10,000 items form one run, and its wait reason is shown', async () => {
     const stdin = Array.from({ length: 10_001 }, (_, at) => at).join('\n');
     const running = start(empty, ['exec', '--values', '--label', 'absent', 'echo'], { stdin });
     await running.saw(/waiting: .*absent/);

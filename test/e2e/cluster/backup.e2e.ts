@@ -116,10 +116,13 @@ scenario('backup and restore', {}, async (cluster, step) => {
     assert.equal(runs.length, 5);
   });
 
-  await step('skein stop needs a choice among several nodes, and waits for the end', async () => {
-    assert.match((await runCli(cluster, ['stop'])).stderr, /Several nodes are running/);
-    assert.match(await cli('n0', ['stop']), /has stopped/);
-    assert.deepEqual(await cluster.node('n0').exited, { code: 0, signal: null });
-    assert.match(await cli('n0', ['stop']), /No node is running/);
-  });
+  await step(
+    'skein stop requires a target if several nodes are running, and waits for the node to exit',
+    async () => {
+      assert.match((await runCli(cluster, ['stop'])).stderr, /Several nodes are running/);
+      assert.match(await cli('n0', ['stop']), /has stopped/);
+      assert.deepEqual(await cluster.node('n0').exited, { code: 0, signal: null });
+      assert.match(await cli('n0', ['stop']), /No node is running/);
+    },
+  );
 });

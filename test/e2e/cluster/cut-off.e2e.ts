@@ -28,7 +28,7 @@ scenario('a partitioned node waits until a client writes', { size: 2 }, async (c
     assert.equal((await node.status()).cutOff, true);
   });
 
-  await step('monitoring shows that the node is cut off', async () => {
+  await step('monitoring shows that the node is partitioned', async () => {
     assert.equal((await skein('status', '--check')).code, 1);
     const metrics = String((await node.ask('GET', '/metrics')).body);
     for (const [metric, value] of Object.entries({ leader: 0, healthy: 0, cut_off: 1 }))
@@ -44,7 +44,7 @@ scenario('a partitioned node waits until a client writes', { size: 2 }, async (c
   });
 });
 
-scenario('an operator recovers a cut-off node', { size: 2 }, async (cluster, step) => {
+scenario('an operator recovers a partitioned node', { size: 2 }, async (cluster, step) => {
   const cutOffStandby = async (): Promise<TestNode> => {
     const { name } = cluster.others(await cluster.leader())[0]!;
     const pipeline = { ledger: cluster.ledger, modules: { greet: { run: 'true' } } };
@@ -73,7 +73,7 @@ scenario('an operator recovers a cut-off node', { size: 2 }, async (cluster, ste
     assert.equal(audited.length, 1);
   });
 
-  await step('it changes nothing when it is sent again in a later outage', async () => {
+  await step('resending the confirmation in a later outage has no effect', async () => {
     await cluster.launch(leader);
     await until('the vote to return', async () => (await node.status()).leader === leader);
     node = await cutOffStandby();

@@ -75,7 +75,7 @@ scenario('key rotation', { size: 2, profile: 'default' }, async (cluster, step) 
     await cluster.ready();
   });
 
-  await step('an offline node is named, and needs the new key after --force', async () => {
+  await step('an offline node blocks a rotation, and needs the new key after --force', async () => {
     const before = await keyOf(cluster, 'n0');
     await cluster.kill(cluster.node('n2'));
     await cluster.leader();

@@ -11,7 +11,7 @@ import { until } from '../support/until.ts';
 // The test profile's countdown is so short that a client on a busy host can miss it.
 const options = { size: 2, profile: 'default' } as const;
 
-scenario('an offline node is named until it is removed', options, async (cluster, step) => {
+scenario('an offline node is listed until it is removed', options, async (cluster, step) => {
   const lost = await cluster.leader();
   const { name } = cluster.others(lost)[0]!;
   const skein = (...args: string[]): ReturnType<typeof runCli> =>
@@ -29,24 +29,27 @@ scenario('an offline node is named until it is removed', options, async (cluster
     assert.match(refused.stderr, new RegExp(`${lost.name} is online`));
   });
 
-  await step('a watcher sees the countdown, and the node logs its module', async () => {
-    const gate = join(cluster.root, 'gate');
-    const stays = cluster.node(name);
-    const modules = { wait: { run: waitingFor(gate) } };
-    const runId = await cluster.submit(stays, { ledger: cluster.ledger, name: 'held', modules });
-    const watch = new Cli(cluster, ['runs', 'watch', runId, '--data-dir', cluster.dataDir(name)]);
-    await until('the watcher to start', () => watch.stdout.includes('held'));
-    await cluster.redundant();
-    await cluster.kill(lost);
-    await until('the countdown', () => /takes over in \d+ second/.test(watch.stderr));
-    await until('the takeover', () => stays.event('cell-succeeded'));
-    writeFileSync(gate, '');
-    assert.equal((await watch.exited).code, 0);
-    await until(
-      'the log lines',
-      () => stays.event('module-started') && stays.event('module-ended'),
-    );
-  });
+  await step(
+    'runs watch shows the takeover countdown, and the surviving node logs module events',
+    async () => {
+      const gate = join(cluster.root, 'gate');
+      const stays = cluster.node(name);
+      const modules = { wait: { run: waitingFor(gate) } };
+      const runId = await cluster.submit(stays, { ledger: cluster.ledger, name: 'held', modules });
+      const watch = new Cli(cluster, ['runs', 'watch', runId, '--data-dir', cluster.dataDir(name)]);
+      await until('the watcher to start', () => watch.stdout.includes('held'));
+      await cluster.redundant();
+      await cluster.kill(lost);
+      await until('the countdown', () => /takes over in \d+ second/.test(watch.stderr));
+      await until('the takeover', () => stays.event('cell-succeeded'));
+      writeFileSync(gate, '');
+      assert.equal((await watch.exited).code, 0);
+      await until(
+        'the log lines',
+        () => stays.event('module-started') && stays.event('module-ended'),
+      );
+    },
+  );
 
   await step(
     'the offline node is still listed after a restart, even by a node without a log',
@@ -78,18 +81,21 @@ scenario('an offline node is named until it is removed', options, async (cluster
     assert.equal((await skein(...remove)).code, 2);
   });
 
-  await step('it is listed again once it has returned and was shut down', async () => {
-    const back = await cluster.launch(lost.name);
-    await cluster.ready(cluster.alive, 1);
-    back.kill('SIGTERM');
-    await back.exited;
-    await offlineOn(cluster.node(name), lost.name);
-    await until('the shutdown', async () =>
-      /It was shut down/.test((await skein('status')).stdout),
-    );
-    for (let i = 0; i < 2; i++)
-      assert.equal((await skein('node', 'remove', lost.name, '--request-key', 'twice')).code, 0);
-    await offlineOn(cluster.node(name));
-    await offlineOn(cluster.node('worker'));
-  });
+  await step(
+    'a removed node is listed as offline again after it rejoins and shuts down',
+    async () => {
+      const back = await cluster.launch(lost.name);
+      await cluster.ready(cluster.alive, 1);
+      back.kill('SIGTERM');
+      await back.exited;
+      await offlineOn(cluster.node(name), lost.name);
+      await until('the shutdown', async () =>
+        /It was shut down/.test((await skein('status')).stdout),
+      );
+      for (let i = 0; i < 2; i++)
+        assert.equal((await skein('node', 'remove', lost.name, '--request-key', 'twice')).code, 0);
+      await offlineOn(cluster.node(name));
+      await offlineOn(cluster.node('worker'));
+    },
+  );
 });

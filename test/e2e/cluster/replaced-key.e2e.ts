@@ -40,31 +40,34 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
   await cluster.redundant();
   await cluster.kill(...cluster.alive);
 
-  await step('a voter and a standby with different new keys wait, and say why', async () => {
-    await cluster.kill(await launchWaiting('n0', SECOND));
-    const nodes = await Promise.all([launchWaiting('n0', SECOND), launchWaiting('n1', THIRD)]);
-    const watched = delay(WATCH_MS);
-    const why =
-      /waiting for a member with the same cluster key \(such as node "n1"\)[^]*skein key accept/;
-    const commands = [
-      ['status', '--check'],
-      ['run', pipeline],
-      ['backup', backup],
-    ];
-    for (const said of await Promise.all(commands.map((args) => cli('n0', args, false)))) {
-      assert.match(said, why);
-      assert.doesNotMatch(said, /missing voters|0 finished|may have been recorded/);
-    }
-    assert.match(await cli('n0', ['doctor'], false), /has not met a member/);
-    await watched;
-    for (const node of nodes) {
-      const ready = await node.ask('GET', '/readyz');
-      const recover = await node.ask('POST', '/api/v1/cluster:recover', {});
-      for (const { status, body } of [ready, recover])
-        assert.match(`${status} ${JSON.stringify(body)}`, /^503 .*waiting for a member/);
-      assert.equal(node.event('leader-elected') ?? node.event('cell-succeeded'), undefined);
-    }
-  });
+  await step(
+    'a voter and a standby with different new keys wait, and report the reason',
+    async () => {
+      await cluster.kill(await launchWaiting('n0', SECOND));
+      const nodes = await Promise.all([launchWaiting('n0', SECOND), launchWaiting('n1', THIRD)]);
+      const watched = delay(WATCH_MS);
+      const why =
+        /waiting for a member with the same cluster key \(such as node "n1"\)[^]*skein key accept/;
+      const commands = [
+        ['status', '--check'],
+        ['run', pipeline],
+        ['backup', backup],
+      ];
+      for (const said of await Promise.all(commands.map((args) => cli('n0', args, false)))) {
+        assert.match(said, why);
+        assert.doesNotMatch(said, /missing voters|0 finished|may have been recorded/);
+      }
+      assert.match(await cli('n0', ['doctor'], false), /has not met a member/);
+      await watched;
+      for (const node of nodes) {
+        const ready = await node.ask('GET', '/readyz');
+        const recover = await node.ask('POST', '/api/v1/cluster:recover', {});
+        for (const { status, body } of [ready, recover])
+          assert.match(`${status} ${JSON.stringify(body)}`, /^503 .*waiting for a member/);
+        assert.equal(node.event('leader-elected') ?? node.event('cell-succeeded'), undefined);
+      }
+    },
+  );
 
   await step('once both have the same key, the runs and the secret are back', async () => {
     await cli('n1', ['stop']);
@@ -76,17 +79,20 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     assert.ok((await cli('n9', ['restore', backup])).includes(fingerprintOf(SECOND)));
   });
 
-  await step('the last node to shut down waits for the one that shut down before it', async () => {
-    await shutDown('n1');
-    await shutDown('n0');
-    const node = await launchWaiting('n0', FOURTH);
-    assert.match(await cli('n0', ['status'], false), /such as node "n1"/);
-    assert.equal(node.event('leader-elected'), undefined);
-    await launchWaiting('n1', FOURTH);
-    await cluster.ready();
-  });
+  await step(
+    'after a clean cluster shutdown, a node with a new key still waits for the other member',
+    async () => {
+      await shutDown('n1');
+      await shutDown('n0');
+      const node = await launchWaiting('n0', FOURTH);
+      assert.match(await cli('n0', ['status'], false), /such as node "n1"/);
+      assert.equal(node.event('leader-elected'), undefined);
+      await launchWaiting('n1', FOURTH);
+      await cluster.ready();
+    },
+  );
 
-  await step('key accept ends the wait of a running node, and of its next start', async () => {
+  await step('key accept unblocks a waiting node, and still applies after a restart', async () => {
     await cluster.kill(...cluster.alive);
     const node = await launchWaiting('n0', THIRD);
     assert.match((await runCli(cluster, ['key', 'accept'])).stdout, /no longer waits/);

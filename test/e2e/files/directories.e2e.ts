@@ -103,23 +103,26 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     assert.equal(executed().length, 1 + 6 + 3);
   });
 
-  await step('a resumed run repeats only what failed, also when it is sent twice', async () => {
-    write(root, { 'encode.sh': script('broken'), 'in/b/{c,d}.mov': 'fixed' });
-    const args = ['run', file, '--resume', await latest(), '--request-key', 'again'];
-    const said = await skein(0, [...args, '--out', join(root, 'second')], second);
-    assert.match(said, /Reusing: announce, encode \(4 of 7 items\)/);
-    assert.match(said, /warning: the source files have changed.*announce, encode, publish/);
-    assert.deepEqual(read(join(root, 'second')), whole);
-    await skein(0, args);
-    assert.deepEqual(executed(), [
-      'encode b/{c,d}.mov',
-      'encode hard.mov',
-      'publish b/{c,d}.mp4',
-      'publish hard.mp4',
-    ]);
-  });
+  await step(
+    'a resumed run repeats only unsuccessful items, even if the request is sent twice',
+    async () => {
+      write(root, { 'encode.sh': script('broken'), 'in/b/{c,d}.mov': 'fixed' });
+      const args = ['run', file, '--resume', await latest(), '--request-key', 'again'];
+      const said = await skein(0, [...args, '--out', join(root, 'second')], second);
+      assert.match(said, /Reusing: announce, encode \(4 of 7 items\)/);
+      assert.match(said, /warning: the source files have changed.*announce, encode, publish/);
+      assert.deepEqual(read(join(root, 'second')), whole);
+      await skein(0, args);
+      assert.deepEqual(executed(), [
+        'encode b/{c,d}.mov',
+        'encode hard.mov',
+        'publish b/{c,d}.mp4',
+        'publish hard.mp4',
+      ]);
+    },
+  );
 
-  await step('every way to download gives the layout of run --out', async () => {
+  await step('all download methods produce the same layout as run --out', async () => {
     const run = await latest();
     await skein(0, ['runs', 'download', run, '--final', '--out', join(root, 'download')]);
     await skein(0, ['runs', 'watch', run, '--out', join(root, 'watch')], second);
@@ -139,17 +142,20 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     assert.deepEqual(read(join(root, 'zip', `videos-${run.split('-')[0]}`)), whole);
   });
 
-  await step('a changed success runs again, but an effectful one only on request', async () => {
-    rmSync(join(videos, 'a/x.mov'));
-    write(root, {
-      'in/hard.mov': 'new',
-      'pipeline.yaml': pipeline(log).replace('echo announce', 'echo  announce'),
-    });
-    const args = ['run', file, '--resume', await latest()];
-    assert.match(await skein(2, args), /announce is effectful.*its definition has changed/);
-    await skein(0, [...args, '--reuse', 'announce']);
-    assert.deepEqual(executed(), ['encode hard.mov', 'publish hard.mp4']);
-  });
+  await step(
+    'a successful module runs again after a change, but an effectful module requires a decision',
+    async () => {
+      rmSync(join(videos, 'a/x.mov'));
+      write(root, {
+        'in/hard.mov': 'new',
+        'pipeline.yaml': pipeline(log).replace('echo announce', 'echo  announce'),
+      });
+      const args = ['run', file, '--resume', await latest()];
+      assert.match(await skein(2, args), /announce is effectful.*its definition has changed/);
+      await skein(0, [...args, '--reuse', 'announce']);
+      assert.deepEqual(executed(), ['encode hard.mov', 'publish hard.mp4']);
+    },
+  );
 
   await step('warnings about stale results last through resumes and reruns', async () => {
     const ready = join(root, 'ready');

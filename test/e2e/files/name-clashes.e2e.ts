@@ -66,7 +66,7 @@ scenario('names that differ in case', { size: 1, skip }, async (cluster, step, t
       /cannot tell 'A.py' from/,
     );
   });
-  await step('exec sets both files aside', async () => {
+  await step('exec saves both clashing files in a separate directory', async () => {
     const { status, stderr } = skein('exec', '--', 'sh', '-c', 'printf 1 > n; printf 2 > N');
     assert.notEqual(status, 0);
     assert.match(stderr, /cannot tell "N" and "n" apart/);

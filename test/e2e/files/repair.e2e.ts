@@ -28,18 +28,21 @@ scenario('replica repair', { size: 1 }, async (cluster, step) => {
   await cluster.final(runId, first);
   const second = await cluster.launch('n1', { args: ['--blob-quota', '50KB'] });
 
-  await step('status and metrics of a node without space show the single copies', async () => {
-    await cluster.ready();
-    await until('the report', async () => (await second.status()).replication?.outOfSpace);
-    const { stdout } = await cli(second, 'status');
-    assert.match(
-      stdout,
-      /^Tolerance: +losing a node now could lose data: 4 files .* only one copy/m,
-    );
-    assert.match(stdout, /^Files: +4 \(.+\) with only one copy, no other node has space$/m);
-    assert.equal(await metric(second, 'skein_single_copy_files'), 4);
-    assert.ok((await metric(second, 'skein_single_copy_bytes')) > 700_000);
-  });
+  await step(
+    'status and metrics report unreplicated files when a node has no disk space',
+    async () => {
+      await cluster.ready();
+      await until('the report', async () => (await second.status()).replication?.outOfSpace);
+      const { stdout } = await cli(second, 'status');
+      assert.match(
+        stdout,
+        /^Tolerance: +losing a node now could lose data: 4 files .* only one copy/m,
+      );
+      assert.match(stdout, /^Files: +4 \(.+\) with only one copy, no other node has space$/m);
+      assert.equal(await metric(second, 'skein_single_copy_files'), 4);
+      assert.ok((await metric(second, 'skein_single_copy_bytes')) > 700_000);
+    },
+  );
 
   await step('failed downloads name the offline node', async () => {
     await until('n1 is a standby', async () => (await second.status()).node.phase === 'member');
@@ -55,17 +58,20 @@ scenario('replica repair', { size: 1 }, async (cluster, step) => {
     assert.equal(zip.status, 404);
   });
 
-  await step('once there is space everything is copied, and outlives the first node', async () => {
-    await cluster.kill(second);
-    const returned = await cluster.launch('n0');
-    const roomy = await cluster.launch('n1');
-    await cluster.redundant();
-    assert.equal(await metric(roomy, 'skein_single_copy_files'), 0);
-    await cluster.kill(returned);
-    const logs = await cli(roomy, 'logs', runId, 'make');
-    assert.equal(logs.stdout.split('\n').length, 20_001, logs.stderr);
-    const download = await cli(roomy, 'runs', 'download', runId, '--out', out);
-    assert.equal(download.code, 0, download.stderr);
-    assert.ok(readFileSync(join(out, 'make/many/many/b'), 'utf8').endsWith('\n40000\n'));
-  });
+  await step(
+    'files are replicated once there is disk space, and survive the loss of the first node',
+    async () => {
+      await cluster.kill(second);
+      const returned = await cluster.launch('n0');
+      const roomy = await cluster.launch('n1');
+      await cluster.redundant();
+      assert.equal(await metric(roomy, 'skein_single_copy_files'), 0);
+      await cluster.kill(returned);
+      const logs = await cli(roomy, 'logs', runId, 'make');
+      assert.equal(logs.stdout.split('\n').length, 20_001, logs.stderr);
+      const download = await cli(roomy, 'runs', 'download', runId, '--out', out);
+      assert.equal(download.code, 0, download.stderr);
+      assert.ok(readFileSync(join(out, 'make/many/many/b'), 'utf8').endsWith('\n40000\n'));
+    },
+  );
 });

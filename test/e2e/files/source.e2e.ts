@@ -102,7 +102,7 @@ scenario('source files', { size: 2, slots: 1, shared: true }, async (cluster, st
     assert.deepEqual(seen(third), { ...expected, cached: ['succeeded', ''] });
   });
   if (skip !== false) return;
-  await step('a run has its checkout, and a rerun keeps it', async () => {
+  await step('a run includes its git checkout, and a rerun uses the same checkout', async () => {
     const top = join(cluster.root, 'checkout');
     const check = `set -e
       test -z "$(git status --porcelain)"

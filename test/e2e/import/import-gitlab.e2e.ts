@@ -140,7 +140,7 @@ scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
     assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
   });
 
-  await step('a run is for only one of a tag, a branch and a merge request', async () => {
+  await step('tag, branch and merge request runs are mutually exclusive', async () => {
     const jobs = async (flags: string): Promise<string[]> =>
       ran((await run('refs', `--logs ${flags}`)).stdout);
     await user.run('git init -q -b main');

@@ -54,7 +54,7 @@ async function checkExample(cluster: Cluster, step: Step): Promise<void> {
   };
 
   await step(
-    'the command line reuses the results of the client until a neighbour changes',
+    "the CLI reuses the Python client's results until an imported file changes",
     async () => {
       edit('report.py', (text) => text.replace('The slope', 'The best slope'));
       assert.equal(await run(), 'cached,cached,cached');

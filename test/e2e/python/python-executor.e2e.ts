@@ -99,36 +99,45 @@ scenario('SkeinExecutor', { skip, profile: 'default' }, async (cluster, step) =>
     await runScript(cluster, [integrations, 'Joblib', 'Dask', 'Notebook']);
   });
 
-  await step('GridSearchCV scores as with loky although the leader is killed', async () => {
-    const leader = await cluster.leader();
-    const [survivor] = cluster.others(leader);
-    // The client talks to the leader first, so it loses its connection as well.
-    const urls = await Promise.all(
-      [leader, survivor!].map(async (node) => (await node.status()).httpUrl),
-    );
-    const untilModule = (what: string, wanted: (module: ModuleJson) => boolean): Promise<boolean> =>
-      until(what, async () => {
-        const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
-        const views = await Promise.all(
-          runs.map(({ runId }) => survivor!.get<RunJson>(`/api/v1/runs/${runId}`)),
-        );
-        return views.some(({ moduleList }) => moduleList.some(wanted));
+  await step(
+    'GridSearchCV gives the same scores as with loky even if the leader is killed',
+    async () => {
+      const leader = await cluster.leader();
+      const [survivor] = cluster.others(leader);
+      // The client talks to the leader first, so it loses its connection as well.
+      const urls = await Promise.all(
+        [leader, survivor!].map(async (node) => (await node.status()).httpUrl),
+      );
+      const untilModule = (
+        what: string,
+        wanted: (module: ModuleJson) => boolean,
+      ): Promise<boolean> =>
+        until(what, async () => {
+          const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
+          const views = await Promise.all(
+            runs.map(({ runId }) => survivor!.get<RunJson>(`/api/v1/runs/${runId}`)),
+          );
+          return views.some(({ moduleList }) => moduleList.some(wanted));
+        });
+      // A call is blocked in every slot until the script's request has been answered.
+      const requests = await runScript(cluster, [integrations, 'GridSearch'], {
+        env: { SKEIN_API: urls.join(',') },
+        async onRequest() {
+          await untilModule(
+            'a call on the leader is in the log',
+            ({ node }) => node === leader.name,
+          );
+          await cluster.kill(leader);
+          await untilModule('that call is lost', ({ losses }) => losses > 0);
+        },
       });
-    // A call is blocked in every slot until the script's request has been answered.
-    const requests = await runScript(cluster, [integrations, 'GridSearch'], {
-      env: { SKEIN_API: urls.join(',') },
-      async onRequest() {
-        await untilModule('a call on the leader is in the log', ({ node }) => node === leader.name);
-        await cluster.kill(leader);
-        await untilModule('that call is lost', ({ losses }) => losses > 0);
-      },
-    });
-    assert.deepEqual(requests, ['kill']);
-    const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
-    for (const { runId } of runs) await cluster.final(runId);
-    await launch(cluster, leader.name);
-    await cluster.ready();
-  });
+      assert.deepEqual(requests, ['kill']);
+      const { runs } = await survivor!.get<RunListJson>('/api/v1/runs?name=grid');
+      for (const { runId } of runs) await cluster.final(runId);
+      await launch(cluster, leader.name);
+      await cluster.ready();
+    },
+  );
 
   await step('it survives the loss of the only copy of an argument or a result', async () => {
     const onRequest = async ([verb, name = '']: string[]): Promise<void> => {

@@ -26,7 +26,7 @@ async function onMac(t: TestContext, ...command: string[]): Promise<string> {
   return output;
 }
 
-test('the stand-in differs from Linux as a Mac does', { skip }, async (t) => {
+test('the Mac stand-in reproduces differences between macOS and Linux', { skip }, async (t) => {
   const script = `
     env -i /usr/local/bin/node -p process.platform
     id -u

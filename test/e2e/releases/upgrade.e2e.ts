@@ -137,7 +137,7 @@ scenario(
     await nodes[0]!.ask('POST', `/api/v1/runs/${runId}:pause`);
     await nodes[0]!.ask('POST', '/api/v1/queue:pause');
 
-    await step('its pauses and its idempotency key survive the upgrade', async () => {
+    await step("pauses and the run's idempotency key survive the upgrade", async () => {
       for (const node of nodes) await replace(cluster, node, script);
       await raised(cluster);
       const leader = await cluster.leader();
@@ -218,7 +218,7 @@ scenario(
       await tickAfter(mixedAt);
     });
 
-    await step('the run in progress ends by the rules that it began with', async () => {
+    await step("the run in progress finishes with the old version's semantics", async () => {
       await replace(cluster, third!, script);
       await raised(cluster);
       const args = ['runs', 'approve', waiting, 'gate', '--data-dir', third!.dataDir];
@@ -227,18 +227,21 @@ scenario(
       assert.deepEqual(await published(waiting), ['succeeded', 2]);
     });
 
-    await step('every minute has fired once, and the last one by the new rules', async () => {
-      await tickAfter(Date.now());
-      const leader = await cluster.leader();
-      await leader.ask('POST', '/api/v1/triggers/tick:pause');
-      const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
-      assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
-      assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
-      assert.deepEqual(
-        times(),
-        runs.map((_, minute) => times()[0]! + minute * MINUTE_MS),
-      );
-      assert.equal((await skein(chosen, 'run')).code, 0);
-    });
+    await step(
+      'the schedule fires once per minute, and its latest run uses the new semantics',
+      async () => {
+        await tickAfter(Date.now());
+        const leader = await cluster.leader();
+        await leader.ask('POST', '/api/v1/triggers/tick:pause');
+        const { runs } = await leader.get<RunListJson>('/api/v1/runs?trigger=schedule');
+        assert.deepEqual(await published(runs[0]!.runId), ['succeeded', 1]);
+        assert.deepEqual(await published(runs.at(-1)!.runId), ['succeeded', 2]);
+        assert.deepEqual(
+          times(),
+          runs.map((_, minute) => times()[0]! + minute * MINUTE_MS),
+        );
+        assert.equal((await skein(chosen, 'run')).code, 0);
+      },
+    );
   },
 );

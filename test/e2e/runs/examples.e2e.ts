@@ -121,11 +121,14 @@ async function redisCounter(cluster: Cluster, step: Step): Promise<void> {
   const testLog = (level: string): Promise<string> =>
     skein(cluster, 'logs', 'latest', `test (counter-${level})`);
 
-  await step('each level is compiled, and counts on its own Redis server', async () => {
-    assert.deepEqual(await build(), ['O0 main.c', 'O0 redis.c', 'O2 main.c', 'O2 redis.c']);
-    assert.deepEqual(await phasesOf(cluster, 'test'), ['succeeded', 'succeeded']);
-    assert.match(await testLog('O2'), /visits is now 1\nvisits is now 2\n/);
-  });
+  await step(
+    'each optimisation level is compiled, and tested against its own Redis server',
+    async () => {
+      assert.deepEqual(await build(), ['O0 main.c', 'O0 redis.c', 'O2 main.c', 'O2 redis.c']);
+      assert.deepEqual(await phasesOf(cluster, 'test'), ['succeeded', 'succeeded']);
+      assert.match(await testLog('O2'), /visits is now 1\nvisits is now 2\n/);
+    },
+  );
 
   await step('only a new level is compiled and tested', async () => {
     assert.deepEqual(await build('-p', 'levels=["O0","O1","O2"]'), ['O1 main.c', 'O1 redis.c']);

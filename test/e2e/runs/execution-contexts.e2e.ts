@@ -39,21 +39,24 @@ scenario('execution contexts', { size: 1 }, async (cluster, step) => {
     'secret.yaml': `modules: { a: { secrets: [DEPLOY_KEY], run: 'echo "$DEPLOY_KEY \${#DEPLOY_KEY}"' } }`,
   });
 
-  await step('paths and the home directory belong to the execution', async () => {
+  await step('each execution has its own paths and home directory', async () => {
     const { code, stdout } = await user.run('skein run contexts.yaml --logs');
     assert.equal(code, 0, stdout);
     assert.match(stdout, new RegExp(`command on ${process.platform}`));
   });
 
-  await step("a secret falls back to the node's variable, or fails the module", async () => {
-    const missing = await user.run('skein run secret.yaml');
-    assert.equal(missing.code, 1, missing.stderr);
-    assert.match(missing.stdout, /secret DEPLOY_KEY does not exist, and node/);
-    const own = await user.run('DEPLOY_KEY=of-the-node skein run secret.yaml --local --logs');
-    assert.match(own.stdout, /\*\*\* 11/);
-    await user.run('printf of-the-cluster | skein secret set DEPLOY_KEY');
-    assert.match((await user.run('skein run secret.yaml --logs')).stdout, /\*\*\* 14/);
-  });
+  await step(
+    "a missing secret falls back to the node's environment variable, or fails the module",
+    async () => {
+      const missing = await user.run('skein run secret.yaml');
+      assert.equal(missing.code, 1, missing.stderr);
+      assert.match(missing.stdout, /secret DEPLOY_KEY does not exist, and node/);
+      const own = await user.run('DEPLOY_KEY=of-the-node skein run secret.yaml --local --logs');
+      assert.match(own.stdout, /\*\*\* 11/);
+      await user.run('printf of-the-cluster | skein secret set DEPLOY_KEY');
+      assert.match((await user.run('skein run secret.yaml --logs')).stdout, /\*\*\* 14/);
+    },
+  );
 
   await step('a module with a todo fails with its text', async () => {
     const { stdout } = await user.run(
@@ -62,26 +65,29 @@ scenario('execution contexts', { size: 1 }, async (cluster, step) => {
     assert.match(stdout, /FAILED a .*: MODULE_EXIT todo: sign it$/m);
   });
 
-  await step('a waiting run suggests --skip-unplaceable, which names what it skips', async () => {
-    const waiting = await user.run('skein run platforms.yaml --place-timeout 1s');
-    assert.equal(waiting.code, 5);
-    assert.match(waiting.stderr, /--skip-unplaceable/);
-    const { code, stdout, stderr } = await user.run(
-      'skein run platforms.yaml --skip-unplaceable -o json',
-    );
-    assert.equal(code, 0, stderr);
-    assert.match(stderr, /os win32: other, test \(win32\)/);
-    const { runId, unplaceable, moduleList } = JSON.parse(stdout) as RunJson;
-    assert.deepEqual(
-      unplaceable?.map(({ name }) => name),
-      ['other', 'test (win32)', 'release'],
-    );
-    const phases = Object.fromEntries(moduleList.map(({ name, phase }) => [name, phase]));
-    assert.deepEqual(
-      [phases['other'], phases['behind'], phases['release'], phases['report']],
-      ['skipped', 'skipped', 'skipped', 'succeeded'],
-    );
-    const view = await user.run(`skein runs view ${runId}; skein logs ${runId}`);
-    assert.match(view.stdout, /other, test \(win32\).*no node can run it.*item 1/s);
-  });
+  await step(
+    'a waiting run suggests --skip-unplaceable, which lists the skipped modules',
+    async () => {
+      const waiting = await user.run('skein run platforms.yaml --place-timeout 1s');
+      assert.equal(waiting.code, 5);
+      assert.match(waiting.stderr, /--skip-unplaceable/);
+      const { code, stdout, stderr } = await user.run(
+        'skein run platforms.yaml --skip-unplaceable -o json',
+      );
+      assert.equal(code, 0, stderr);
+      assert.match(stderr, /os win32: other, test \(win32\)/);
+      const { runId, unplaceable, moduleList } = JSON.parse(stdout) as RunJson;
+      assert.deepEqual(
+        unplaceable?.map(({ name }) => name),
+        ['other', 'test (win32)', 'release'],
+      );
+      const phases = Object.fromEntries(moduleList.map(({ name, phase }) => [name, phase]));
+      assert.deepEqual(
+        [phases['other'], phases['behind'], phases['release'], phases['report']],
+        ['skipped', 'skipped', 'skipped', 'succeeded'],
+      );
+      const view = await user.run(`skein runs view ${runId}; skein logs ${runId}`);
+      assert.match(view.stdout, /other, test \(win32\).*no node can run it.*item 1/s);
+    },
+  );
 });

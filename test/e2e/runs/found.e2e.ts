@@ -4,7 +4,7 @@ import { layers } from '../support/pipelines.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
-scenario('two nodes started at the same moment end in one cell', {}, async (cluster, step) => {
+scenario('two nodes that start simultaneously form one cell', {}, async (cluster, step) => {
   await step('the nodes share one key although neither had one at startup', async () => {
     await Promise.all(['n0', 'n1'].map((name) => cluster.port(name)));
     await Promise.all(['n0', 'n1'].map((name) => cluster.launch(name)));

@@ -69,33 +69,36 @@ scenario('a node assigns the GPUs that it detects', { slots: 4 }, async (cluster
     assert.match(await skein(cluster, 'pipeline', 'plan', '--cluster', example), /evaluate +n0/);
   });
 
-  await step('`env` cannot choose a device, and modules with the label see all', async () => {
-    const [requires, env] = [{ gpu: 1 }, { CUDA_VISIBLE_DEVICES: '0' }];
-    const ready = 'test -s "$ROOT/service"';
-    const file = pipeline(cluster, 'env', {
-      command: { requires, env, run: record('command') },
-      steps: {
-        needs: ['command'],
-        requires,
-        env,
-        services: { model: { run: `${record('service')}; sleep 600`, ready } },
-        steps: [
-          { run: 'echo CUDA_VISIBLE_DEVICES=1 >> "$GITHUB_ENV"' },
-          { run: record('exported') },
-          { run: record('step'), env },
-        ],
-      },
-      label: { requires: { labels: ['gpu'] }, run: record('label') },
-    });
-    await skein(cluster, 'run', file);
-    assert.deepEqual(
-      ['command', 'service', 'exported', 'step', 'label'].map((name) => recorded(cluster, name)),
-      ['2', '2', '2', '2', '2,3'],
-    );
-    assert.match(await skein(cluster, 'runs', 'view', 'latest'), /ignored CUDA_VISIBLE_DEVICES/);
-  });
+  await step(
+    '`env` cannot override the assigned GPU, and modules that require only the gpu label see all GPUs',
+    async () => {
+      const [requires, env] = [{ gpu: 1 }, { CUDA_VISIBLE_DEVICES: '0' }];
+      const ready = 'test -s "$ROOT/service"';
+      const file = pipeline(cluster, 'env', {
+        command: { requires, env, run: record('command') },
+        steps: {
+          needs: ['command'],
+          requires,
+          env,
+          services: { model: { run: `${record('service')}; sleep 600`, ready } },
+          steps: [
+            { run: 'echo CUDA_VISIBLE_DEVICES=1 >> "$GITHUB_ENV"' },
+            { run: record('exported') },
+            { run: record('step'), env },
+          ],
+        },
+        label: { requires: { labels: ['gpu'] }, run: record('label') },
+      });
+      await skein(cluster, 'run', file);
+      assert.deepEqual(
+        ['command', 'service', 'exported', 'step', 'label'].map((name) => recorded(cluster, name)),
+        ['2', '2', '2', '2', '2,3'],
+      );
+      assert.match(await skein(cluster, 'runs', 'view', 'latest'), /ignored CUDA_VISIBLE_DEVICES/);
+    },
+  );
 
-  await step('no process of a module is left when the next gets its devices', async () => {
+  await step('all processes of a module exit before its GPUs are reassigned', async () => {
     const requires = { gpu: 2 };
     const isGone = (name: string): string =>
       `if grep -s '^State:.[RSD]' "/proc/$(cat "$ROOT/${name}")/status"; then exit 1; fi`;

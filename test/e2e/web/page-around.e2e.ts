@@ -52,36 +52,47 @@ scenario('web UI: overview and run list', { size: 2, skip: noBrowser }, async (c
     await tab.getByRole('columnheader', { name: 'loss' }).first().waitFor();
   });
 
-  await step('a failure needs attention until a later success or a dismissal', async () => {
-    await visit('/');
-    await Promise.all(['backup', '<b>album</b>', 'nightly'].map((name) => finish(name, 'failed')));
-    const problems = tab.getByRole('list', { name: 'Needs attention' }).getByRole('listitem');
-    await problems.nth(2).waitFor();
-    await finish('backup', 'succeeded');
-    await problems.filter({ hasText: 'backup' }).waitFor({ state: 'detached' });
-    await problems.filter({ hasText: 'nightly' }).getByRole('button', { name: 'Dismiss' }).click();
-    await tab.reload();
-    const album = problems.filter({ hasText: /<b>album<\/b>.*copy: .*3/ });
-    await album.waitFor();
-    assert.equal(await problems.count(), 1);
-    await album.getByRole('button', { name: 'Dismiss' }).click();
-  });
+  await step(
+    'a failure is listed under "Needs attention" until a later run succeeds or it is dismissed',
+    async () => {
+      await visit('/');
+      await Promise.all(
+        ['backup', '<b>album</b>', 'nightly'].map((name) => finish(name, 'failed')),
+      );
+      const problems = tab.getByRole('list', { name: 'Needs attention' }).getByRole('listitem');
+      await problems.nth(2).waitFor();
+      await finish('backup', 'succeeded');
+      await problems.filter({ hasText: 'backup' }).waitFor({ state: 'detached' });
+      await problems
+        .filter({ hasText: 'nightly' })
+        .getByRole('button', { name: 'Dismiss' })
+        .click();
+      await tab.reload();
+      const album = problems.filter({ hasText: /<b>album<\/b>.*copy: .*3/ });
+      await album.waitFor();
+      assert.equal(await problems.count(), 1);
+      await album.getByRole('button', { name: 'Dismiss' }).click();
+    },
+  );
 
-  await step('a full cluster needs no attention, but a module that fits no node does', async () => {
-    const { slots } = await node.status();
-    const modules = Object.fromEntries(
-      Array.from({ length: slots.total + 1 }, (_, at) => [`m${at}`, { run: 'sleep 600' }]),
-    );
-    const full = await cluster.submit(node, { ledger, name: 'full', modules }, 'cancelled');
-    await tab.getByText(/^0 of \d+ done · \d+ running · 1 queued for a free slot$/).waitFor();
-    await assertQueued(1);
-    assert.equal(await tab.locator('main .warn, main .attention').count(), 0);
-    const unfit = { render: { requires: { labels: ['gpu'] }, run: 'true' } };
-    const stuck = await cluster.submit(node, { ledger, modules: unfit }, 'cancelled');
-    await tab.reload();
-    await tab.getByText(/1 module cannot run on any node/).waitFor();
-    for (const id of [full, stuck]) await node.ask('POST', `/api/v1/runs/${id}:cancel`);
-  });
+  await step(
+    'warns about an unschedulable module, but not about a fully busy cluster',
+    async () => {
+      const { slots } = await node.status();
+      const modules = Object.fromEntries(
+        Array.from({ length: slots.total + 1 }, (_, at) => [`m${at}`, { run: 'sleep 600' }]),
+      );
+      const full = await cluster.submit(node, { ledger, name: 'full', modules }, 'cancelled');
+      await tab.getByText(/^0 of \d+ done · \d+ running · 1 queued for a free slot$/).waitFor();
+      await assertQueued(1);
+      assert.equal(await tab.locator('main .warn, main .attention').count(), 0);
+      const unfit = { render: { requires: { labels: ['gpu'] }, run: 'true' } };
+      const stuck = await cluster.submit(node, { ledger, modules: unfit }, 'cancelled');
+      await tab.reload();
+      await tab.getByText(/1 module cannot run on any node/).waitFor();
+      for (const id of [full, stuck]) await node.ask('POST', `/api/v1/runs/${id}:cancel`);
+    },
+  );
 
   await step('approvals are answered on the overview', async () => {
     const [approved, rejected] = [await ask('2.4', 'succeeded'), await ask('2.5', 'failed')];
@@ -157,7 +168,7 @@ scenario('web UI: overview and run list', { size: 2, skip: noBrowser }, async (c
     await tab.unrouteAll();
   });
 
-  await step('an unreadable pipeline of a directory does not leave the previous one', async () => {
+  await step('selecting an unreadable pipeline file clears the editor', async () => {
     const directory = join(cluster.root, 'project');
     mkdirSync(directory);
     writeFileSync(join(directory, 'pipeline.yaml'), JSON.stringify({ modules: passing }));
@@ -216,21 +227,24 @@ scenario('web UI: overview and run list', { size: 2, skip: noBrowser }, async (c
     },
   );
 
-  await step('more tabs than a browser has connections follow a run to its end', async () => {
-    const sign = join(tmpdir(), `skein-sign-${process.pid}`);
-    const modules = {
-      quick: { run: `until [ -e ${sign} ]; do sleep 0.1; done; rm ${sign}` },
-      long: { run: 'sleep 600' },
-    };
-    const id = await cluster.submit(node, { ledger, name: 'tabs', modules }, 'cancelled');
-    const tabs = await openTabs(node, `/runs/${id}`, 4);
-    for (const page of tabs) await page.getByText(/^0 of 2\b/).waitFor();
-    writeFileSync(sign, '');
-    for (const page of tabs) await page.getByText(/^1 of 2\b/).waitFor();
-    await node.ask('POST', `/api/v1/runs/${id}:cancel`);
-    for (const page of tabs) await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
-    await tabs[0]!.context().close();
-  });
+  await step(
+    'all tabs follow a run to completion despite the browser connection limit',
+    async () => {
+      const sign = join(tmpdir(), `skein-sign-${process.pid}`);
+      const modules = {
+        quick: { run: `until [ -e ${sign} ]; do sleep 0.1; done; rm ${sign}` },
+        long: { run: 'sleep 600' },
+      };
+      const id = await cluster.submit(node, { ledger, name: 'tabs', modules }, 'cancelled');
+      const tabs = await openTabs(node, `/runs/${id}`, 4);
+      for (const page of tabs) await page.getByText(/^0 of 2\b/).waitFor();
+      writeFileSync(sign, '');
+      for (const page of tabs) await page.getByText(/^1 of 2\b/).waitFor();
+      await node.ask('POST', `/api/v1/runs/${id}:cancel`);
+      for (const page of tabs) await page.getByRole('button', { name: 'Re-run failed' }).waitFor();
+      await tabs[0]!.context().close();
+    },
+  );
 
   /** Waits until the overview shows `count` queued modules, and compares the sidebar with it. */
   async function assertQueued(count: number): Promise<void> {

@@ -66,7 +66,7 @@ scenario('web UI: module details', { size: 3, skip: noBrowser }, async (cluster,
   await cluster.run(runId, 'ended', ({ phase }) => phase === 'succeeded');
   const path = `/runs/${runId}?tab=parameters&module=talk`;
 
-  await step('the end of a long log is there at once, and search counts all of it', async () => {
+  await step('a long log opens at its end, and search covers the whole log', async () => {
     const { page, wrong } = await openPage(node, path);
     const log = page.getByRole('region', { name: 'Logs of talk' });
     await log.getByText('red 1.5').waitFor();
@@ -151,50 +151,56 @@ scenario('web UI: module details', { size: 3, skip: noBrowser }, async (cluster,
     await page.close();
   });
 
-  await step('the failed step is open; services have logs; the command is as written', async () => {
-    const failed = await submit(node, checks);
-    await cluster.run(failed, 'ended', ({ phase }) => phase === 'failed');
-    const { page, wrong } = await openPage(node, `/runs/${failed}?tab=logs`);
-    const log = page.getByRole('region', { name: 'Logs of check' });
-    await log.getByText('<b>broken</b>').waitFor();
-    await page.getByRole('link', { name: 'Graph' }).press('Enter');
-    await page.getByRole('main').getByRole('button', { name: /check/ }).first().press('Enter');
-    await page.waitForURL(/module=check/);
-    await page.reload();
-    const drawer = page.getByRole('complementary', { name: 'Module' });
-    await drawer.getByRole('button', { name: /Run tests/, expanded: true }).waitFor();
-    await log.locator('.error', { hasText: '<b>broken</b>' }).waitFor();
-    assert.match(
-      (await log.locator('li', { hasText: '7 tests' }).textContent())!,
-      /^\d\d:\d\d:\d\d7 tests passed\n$/,
-    );
-    assert.equal(await log.getByText(/installed|cleaned/).count(), 0);
-    assert.ok(await drawer.getByRole('button', { name: /Publish/ }).isDisabled());
-    await assertAccessible(page);
-    await drawer.getByRole('button', { name: /Clean up/ }).click();
-    await log.getByText('cleaned').waitFor();
-    const search = drawer.getByRole('searchbox', { name: 'Search the log' });
-    await search.fill('installed');
-    await log.locator('.chosen', { hasText: 'installed 3.13' }).waitFor();
-    await drawer.getByRole('button', { name: 'Service: db' }).click();
-    await search.fill('listening');
-    await drawer.locator('.chosen', { hasText: 'listening' }).waitFor();
-    const size = page.viewportSize()!;
-    await page.setViewportSize({ width: 390, height: 740 });
-    assert.ok((await search.boundingBox())!.width > 250, 'the search box is too narrow on a phone');
-    await page.setViewportSize(size);
-    await drawer.getByRole('link', { name: 'Command' }).click();
-    await drawer.getByText('echo "installed ${{ params.version }}"').waitFor();
-    await drawer.getByText('echo listening;').waitFor();
-    assert.doesNotMatch((await drawer.textContent())!, /SKEIN_(?:EXPR|SERVICE)|skein_|cd --/);
-    await drawer.getByRole('button', { name: 'Re-run from here' }).click();
-    await page.waitForURL(({ pathname }) => !pathname.includes(failed));
-    await log.getByText('<b>broken</b>').waitFor();
-    await page.keyboard.press('Escape');
-    await drawer.waitFor({ state: 'detached' });
-    assert.deepEqual(wrong, []);
-    await page.close();
-  });
+  await step(
+    'expands the failed step, and shows service logs and the original command',
+    async () => {
+      const failed = await submit(node, checks);
+      await cluster.run(failed, 'ended', ({ phase }) => phase === 'failed');
+      const { page, wrong } = await openPage(node, `/runs/${failed}?tab=logs`);
+      const log = page.getByRole('region', { name: 'Logs of check' });
+      await log.getByText('<b>broken</b>').waitFor();
+      await page.getByRole('link', { name: 'Graph' }).press('Enter');
+      await page.getByRole('main').getByRole('button', { name: /check/ }).first().press('Enter');
+      await page.waitForURL(/module=check/);
+      await page.reload();
+      const drawer = page.getByRole('complementary', { name: 'Module' });
+      await drawer.getByRole('button', { name: /Run tests/, expanded: true }).waitFor();
+      await log.locator('.error', { hasText: '<b>broken</b>' }).waitFor();
+      assert.match(
+        (await log.locator('li', { hasText: '7 tests' }).textContent())!,
+        /^\d\d:\d\d:\d\d7 tests passed\n$/,
+      );
+      assert.equal(await log.getByText(/installed|cleaned/).count(), 0);
+      assert.ok(await drawer.getByRole('button', { name: /Publish/ }).isDisabled());
+      await assertAccessible(page);
+      await drawer.getByRole('button', { name: /Clean up/ }).click();
+      await log.getByText('cleaned').waitFor();
+      const search = drawer.getByRole('searchbox', { name: 'Search the log' });
+      await search.fill('installed');
+      await log.locator('.chosen', { hasText: 'installed 3.13' }).waitFor();
+      await drawer.getByRole('button', { name: 'Service: db' }).click();
+      await search.fill('listening');
+      await drawer.locator('.chosen', { hasText: 'listening' }).waitFor();
+      const size = page.viewportSize()!;
+      await page.setViewportSize({ width: 390, height: 740 });
+      assert.ok(
+        (await search.boundingBox())!.width > 250,
+        'the search box is too narrow on a phone',
+      );
+      await page.setViewportSize(size);
+      await drawer.getByRole('link', { name: 'Command' }).click();
+      await drawer.getByText('echo "installed ${{ params.version }}"').waitFor();
+      await drawer.getByText('echo listening;').waitFor();
+      assert.doesNotMatch((await drawer.textContent())!, /SKEIN_(?:EXPR|SERVICE)|skein_|cd --/);
+      await drawer.getByRole('button', { name: 'Re-run from here' }).click();
+      await page.waitForURL(({ pathname }) => !pathname.includes(failed));
+      await log.getByText('<b>broken</b>').waitFor();
+      await page.keyboard.press('Escape');
+      await drawer.waitFor({ state: 'detached' });
+      assert.deepEqual(wrong, []);
+      await page.close();
+    },
+  );
 
   await step('a run is repeated without its cached results', async () => {
     const cached = await submit(node, 'modules: { a: { cache: true, run: echo cached } }');

@@ -109,23 +109,26 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
     assert.deepEqual(wrong, []);
   });
 
-  await step('a sleeping node is no outage, and a hidden tab notices its removal', async () => {
-    await page.setViewportSize({ width: 1440, height: 740 });
-    await open('/machines?machine=n3');
-    await cluster.launch('n3', {
-      args: ['--no-vote', '--on-idle', 'kill -KILL $PPID', '--idle-after', '1s'],
-    });
-    await rowOf(page, 'n3').getByText('Asleep since').waitFor();
-    await page.getByText('3 of 4 online · 1 asleep').waitFor();
-    await page.locator('.banner.bad').waitFor({ state: 'detached' });
-    await setHidden(page, true);
-    await until('the node is removed', async () => {
-      await node.ask('POST', '/api/v1/nodes/n3:remove');
-      return (await node.get<NodeListJson>('/api/v1/nodes')).count === 3;
-    });
-    await setHidden(page, false);
-    await rowOf(page, 'n3').waitFor({ state: 'detached' });
-  });
+  await step(
+    'a sleeping node is not shown as an outage, and a background tab detects its removal',
+    async () => {
+      await page.setViewportSize({ width: 1440, height: 740 });
+      await open('/machines?machine=n3');
+      await cluster.launch('n3', {
+        args: ['--no-vote', '--on-idle', 'kill -KILL $PPID', '--idle-after', '1s'],
+      });
+      await rowOf(page, 'n3').getByText('Asleep since').waitFor();
+      await page.getByText('3 of 4 online · 1 asleep').waitFor();
+      await page.locator('.banner.bad').waitFor({ state: 'detached' });
+      await setHidden(page, true);
+      await until('the node is removed', async () => {
+        await node.ask('POST', '/api/v1/nodes/n3:remove');
+        return (await node.get<NodeListJson>('/api/v1/nodes')).count === 3;
+      });
+      await setHidden(page, false);
+      await rowOf(page, 'n3').waitFor({ state: 'detached' });
+    },
+  );
 
   await step('an offline leader loses its marker, and stays listed until removed', async () => {
     await open(`/machines?machine=${leader.name}`);

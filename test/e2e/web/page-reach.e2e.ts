@@ -29,7 +29,7 @@ scenario(
       return `/#login=${(body as LoginLinkJson).login}`;
     };
 
-    await step('a link logs in once, and leaves no trace in the address', async () => {
+    await step('a login link works once, and its token is removed from the URL', async () => {
       const link = await linked();
       const { page, wrong } = await openPage(node, link);
       await page.getByText('Connected to n0').waitFor();
@@ -41,29 +41,34 @@ scenario(
       await Promise.all([page.close(), second.page.close()]);
     });
 
-    await step('/ finds a run and a module of it by keyboard, ? shows the keys', async () => {
-      const { page, wrong } = await openPage(node, await linked());
-      await page.getByText('Connected to n0').waitFor();
-      await page.keyboard.press('/');
-      const search = page.getByLabel('Search runs, modules, nodes and pages by name');
-      await search.fill('ALB');
-      await page.getByRole('option', { name: /^album run / }).waitFor();
-      await assertAccessible(page);
-      await search.press('Enter');
-      await page.getByRole('heading', { name: /^album/ }).waitFor();
-      await page.keyboard.press('/');
-      await search.fill('shri');
-      await page.getByRole('option', { name: 'shrink module in album' }).waitFor();
-      await search.press('Enter');
-      await page.waitForURL(/module=shrink/);
-      await page.keyboard.press('?');
-      await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor();
-      await assertAccessible(page);
-      await page.keyboard.press('Escape');
-      await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor({ state: 'detached' });
-      assert.deepEqual(wrong, []);
-      await page.close();
-    });
+    await step(
+      'the / key searches runs and modules, and the ? key lists keyboard shortcuts',
+      async () => {
+        const { page, wrong } = await openPage(node, await linked());
+        await page.getByText('Connected to n0').waitFor();
+        await page.keyboard.press('/');
+        const search = page.getByLabel('Search runs, modules, nodes and pages by name');
+        await search.fill('ALB');
+        await page.getByRole('option', { name: /^album run / }).waitFor();
+        await assertAccessible(page);
+        await search.press('Enter');
+        await page.getByRole('heading', { name: /^album/ }).waitFor();
+        await page.keyboard.press('/');
+        await search.fill('shri');
+        await page.getByRole('option', { name: 'shrink module in album' }).waitFor();
+        await search.press('Enter');
+        await page.waitForURL(/module=shrink/);
+        await page.keyboard.press('?');
+        await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor();
+        await assertAccessible(page);
+        await page.keyboard.press('Escape');
+        await page
+          .getByRole('dialog', { name: 'Keyboard shortcuts' })
+          .waitFor({ state: 'detached' });
+        assert.deepEqual(wrong, []);
+        await page.close();
+      },
+    );
 
     await step(
       'the API page finds an operation, tries it and gives a working shell command',

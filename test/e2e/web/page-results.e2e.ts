@@ -29,11 +29,14 @@ scenario('the results of a sweep', { size: 1, skip: noBrowser }, async (cluster,
   const selected = (text: RegExp): Promise<void> =>
     items.locator('tr.selected', { hasText: text }).waitFor();
 
-  await step('the best item is first and selected, and output stays text', async () => {
-    await page.getByText('6 of 6 items done').waitFor();
-    await selected(/^(?:28|82)8=1\+<b>2<\/b>SucceededLowest/);
-    await assertAccessible(page);
-  });
+  await step(
+    'the best item is listed first and selected, and HTML in outputs is escaped',
+    async () => {
+      await page.getByText('6 of 6 items done').waitFor();
+      await selected(/^(?:28|82)8=1\+<b>2<\/b>SucceededLowest/);
+      await assertAccessible(page);
+    },
+  );
 
   await step('the table, the plot and the matrix share one selection', async () => {
     await page.getByRole('button', { name: 'depth=3 batch=16: 76' }).click();

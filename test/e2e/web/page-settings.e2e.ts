@@ -104,7 +104,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
   let token = '';
 
   await step(
-    'a pipeline is pasted, then dropped, and started: two clicks are one run',
+    'a pipeline can be pasted or dropped, and a double click starts only one run',
     async () => {
       const text = page.getByRole('textbox', { name: 'Pipeline' });
       await text.fill('modules:\n  weigh: { rnu: "<b>wc</b>" }\n');
@@ -160,7 +160,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     assert.doesNotMatch(await page.content(), /skein_|correct horse/);
   });
 
-  await step('a channel is added, and a failed test says why', async () => {
+  await step('adds a channel, and shows why a test notification failed', async () => {
     const server = createServer((_request, response) => response.writeHead(502).end()).unref();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     await click(page, 'Add channel');
@@ -176,7 +176,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await assertAccessible(page);
   });
 
-  await step('a schedule is run and paused, and a skipped run says why', async () => {
+  await step('runs and pauses a schedule, and shows why a run was skipped', async () => {
     await addTrigger('nightly.yaml');
     const { secrets } = await node.get<SecretListJson>('/api/v1/secrets');
     assert.deepEqual(secrets[0]!.usedBy, ['nightly']);
@@ -298,16 +298,19 @@ modules: { read: { run: 'true' } }`;
     await node.ask('DELETE', '/api/v1/triggers/scan');
   });
 
-  await step('the stand-ins for a remote source cannot be run', async () => {
-    const modules = 'modules: { test: { run: make } }';
-    const file = path.join(cluster.root, 'push.yaml');
-    writeFileSync(file, `name: push\nsource: { git: 'https://127.0.0.1:1/app.git' }\n${modules}`);
-    await addTrigger('push.yaml');
-    const submission = { pipeline: `source: .\n${modules}`, from: 'triggers/push' };
-    const { body } = await node.ask('POST', '/api/v1/runs', submission);
-    assert.match(JSON.stringify(body), /push fetches a remote `source`/);
-    await node.ask('DELETE', '/api/v1/triggers/push');
-  });
+  await step(
+    'rejects a run that reuses the placeholder files of a trigger with a remote source',
+    async () => {
+      const modules = 'modules: { test: { run: make } }';
+      const file = path.join(cluster.root, 'push.yaml');
+      writeFileSync(file, `name: push\nsource: { git: 'https://127.0.0.1:1/app.git' }\n${modules}`);
+      await addTrigger('push.yaml');
+      const submission = { pipeline: `source: .\n${modules}`, from: 'triggers/push' };
+      const { body } = await node.ask('POST', '/api/v1/runs', submission);
+      assert.match(JSON.stringify(body), /push fetches a remote `source`/);
+      await node.ask('DELETE', '/api/v1/triggers/push');
+    },
+  );
 
   await step('a viewer’s controls are disabled, with the reason', async () => {
     const viewer = await openPage(node, '/schedules', 390);
@@ -335,7 +338,7 @@ modules: { read: { run: 'true' } }`;
     await viewer.page.close();
   });
 
-  await step('removing and revoking ask first', async () => {
+  await step('removing and revoking require confirmation', async () => {
     await click(page, 'Remove nightly');
     assert.equal((await node.get<TriggerListJson>('/api/v1/triggers')).count, 1);
     await click(page, 'Remove trigger');

@@ -70,86 +70,95 @@ async function freezeUntilTakeover(leader: TestNode, standby: TestNode): Promise
   await until('the standby takes over', () => standby.event('cell-succeeded', since));
 }
 
-scenario('open pages follow takeovers', { size: 2, skip: noBrowser }, async (cluster, step) => {
-  // Each node has its own gates, so a module finishes on only one side.
-  const gated = (name: string): string =>
-    `until [ -e '${join(cluster.root, name)}'.$SKEIN_NODE ]; do sleep 0.05; done`;
-  const modules = {
-    one: { run: gated('first') },
-    two: { run: gated('first') },
-    left: { run: gated('left'), needs: ['one', 'two'] },
-    right: { run: gated('right'), needs: ['one', 'two'] },
-    last: { run: gated('last'), needs: ['left', 'right'] },
-    mail: { run: 'true', needs: ['last'], effectful: true },
-  };
-  const [first, second] = await pairOf(cluster);
-  const runId = await cluster.submit(first, { ledger: cluster.ledger, modules });
-  const finish = async (name: string, node: TestNode, succeeded: number): Promise<void> => {
-    writeFileSync(join(cluster.root, `${name}.${node.name}`), '');
-    await cluster.run(runId, 'continues', (run) => run.modules.succeeded === succeeded, node);
-  };
-  const path = `/runs/${runId}?tab=modules`;
-  const tabs = await Promise.all([first, second].map((node) => openPage(node, path, 1440)));
-  let statuses: Record<string, string> = Object.fromEntries(
-    Object.keys(modules).map((name) => [name, 'Pending']),
-  );
-  const assertChanged = async (changes: typeof statuses): Promise<void> => {
-    statuses = { ...statuses, ...changes };
-    for (const { page } of tabs) await assertStatuses(page, statuses);
-  };
+scenario(
+  'web UI: open tabs stay up to date across takeovers',
+  { size: 2, skip: noBrowser },
+  async (cluster, step) => {
+    // Each node has its own gates, so a module finishes on only one side.
+    const gated = (name: string): string =>
+      `until [ -e '${join(cluster.root, name)}'.$SKEIN_NODE ]; do sleep 0.05; done`;
+    const modules = {
+      one: { run: gated('first') },
+      two: { run: gated('first') },
+      left: { run: gated('left'), needs: ['one', 'two'] },
+      right: { run: gated('right'), needs: ['one', 'two'] },
+      last: { run: gated('last'), needs: ['left', 'right'] },
+      mail: { run: 'true', needs: ['last'], effectful: true },
+    };
+    const [first, second] = await pairOf(cluster);
+    const runId = await cluster.submit(first, { ledger: cluster.ledger, modules });
+    const finish = async (name: string, node: TestNode, succeeded: number): Promise<void> => {
+      writeFileSync(join(cluster.root, `${name}.${node.name}`), '');
+      await cluster.run(runId, 'continues', (run) => run.modules.succeeded === succeeded, node);
+    };
+    const path = `/runs/${runId}?tab=modules`;
+    const tabs = await Promise.all([first, second].map((node) => openPage(node, path, 1440)));
+    let statuses: Record<string, string> = Object.fromEntries(
+      Object.keys(modules).map((name) => [name, 'Pending']),
+    );
+    const assertChanged = async (changes: typeof statuses): Promise<void> => {
+      statuses = { ...statuses, ...changes };
+      for (const { page } of tabs) await assertStatuses(page, statuses);
+    };
 
-  await step('a node that returns shows what the other one has done meanwhile', async () => {
-    await assertChanged({ one: 'Running', two: 'Running' });
-    await freezeUntilTakeover(first, second);
-    const takenOverAt = Date.now();
-    await assertBanner(tabs[0]!.page, `Can't reach ${first.name}`);
-    await finish('first', second, 2);
-    await cluster.run(runId, 'has moved on', (run) => run.modules.claimed === 2, second);
-    first.kill('SIGCONT');
-    await assertChanged({ one: 'Succeeded', two: 'Succeeded', left: 'Running', right: 'Running' });
-    await until('the returned node knows who has led', async () => {
-      const { name } = await cluster.leader();
-      const { led } = await first.get<ActivityJson>('/api/v1/activity');
-      const during = led.filter(
-        ({ from, to }) => Date.parse(from!) < takenOverAt && takenOverAt < Date.parse(to!),
-      );
-      assert.ok(
-        during.every(({ node }) => node !== first.name),
-        JSON.stringify(led),
-      );
-      return led.at(-1)?.node === name;
+    await step('a returning node shows the progress made during its absence', async () => {
+      await assertChanged({ one: 'Running', two: 'Running' });
+      await freezeUntilTakeover(first, second);
+      const takenOverAt = Date.now();
+      await assertBanner(tabs[0]!.page, `Can't reach ${first.name}`);
+      await finish('first', second, 2);
+      await cluster.run(runId, 'has moved on', (run) => run.modules.claimed === 2, second);
+      first.kill('SIGCONT');
+      await assertChanged({
+        one: 'Succeeded',
+        two: 'Succeeded',
+        left: 'Running',
+        right: 'Running',
+      });
+      await until('the returned node knows who has led', async () => {
+        const { name } = await cluster.leader();
+        const { led } = await first.get<ActivityJson>('/api/v1/activity');
+        const during = led.filter(
+          ({ from, to }) => Date.parse(from!) < takenOverAt && takenOverAt < Date.parse(to!),
+        );
+        assert.ok(
+          during.every(({ node }) => node !== first.name),
+          JSON.stringify(led),
+        );
+        return led.at(-1)?.node === name;
+      });
     });
-  });
 
-  await step('after a split, both pages show the work of both sides', async () => {
-    // The nodes are frozen in turn, so each one continues without knowing of the other.
-    const [leader, standby] = await pairOf(cluster, first);
-    await freezeUntilTakeover(leader, standby);
-    await finish('left', standby, 3);
-    standby.kill('SIGSTOP');
-    leader.kill('SIGCONT');
-    await finish('right', leader, 3);
-    standby.kill('SIGCONT');
-    await assertChanged({ left: 'Succeeded', right: 'Succeeded', last: 'Running' });
-  });
+    await step('after a partition heals, both tabs show the results from both sides', async () => {
+      // The nodes are frozen in turn, so each one continues without knowing of the other.
+      const [leader, standby] = await pairOf(cluster, first);
+      await freezeUntilTakeover(leader, standby);
+      await finish('left', standby, 3);
+      standby.kill('SIGSTOP');
+      leader.kill('SIGCONT');
+      await finish('right', leader, 3);
+      standby.kill('SIGCONT');
+      await assertChanged({ left: 'Succeeded', right: 'Succeeded', last: 'Running' });
+    });
 
-  await step('one banner reports a takeover, and releases exclusive modules', async () => {
-    const [leader, standby] = await pairOf(cluster, first);
-    const { page } = tabs[standby === first ? 0 : 1]!;
-    await page
-      .getByRole('link', { name: /^Nodes/ })
-      .first()
-      .click();
-    await cluster.kill(leader);
-    await assertBanner(page, `${leader.name} is offline. This node has taken over.`);
-    await finish('last', standby, 5);
-    await button(page, `Confirm ${leader.name} is off…`).click();
-    await button(page, 'It is off').click();
-    assert.equal((await cluster.final(runId, standby)).phase, 'succeeded');
-    await page.getByRole('heading', { name: `${leader.name} has been offline for` }).waitFor();
-    for (const tab of tabs) await tab.page.close();
-  });
-});
+    await step('one banner reports a takeover, and releases exclusive modules', async () => {
+      const [leader, standby] = await pairOf(cluster, first);
+      const { page } = tabs[standby === first ? 0 : 1]!;
+      await page
+        .getByRole('link', { name: /^Nodes/ })
+        .first()
+        .click();
+      await cluster.kill(leader);
+      await assertBanner(page, `${leader.name} is offline. This node has taken over.`);
+      await finish('last', standby, 5);
+      await button(page, `Confirm ${leader.name} is off…`).click();
+      await button(page, 'It is off').click();
+      assert.equal((await cluster.final(runId, standby)).phase, 'succeeded');
+      await page.getByRole('heading', { name: `${leader.name} has been offline for` }).waitFor();
+      for (const tab of tabs) await tab.page.close();
+    });
+  },
+);
 
 scenario('web UI: a partitioned node', { size: 2, skip: noBrowser }, async (cluster, step) => {
   // With this variable, local browsers must log in too, so they can have a lesser role.
@@ -171,7 +180,7 @@ scenario('web UI: a partitioned node', { size: 2, skip: noBrowser }, async (clus
     await viewer.close();
   });
 
-  await step('its earlier runs continue once the loss is confirmed', async () => {
+  await step('earlier runs continue once the permanent loss is confirmed', async () => {
     await page.getByRole('heading', { name: /^This node is cut off from n\d and n\d$/ }).waitFor();
     assert.equal(await page.locator('.banner').count(), 1);
     await assertAccessible(page);

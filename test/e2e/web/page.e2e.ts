@@ -180,7 +180,7 @@ scenario('web UI: run details', { size: 3, skip: noBrowser }, async (cluster, st
     await assertDisabled('Re-run from here');
   });
 
-  await step('the page says so when its node stops responding', async () => {
+  await step('the web UI reports that its node has stopped responding', async () => {
     await page.goto(new URL('/machines', page.url()).href);
     await page.getByRole('cell', { name: `${node.name} Online` }).waitFor();
     node.kill('SIGKILL');

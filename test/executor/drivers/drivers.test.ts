@@ -185,7 +185,7 @@ function killableCases(): Case[] {
       },
     ],
     [
-      'after kill -9 of both node and supervisor, the next start kills what is left',
+      'after kill -9 of both node and supervisor, the next start kills the orphaned processes',
       async (t, fixture) => {
         const { child, supervisor, workDir, plain } = await startNode(t, fixture, false);
         assert.ok(supervisor !== undefined);

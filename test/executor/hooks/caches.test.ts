@@ -184,7 +184,7 @@ test('functions have caches, too [full]', async (t) => {
   assert.deepEqual((await run(bundled(source, 'go', { caches: [cache()] }))).values, { was: true });
 });
 
-test('cache keys derive from parameters, variables and files, and an unmatched pattern is empty', () => {
+test('cache keys derive from parameters, environment variables and files, and an unmatched hashFiles is empty', () => {
   const file = (path: string, cid: string): ExecutionInput['files'][number] => ({
     path,
     cid: cid as Cid,

@@ -55,7 +55,7 @@ test('beforeStart runs in order and merges variables; once the execution has end
   assert.deepEqual(steps, ['closed']);
 });
 
-test('an error in afterExit fails a success, but neither replaces a failure nor skips its later hooks', async (t) => {
+test('an afterExit error fails a successful execution, but is ignored after a failure so that later hooks run', async (t) => {
   const seen: boolean[] = [];
   const files = filesWith(
     t,

@@ -213,7 +213,7 @@ test('a long index is a file that can be read live, and counts the output before
   );
 });
 
-test('the result of a command has its times, and Python is unbuffered unless the module says otherwise', async (t) => {
+test("a command's log has timestamps, and Python output is unbuffered by default", async (t) => {
   const { run } = bench(t);
   const before = Date.now();
   const { tail, logIndex } = await run(command('echo "[$PYTHONUNBUFFERED]"'));

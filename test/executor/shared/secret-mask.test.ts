@@ -58,7 +58,7 @@ test('a value of several lines is masked as a whole and by line, except for shor
   assert.equal(masked([key], `<${key}> { } "key": "swordfish"`), '<***> { } ***');
 });
 
-test('a secret that was cut off in a message is masked', () => {
+test('masks a truncated secret in a message', () => {
   const mask = new SecretMask(secrets);
   assert.equal(mask.message(`é: ${value.slice(0, 15)}…`), 'é: ***…');
 });
@@ -100,7 +100,7 @@ test('progress, and the last lines of a failed step, are masked [full]', async (
   assert.equal((await run(steps(['echo "$S"; exit 1'], given))).tail, '***\n');
 });
 
-test('a function is masked, and shares its process only with the same secrets [full]', async (t) => {
+test('masks secrets in function output, and reuses a process only for calls with the same secrets [full]', async (t) => {
   const source = `
     export function leak({ env }) { console.log(env.S); globalThis.kept = env.S; throw new Error(env.S); }
     export function look() { return { kept: globalThis.kept ?? 'nothing' }; }`;

@@ -112,7 +112,7 @@ test('ignores an idle report that races with a new job [full]', { skip }, async 
 
 for (const signal of ['SIGCONT', 'SIGKILL'] as const)
   test(
-    `a retiring supervisor that gets ${signal} spares its successor's module [full]`,
+    `sending ${signal} to a retiring supervisor does not affect the new supervisor's module [full]`,
     { skip },
     async (t) => {
       const { run, retiree, workDir } = await withPausedRetiree(t);
@@ -176,7 +176,7 @@ test('a deadline that was set without a job is enforced later [full]', async (t)
   }
 });
 
-test('a pooled process keeps the supervisor, and a successor gets the bundle [full]', async (t) => {
+test('a pooled process keeps the supervisor alive, and a new supervisor receives the bundle again [full]', async (t) => {
   const { run, executor, retirement } = lab(t);
   const call = async (): Promise<number> =>
     Number(
@@ -192,7 +192,7 @@ test('a pooled process keeps the supervisor, and a successor gets the bundle [fu
   assert.ok((await call()) > 0);
 });
 
-test('a successor gets the source list, and a pooled source keeps it [full]', async (t) => {
+test('a new supervisor receives the source file list, and stays alive while a source directory is pooled [full]', async (t) => {
   const { run, executor, store, workDir, retirement } = lab(t);
   const { cid, size } = await importFile(store, Readable.from([Buffer.from('x')]));
   const files = Array.from({ length: FILES_PER_LINE + 1 }, (_, number) => ({
@@ -246,7 +246,7 @@ test(
   },
 );
 
-test('a kept directory that cannot be deleted starts the supervisor once an hour', async (t) => {
+test('retries a failed deletion of a kept directory only once an hour', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const due = ['stuck'];
   t.mock.method(KeptDirectories.prototype, 'check', async () => due);

@@ -28,7 +28,7 @@ test('the name of a kept directory is one safe path segment', () => {
   assert.equal(keptName('7f01-ab', '../build/x[3]', 9), '7f01-ab._build_x_3_.9');
 });
 
-test('a run keeps its first failures, and the oldest directories of a node are deleted [full]', async (t) => {
+test("keeps directories only for a run's first failures, and deletes the oldest at the node's limit [full]", async (t) => {
   const { kept, keep, names } = bed(t);
   for (let at = 0; at < KEPT_DIRECTORIES_PER_RUN_MAX; at++) assert.ok(keep('old', at, 60_000));
   assert.equal(keep('old', 1000), undefined);

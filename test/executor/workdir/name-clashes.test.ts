@@ -133,33 +133,36 @@ onFoldingDisk('clashing inputs and source files fail the module', async (t, disk
   assert.equal((await folding(command('echo ${#v} ${#V}', { env }))).tail, '200000 200001\n');
 });
 
-onFoldingDisk('a cache that clashes with itself or the source is a miss', async (t, disk) => {
-  const { exact, folding, given } = await executors(t, disk);
-  for (const [made, expected] of [
-    ['d/a d/b', /^true\ngiven\na\nb\nown\n$/],
-    ['d/a d/A', /cannot tell "d\/a" and "d\/a" apart.*\nfalse\ngiven\nown\n$/i],
-    ['d/OWN', /cannot tell "d\/OWN" and "d\/own" apart.*\nfalse\ngiven\nown\n$/],
-  ] as const) {
-    let archive: Cid | undefined;
-    const cache = {
-      paths: ['d'],
-      kept: ({ cid }: { cid: Cid }) => void (archive = cid),
-      failed: () => {},
-    };
-    await exact(
-      command(`mkdir d; touch ${made}`, {
-        caches: [{ ...cache, archive, hit: false, keep: 'always' }],
-      }),
-    );
-    const { tail, error } = await folding(
-      command('echo $SKEIN_CACHE_HIT; cat d/own; ls d', {
-        ...given({ [SOURCE_VARIABLE]: ['d/own'] }),
-        caches: [{ ...cache, archive, hit: true, keep: undefined }],
-      }),
-    );
-    assert.match(error?.message ?? tail, expected);
-  }
-});
+onFoldingDisk(
+  'a cache is a miss if its file names clash with each other or with source files',
+  async (t, disk) => {
+    const { exact, folding, given } = await executors(t, disk);
+    for (const [made, expected] of [
+      ['d/a d/b', /^true\ngiven\na\nb\nown\n$/],
+      ['d/a d/A', /cannot tell "d\/a" and "d\/a" apart.*\nfalse\ngiven\nown\n$/i],
+      ['d/OWN', /cannot tell "d\/OWN" and "d\/own" apart.*\nfalse\ngiven\nown\n$/],
+    ] as const) {
+      let archive: Cid | undefined;
+      const cache = {
+        paths: ['d'],
+        kept: ({ cid }: { cid: Cid }) => void (archive = cid),
+        failed: () => {},
+      };
+      await exact(
+        command(`mkdir d; touch ${made}`, {
+          caches: [{ ...cache, archive, hit: false, keep: 'always' }],
+        }),
+      );
+      const { tail, error } = await folding(
+        command('echo $SKEIN_CACHE_HIT; cat d/own; ls d', {
+          ...given({ [SOURCE_VARIABLE]: ['d/own'] }),
+          caches: [{ ...cache, archive, hit: true, keep: undefined }],
+        }),
+      );
+      assert.match(error?.message ?? tail, expected);
+    }
+  },
+);
 
 onFoldingDisk('a checkpoint with a clashing symlink is refused', async (t, work) => {
   const entry = { source: '', executable: false };

@@ -52,7 +52,7 @@ test('every problem names its line', () => {
   assert.match(parseOutputBytes(Buffer.from([0x61, 0x3d, 0xff, 0xfe])), /not UTF-8/);
 });
 
-test('a value over 1 MiB is refused by name, and so are too many bytes together', () => {
+test('rejects and names a value over 1 MiB, and limits the total size and count', () => {
   assert.match(
     problem(`ok=1\nbig=${'x'.repeat(VALUE_BYTES_MAX)}`),
     /value "big" takes 1048578 bytes/,

@@ -103,7 +103,7 @@ test(
 );
 
 test(
-  'make sees a changed input, and an archive of an earlier version',
+  'make rebuilds after an input changes or a cache from an earlier version is restored',
   { skip: noMake },
   async (t) => {
     const project = new Project(t);
@@ -141,7 +141,7 @@ test('an archive with a record of several megabytes unpacks completely [full]', 
 const recordPath = '[ "$SKEIN_CACHE_HIT" = true ] || { mkdir made; pwd > made/path; }';
 const checkPath = `${recordPath}; [ "$(cat made/path)" = "$PWD" ]; echo "$SKEIN_CACHE_HIT"`;
 
-test('a cache that mentions its directory gets that path again, or is replaced once [full]', async (t) => {
+test('a cache that contains its absolute path is restored to that path, or replaced once [full]', async (t) => {
   const project = new Project(t);
   const run = (): Promise<string> => project.run(checkPath, {}, { hit: true });
   assert.deepEqual([await run(), await run()], ['false', 'true']);
@@ -166,7 +166,7 @@ test('a cache that mentions its directory gets that path again, or is replaced o
   assert.equal(await run(), 'true');
 });
 
-test('while its path is in use, such a cache is a miss and is not replaced [full]', async (t) => {
+test('a path-dependent cache is a miss while its path is in use, and is not replaced [full]', async (t) => {
   const project = new Project(t);
   await project.run(checkPath);
   const { archive } = project;
@@ -207,7 +207,7 @@ const functions = `import { mkdirSync, writeFileSync } from 'node:fs';
   export const exit = () => { write(); process.exit(3); };
   export const load = async ({ workDir }) => { write(); return { text: (await import(workDir + '/text.mjs')).default }; };`;
 
-test('a function at a stable path does not get the imports of an earlier one [full]', async (t) => {
+test('a function at a stable path does not reuse the imports of an earlier call [full]', async (t) => {
   const project = new Project(t);
   for (const text of ['first', 'second']) {
     const inputs = [await inputOf(project.store, { 'text.mjs': `export default '${text}'` })];

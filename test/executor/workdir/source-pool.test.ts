@@ -70,7 +70,7 @@ for (const [limits, kept] of bounds)
     assert.ok(await until(() => pooled().length <= kept));
   });
 
-test("an idle directory loses its module's files", { skip }, async (t) => {
+test("deletes a module's files from an idle pooled directory", { skip }, async (t) => {
   const { folder, place, pooled } = await pooling(t, { checkMs: 10 });
   const { work, give } = await place();
   fs.writeFileSync(join(work, 'a/built'), '');

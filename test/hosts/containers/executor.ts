@@ -59,7 +59,7 @@ test('a traced execution passes TRACEPARENT into its container', async (t) => {
   assert.equal(tail, `${traceparentOf(traced.runId, traced.fence, 1)}\n`);
 });
 
-test('variables reach the command, but not the client, the engine or the disk', async (t) => {
+test('environment variables reach the command, but not the client, the engine or the disk', async (t) => {
   process.env['OF_THE_NODE'] = process.env['http_proxy'] = 'http://localhost:1';
   t.after(() => delete process.env['http_proxy']);
   const { run, container, written, shared, workDir } = lab(t);
@@ -97,7 +97,7 @@ test('variables reach the command, but not the client, the engine or the disk', 
   assert.deepEqual(containers(), []);
 });
 
-test('steps share a container and its background processes, and time out alone', async (t) => {
+test('steps share a container and its background processes, and a timeout stops only its own step', async (t) => {
   const { run } = lab(t);
   const { error, tail } = await run({
     container: TEST_IMAGE,
@@ -181,7 +181,7 @@ test("Docker's warning about an option that it ignores is logged once", async (t
   assert.match(tail, /^docker: WARNING: Published ports are discarded.*\n$/);
 });
 
-test('a node that cannot pass GPUs into a container says what it lacks', async (t) => {
+test('a node that cannot pass GPUs into a container names the missing toolkit', async (t) => {
   const { compile, executor } = lab(t);
   const gpus = [
     { vendor: 'nvidia', id: '63', name: 'A100', memory: 0, uuid: '', path: '' },
@@ -279,7 +279,7 @@ test('the next start removes a container that its supervisor could not', async (
   engine('rm', foreign.trim());
 });
 
-test('a dead engine is the fault of the node, unless the module may have had effects', async (t) => {
+test('a dead engine counts as a node failure, unless the module may have had side effects', async (t) => {
   const { run, container, written } = lab(t);
   // podman has no daemon, so its running containers do not depend on one.
   const running =
@@ -330,7 +330,7 @@ test("modules and services have the groups of the node's user", async (t) => {
 // This test comes last, because it gives up root.
 const skip = boxEngine === 'podman' && 'needs an engine that an ordinary user can use';
 test(
-  "the node's user is the owner of the files, even of those that root made",
+  "the node's user is the owner of all files, even those created by root",
   { skip },
   async (t) => {
     if (boxEngine === 'docker') {

@@ -69,7 +69,7 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 2 * BLOB_CHUNK
 }
 
 for (const deleted of ['.', 'whole', 'manifests', 'parts', 'pins', 'new']) {
-  test(`blobs are stored after blobs/${deleted} was deleted, and lost ones are not held`, async (t) => {
+  test(`stores new blobs after blobs/${deleted} is deleted, and stops listing lost blobs`, async (t) => {
     const path = join(folder(t), 'blobs');
     const { node, store, blobs } = testBlobs(path);
     const put = (size: number) => node.put(pieces(randomBytes(size), 100_000));

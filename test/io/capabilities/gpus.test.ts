@@ -110,7 +110,7 @@ test('AMD: devices are numbered as ROCm does, and built-in graphics do not count
   assert.deepEqual(ids(detectedDevices({ ...host, amd: detected.amd }, {})), ['0', '1', ...SLICES]);
 });
 
-test('--gpu declares one device each, among those that the node owns', () => {
+test("each --gpu flag declares one of the node's visible devices", () => {
   const [first, second] = declared(['A100:memory=80GB', 'A100:id=0']);
   assert.deepEqual([first?.id, first?.memory, second?.id, second?.memory], ['1', 80e9, '0', 0]);
   assert.deepEqual(ids(declared(['a', 'a'], bare, { CUDA_VISIBLE_DEVICES: '4,5' })), ['4', '5']);
@@ -122,7 +122,7 @@ test('--gpu declares one device each, among those that the node owns', () => {
   );
 });
 
-test('--gpu refuses what would share a device or name a missing one', () => {
+test('--gpu rejects malformed, duplicate and missing devices', () => {
   const cases: [string[], RegExp][] = [
     [['2'], /not a number/],
     [['a:80GB'], /NAME\[:memory=SIZE\]/],

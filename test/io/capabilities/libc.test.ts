@@ -10,7 +10,7 @@ import { usesMusl } from '../../../src/io/capabilities/libc.ts';
 const hasGcc = process.platform === 'linux' && spawnSync('gcc', ['--version']).status === 0;
 
 test(
-  'the first dynamically linked program decides [full]',
+  'detects musl from the first dynamically linked program [full]',
   { skip: !hasGcc && 'needs gcc on Linux' },
   (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'skein-libc-'));

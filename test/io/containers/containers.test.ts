@@ -36,7 +36,7 @@ test('reports are separated from output, wherever the stream is split', () => {
   }
 });
 
-test('each engine gets the user, the mounts and the GPUs in its own way', () => {
+test('builds engine-specific arguments for the user, mounts and GPUs', () => {
   const gpus = [{ vendor: 'nvidia', id: '2', path: '' }] as GpuDevice[];
   const request = { image: 'a', reference: 'a', options: [], volumes: ['./a,b:/data:ro'] };
   const argumentsOf = (name: Engine['name'], isRootless: boolean): string[] =>

@@ -67,7 +67,7 @@ test('a container without a machine ID keeps its directory under a new host name
   assert.equal((await visit(anser)).slot, 2);
 });
 
-test("a new host warns if it passes over a stopped node's directory", async (t) => {
+test("a new host warns if it skips a stopped node's directory", async (t) => {
   t.after(removeHome);
   const running = await acquireDataDir({ env, host: anser });
   assert.deepEqual((await visit(branta).finally(() => running.release())).warnings, []);
@@ -75,7 +75,7 @@ test("a new host warns if it passes over a stopped node's directory", async (t) 
   assert.match((await visit(replacement)).warnings.join(), /new node.*the host anser/);
 });
 
-test("another host's default directory is refused, and any other moves with a warning", async (t) => {
+test("rejects another host's default directory, but takes over a custom directory with a warning", async (t) => {
   t.after(removeHome);
   await visit(anser, dirOf('0'));
   await assert.rejects(visit(branta, dirOf('0')), /belongs to the host anser/);

@@ -115,7 +115,7 @@ test('a written archive has empty files for the layers that are omitted', { skip
   assert.deepEqual(Layers.map(read), ['', 'top', 'top']);
 });
 
-test('a streamed archive is scanned alike wherever it is split', async () => {
+test('scans a streamed archive regardless of chunk boundaries', async () => {
   const whole = await buffer(written('top'));
   for (const size of [7, 511, 512, 513, whole.length]) {
     const pieces = Array.from({ length: Math.ceil(whole.length / size) }, (_, at) =>

@@ -49,7 +49,7 @@ test('a node that joined with SKEIN_KEY restarts without it', (t) => {
     assert.equal(statSync(join(dataDir, 'keyring.json')).mode & 0o777, 0o600);
 });
 
-test("a node that ran alone switches to the cluster's key, and stays with it", (t) => {
+test("a standalone node switches to the cluster's key, and keeps it after a restart", (t) => {
   const { start } = host(t);
   const own = start().key.text;
   const joined = start({ key: A });
@@ -167,7 +167,7 @@ for (const isWritable of [true, false])
     assert.match(chosen.key.warnings.join(), isWritable ? /^$/ : /cannot keep the old key/);
   });
 
-test('a damaged keyring stops the node, and is not quoted', (t) => {
+test('a damaged keyring stops the node without printing its contents', (t) => {
   const { start, dataDir } = host(t);
   writeFileSync(join(dataDir, 'keyring.json'), `{"key":${A}}`);
   assert.throws(() => start({ key: A }), {

@@ -26,7 +26,7 @@ function simulated(...keys: string[]): Sealer {
 }
 
 for (const sealerOf of [real, simulated])
-  test(`the ${sealerOf.name} sealer opens text only with its key and in its row`, () => {
+  test(`the ${sealerOf.name} sealer decrypts text only with the right key and table row`, () => {
     const text = 'pass.wörd\n😀';
     const sealed = sealText(sealerOf(first), place, text);
     assert.equal(openText(sealerOf(first, second), place, sealed), text);
@@ -67,7 +67,7 @@ test('the stored format is AES-256-GCM under an HKDF key, as Web Crypto reads it
   assert.equal(Buffer.from(plain).toString(), 'value');
 });
 
-test('a node opens text of a rotation that is still pending there, and does not reseal it', () => {
+test('a node decrypts text with a pending rotation key, and does not re-encrypt it', () => {
   const pending = { key: second, requestKey: '', coordinator: '', nodes: [], leftOut: [] };
   const sealer = new KeyringSealer({ key: first, earlierKeys: [], pending });
   assert.equal(openText(sealer, place, sealText(real(second), place, 'value')), 'value');

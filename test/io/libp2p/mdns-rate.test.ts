@@ -23,7 +23,7 @@ test('queries back off to one in 16 seconds, and a restart makes them frequent a
   assert.deepEqual(queryTimes([node], 4), [50, 51, 52, 54]);
 });
 
-test('a hundred nodes at rest send one query per interval between them', () => {
+test('a hundred idle nodes send a total of one query per interval', () => {
   const nodes = Array.from({ length: 100 }, () => new QuerySchedule());
   for (const node of nodes) node.queried(60_000, 0);
   const times = queryTimes(nodes, 110).slice(100);
@@ -77,7 +77,7 @@ test(
 );
 
 test(
-  'an early query gives a head start, unless another node responds to it [full]',
+  'an early query shortens the discovery wait, unless another node responds [full]',
   { skip: noOwnNetwork },
   () => {
     const headStarts = inOwnNetwork(
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  'an early query gives no head start if the network changes [full]',
+  'an early query does not shorten the discovery wait if the network changes [full]',
   { skip: noOwnNetwork },
   () => {
     const [before, after] = inOwnNetwork(

@@ -54,7 +54,7 @@ test('JSON logs have one object per line with an RFC 3339 time, level name and d
   assert.equal(lines[1]?.['level'], 'warn');
 });
 
-test('levels below the wanted one are dropped', () => {
+test('drops entries below the configured log level', () => {
   assert.equal(log([note, { ...note, level: 'debug' }], { level: 'warn' }), '');
 });
 
@@ -148,7 +148,7 @@ test('tee delivers every event to each observer even if one throws', () => {
   assert.deepEqual(counts.byLevel(), { debug: 0, info: 1, warn: 0, error: 1 });
 });
 
-test('kinds of events are bounded', () => {
+test('limits the number of event kinds that are counted separately', () => {
   const counts = eventCounts();
   for (let i = 0; i < EVENT_KINDS_MAX + 10; i++) counts.notify({ ...note, event: `event-${i}` });
   assert.equal(counts.counts().size, EVENT_KINDS_MAX + 1);

@@ -15,7 +15,7 @@ interface ChatBody {
   readonly blocks: readonly { readonly text: { readonly type: string; readonly text: string } }[];
 }
 
-test('a webhook receives the ID in a header and the body, and what to type next', async (t) => {
+test('a webhook receives suggested commands, and the ID in both a header and the body', async (t) => {
   const { host, received } = await startWebhook(t);
   assert.deepEqual(await send(`http://me:p%40ss@${host}/hook?a=1`), DELIVERED);
   const { url, headers, body } = received[0]!;
@@ -100,7 +100,7 @@ test('temporary errors are retried, after the delay that the receiver asks for',
   assert.equal(await attempt(404, '1'), 'refused');
 });
 
-test('errors repeat neither the address nor the reply', async (t) => {
+test('errors do not expose the address or the response text', async (t) => {
   const { host } = await startWebhook(t, (response, url) =>
     response.writeHead(404, `No ${url}`).end(`Cannot POST ${url}`),
   );
@@ -142,7 +142,7 @@ test('a receiver that hangs delays no other, and aborting closes its connection'
   }
 });
 
-test("users' text stays text in a chat", async (t) => {
+test('escapes markup and mentions in chat messages', async (t) => {
   const { host, received } = await startWebhook<ChatBody>(t);
   for (const notification of [marked, ...['&', '@', '😀'].map(filledWith)])
     assert.deepEqual(await send(`slack+http://${host}/`, notification), DELIVERED);
@@ -156,7 +156,7 @@ test("users' text stays text in a chat", async (t) => {
   }
 });
 
-test('the body for Teams adds a bounded Adaptive Card to the members of a webhook', () => {
+test('the Teams payload adds a size-limited Adaptive Card to the webhook fields', () => {
   assert.match(
     JSON.stringify(teamsBody(failure)),
     /"event":"failure".*"type":"message".*card\.adaptive.*"TextRun","text":"raw → clean failed"/,

@@ -180,7 +180,7 @@ modules:
   assert.ok(shipped.steps.every(({ skipped }) => skipped === undefined));
 });
 
-test('skipped modules are planned wherever they stand, on any number of nodes', async () => {
+test('the plan marks skipped modules anywhere in the graph, for any number of nodes', async () => {
   const off = 'if: false, run: ls';
   for (const [modules, skipped] of [
     [`a: { run: ls }, b: { ${off} }`, 'b'],

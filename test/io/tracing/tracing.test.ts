@@ -33,7 +33,7 @@ class Member {
   }
 }
 
-test('a leader sends a run once, and none from before a restart or from a merged cell', () => {
+test('a leader exports each run once, and skips runs from before a restart or from a merged cell', () => {
   const node = new Member();
   node.finish('before the restart', START - 2 * TRACE_HANDOVER_MS);
   node.finish('own', START + 1);

@@ -94,7 +94,7 @@ test('files that arrived while nothing watched have to settle, and run oldest fi
   assert.deepEqual(bench.runs, ['b=x', 'a=x', 'c=x']);
 });
 
-test('a file is the same at another mount point and with coarser times', async (t) => {
+test('recognises a file at another mount point with coarser timestamps', async (t) => {
   const bench = new WatchBench(t);
   const path = temporaryDirectory(t);
   bench.write('a');
@@ -142,7 +142,7 @@ test('a restarted node distinguishes new content from a new change time', async 
   assert.deepEqual(fs.readdirSync(directory), []);
 });
 
-test('a node that has never read a changed file warns, and one that has starts its run', async (t) => {
+test('an edit that changes only ctime starts a run if the node has read the file before, and warns otherwise', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -201,7 +201,7 @@ for (const [glob, expected] of [
   [['x/*'], '"x/.f.csv"'],
   [['[!.]*'], ''],
 ] as const)
-  test(`the hidden names that ${glob.join(' ')} passes over are reported once`, async (t) => {
+  test(`hidden files that ${glob.join(' ')} skips are reported once`, async (t) => {
     const bench = new WatchBench(t, { glob });
     const quiet = ['.DS_Store', '._a.csv', '.git/c.csv', '.a.tmp', 'done/.g.csv', 'done/.h/i.csv'];
     for (const name of ['.a.csv', '.b', '.d/e.csv', 'x/.f.csv', ...quiet]) bench.write(name);
@@ -371,7 +371,7 @@ test('at the limit of seen files, new files wait until deleted ones are forgotte
   assert.deepEqual([bench.runs, bench.problem, bench.seen.size], [['a=x', 'b=x'], '', 2]);
 });
 
-test('many files at once take linear work, and none once they are seen [both]', async (t) => {
+test('scanning takes linear work for new files, and constant work for known files [both]', async (t) => {
   const count = byTier(120, 10_000);
   const bench = new WatchBench(t);
   for (let at = 0; at < count; at++) fs.writeFileSync(bench.at(`f${at}`), 'x');

@@ -66,7 +66,7 @@ test('a push with an invalid ref or commit is refused', () => {
     assert.throws(() => read({}, { ref: 'refs/heads/a', after: commit }), /full commit ID/);
 });
 
-test('braces in a pattern list choices, and also stand for themselves', () => {
+test('braces in a pattern match their alternatives, and also match literally', () => {
   const names = ['wip/x', 'tmp/y', 'fix/z', '{wip,tmp}/x'];
   assert.deepEqual(
     names.filter((name) => isSelected(['**', '!{wip,tmp}/*'], name)),
@@ -74,7 +74,7 @@ test('braces in a pattern list choices, and also stand for themselves', () => {
   );
 });
 
-test('braces may stand for any number of names', () => {
+test('brace patterns support any number of alternatives', () => {
   for (const [pattern, selected, others] of [
     ['v{1..300}.*', 'v1.0 v300.x v{1..300}.0', 'v0.1 v301.0 v01.0 v1e1.0'],
     ['{1..99999999999}{1..9}', '11 999999999999', '1 10'],
@@ -124,7 +124,7 @@ test('a payload that is sent as a form is decoded', () => {
   });
 });
 
-test('a whole float in the payload keeps its type', () => {
+test('a float such as 1.0 in the payload keeps its type', () => {
   const wanted = readDelivery(
     { ...plain, params: { a: 'a', b: 'b' } },
     { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 1.0, "b": 1}') },

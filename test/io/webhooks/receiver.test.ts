@@ -78,7 +78,7 @@ class Bench {
   }
 }
 
-test('a delivery outlasts a missing leader, and obeys an edit that overtakes it', async () => {
+test('a delivery is retried while there is no leader, and respects a concurrent trigger edit', async () => {
   const bench = new Bench();
   bench.beforeFire.push(
     () => assert.fail(new SkeinError('NO_LEADER', 'there is no leader')),
@@ -90,7 +90,7 @@ test('a delivery outlasts a missing leader, and obeys an edit that overtakes it'
   assert.equal(bench.cell.state.runs.size, 1);
 });
 
-test('a cell that yields to another accepts a delivery', async () => {
+test('a cell accepts a delivery even if a diverged cell has priority', async () => {
   const bench = new Bench();
   const other = { cell: cellName, after: 0, since: 0, absent: [], vouched: new Map() };
   const diverged = { ...other, exclusive: true, yields: true, over: false };
@@ -106,7 +106,7 @@ test('a missing secret is logged, but looks like a wrong signature to the sender
   assert.deepEqual(bench.warnings, ['trigger hook: there is no secret LOST']);
 });
 
-test('the history keeps the furthest outcome of a delivery, and only the last starts a run', () => {
+test('the history keeps the most advanced outcome of a delivery, and only "fired" starts a run', () => {
   const bench = new Bench();
   const { trigger } = bench;
   const after = (reason?: 'fetching' | 'failed'): unknown[] => {

@@ -87,7 +87,7 @@ test("GitLab's token must be the secret, and an empty secret verifies nothing", 
   );
 });
 
-test('an unsigned delivery ID does not make a delivery new', () => {
+test('deduplication ignores an unsigned delivery ID', () => {
   const sent = (id: string) =>
     verdict('gitea', github, { 'x-gitea-signature': github.hex, 'x-gitea-delivery': id });
   assert.deepEqual(sent('1'), sent('2'));

@@ -38,13 +38,13 @@ test('a default reads only earlier parameters, and is otherwise text', async () 
   assert.deepEqual(await valuesOf(params('c'), {}), ['${{ params.c }}', 'x']);
 });
 
-test('a repeated run keeps only the values that their defaults do not reproduce', async () => {
+test('a rerun keeps only the parameter values that differ from their computed defaults', async () => {
   const { params } = await loadPipeline({ text: REFS + MODULES, directory: null });
   const values = { tag: 'v1', branch: '', release: true, kind: 'release' };
   assert.deepEqual(withoutDefaults(params, values, TAGGED), { tag: 'v1' });
 });
 
-test('the defaults of a reusable pipeline follow its `with` [full]', async (t) => {
+test('a reusable pipeline computes its defaults from the values in `with` [full]', async (t) => {
   const part = `${REFS}modules: { a: { run: "\${{ params.kind }}" } }`;
   const directory = await folderWith(t, { 'part.yaml': part });
   const text = `${REFS}modules:

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { listParamsOf } from '../../../src/pipeline/compile/list-params.ts';
 import { load } from '../helpers.ts';
 
-test('a parameter decides a list directly, or through the modules that produce the list', async () => {
+test('finds the parameters that determine a list, directly or through upstream modules', async () => {
   const pipeline = await load(`
 params:
   rates: { default: '[1]' }

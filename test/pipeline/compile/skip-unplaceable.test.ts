@@ -54,7 +54,7 @@ test('a version is skipped if every node has reported another one', async () => 
   assert.equal(skipUnplaceable(spec, [recent, bare]).unplaceable, undefined);
 });
 
-test('only modules that would run after a failure run after an unplaceable skip [full]', async () => {
+test('dependents treat a skipped unplaceable module like a failed module [full]', async () => {
   const text = `modules:
   sign: { run: a, requires: { os: win32 } }
   test:

@@ -48,7 +48,7 @@ test('limits the size and running time of every kind of expression', () => {
     assert.throws(() => evaluateOverParams(text, params), error, text.slice(0, 60));
 });
 
-test('variables that multiply each other end at the size limit', () => {
+test('exponentially growing environment variables hit the size limit', () => {
   const env: Record<string, string> = { V0: 'x' };
   for (let at = 1; at < 40; at++) env[`V${at}`] = `\${{ env.V${at - 1} }}`.repeat(10);
   assert.throws(() => evaluateEnv(env, { params: {}, needs: {} }), SIZE);

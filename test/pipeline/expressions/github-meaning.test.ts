@@ -31,7 +31,7 @@ function submitted({ modules }: RunSpec) {
   return { cell, run: cell.state.runs.get(number)!, claim };
 }
 
-test('exclude compares the leaves of a value loosely, unless the list has an equal value', () => {
+test('exclude compares nested fields loosely, unless the list has an exact match', () => {
   const cases: readonly (readonly [list: Json[], excluded: Json, left: Json[]])[] = [
     [[gcc, tcc], { name: 'tcc' }, [gcc]],
     [[gcc, tcc], { NAME: 'TCC', version: '1' }, [gcc]],
@@ -56,7 +56,7 @@ test('exclude compares the leaves of a value loosely, unless the list has an equ
     );
 });
 
-test('include extends the combinations that it matches in part, and keeps their values', () => {
+test('include extends partially matching combinations, and keeps their values', () => {
   const include = [
     { cc: { name: 'gcc' }, lto: true },
     { cc: { version: 14 }, new: true },
@@ -69,7 +69,7 @@ test('include extends the combinations that it matches in part, and keeps their 
   ]);
 });
 
-test('a matrix from an output matches in part, except in a run that was submitted below level 5', async () => {
+test('a matrix from an output uses partial matching, unless the run was submitted below level 5', async () => {
   const spec = await compileRun(
     await load(`
 modules:

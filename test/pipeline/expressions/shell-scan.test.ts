@@ -97,7 +97,7 @@ test('an expression is reported exactly if bash does not expand it', { skip }, (
   }
 });
 
-test('an imported command prints what it would with the value in its text', { skip }, () => {
+test('an imported command prints the same output as with textual substitution', { skip }, () => {
   const quoted = commands
     .filter(([command, cause]) => /quotes|document/.test(cause) && !command.includes('${x'))
     .map(([command]) => command)
@@ -115,7 +115,7 @@ test('an imported command prints what it would with the value in its text', { sk
   );
 });
 
-test('a shell without the variables of the module does not count', () => {
+test("reports an expression passed to a shell that lacks the module's environment variables", () => {
   for (const shell of [
     'ssh host bash',
     'sudo bash',

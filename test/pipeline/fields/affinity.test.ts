@@ -30,7 +30,7 @@ test('`--only` keeps the affinities whose modules still run', async () => {
   assert.deepEqual(await affinities(onlyModules(pipeline, ['clean'])), []);
 });
 
-test('each copy of a reusable pipeline follows its own modules', async (context) => {
+test('affinities in a reusable pipeline refer to modules of the same copy', async (context) => {
   const folder = await folderWith(context, {
     'inner.yaml': text,
     'main.yaml': 'modules: { ci: { uses: ./inner.yaml, foreach: [x, y] } }',

@@ -10,7 +10,7 @@ function load(notify: string): ReturnType<typeof loadPipeline> {
   return loadPipeline({ text: `modules: { a: { run: a } }\nnotify: ${notify}` });
 }
 
-test('receivers get a format and default events, and survive printing', async () => {
+test('receivers get a format and default events, and round-trip through printing', async () => {
   const pipeline = await load(`
   - url: https://x.test/hook
   - { url: 'ntfy+https://:\${{secrets.T}}@x.test/ops', on: success }
@@ -65,7 +65,7 @@ test('an address that is probably a secret gets a warning', async () => {
     assert.match((await load(`{ url: "${url}" }`)).origin.doubts.join(), /every viewer can read/);
 });
 
-test('an address selects a format, a port and encryption', () => {
+test('derives the format, port and encryption from an address', () => {
   const cases = {
     'https://x.test/a@b': 'json https://x.test/a@b',
     'https://x.test:8443/a@b': 'json https://x.test:8443/a@b',

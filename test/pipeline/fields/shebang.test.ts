@@ -105,7 +105,7 @@ test('zsh runs a command, a step or a service that names it', needs('zsh'), asyn
 });
 
 test(
-  'zsh gets the settings of its line, and expressions of any length',
+  'zsh receives the shebang options, and expression values of any length',
   needs('zsh'),
   async (t) => {
     const run =
@@ -130,25 +130,21 @@ test('a command fails if the shell that it names is missing', async (t) => {
   ]);
 });
 
-test(
-  'a line that names sh or bash adds its options to the default shell',
-  needs('bash'),
-  async (t) => {
-    for (const [line, script, expected] of [
-      ['/bin/sh -u', '[[ -n bash ]] && echo bash; echo "$UNSET"', ['bash', false]],
-      ['/usr/bin/env -S bash -efo pipefail', 'echo /*', ['/*', true]],
-      ['/nowhere/bash -O nullglob', 'echo a /none*; false | cat; echo too far', ['a', false]],
-    ] as const)
-      assert.deepEqual(await execute(t, await compiled({ run: `#!${line}\n${script}` })), expected);
-  },
-);
+test('a shebang for sh or bash adds its options to the default shell', needs('bash'), async (t) => {
+  for (const [line, script, expected] of [
+    ['/bin/sh -u', '[[ -n bash ]] && echo bash; echo "$UNSET"', ['bash', false]],
+    ['/usr/bin/env -S bash -efo pipefail', 'echo /*', ['/*', true]],
+    ['/nowhere/bash -O nullglob', 'echo a /none*; false | cat; echo too far', ['a', false]],
+  ] as const)
+    assert.deepEqual(await execute(t, await compiled({ run: `#!${line}\n${script}` })), expected);
+});
 
-test('a line that changes nothing leaves the command, and so its cache key, as it is', async () => {
+test('a redundant shebang leaves the command, and therefore its cache key, unchanged', async () => {
   for (const line of ['/bin/sh', '/usr/bin/env bash', '/bin/bash -e', '/bin/bash -eo pipefail'])
     assert.equal(await compiled({ run: `#!${line}\necho` }), `#!${line}\necho`);
 });
 
-test('an explicit shell overrules the line, with a warning', async () => {
+test('an explicit `shell` overrides the shebang, with a warning', async () => {
   const command = { run: firstElement, shell: 'bash' };
   for (const a of [command, { steps: [command] }]) {
     assert.equal(await compiled(a), firstElement);

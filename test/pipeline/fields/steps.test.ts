@@ -37,7 +37,7 @@ function assertReads(module: ModuleSpec | undefined, value: string): void {
   for (const template of templates) assert.ok(template.includes(value), template);
 }
 
-test('a matrix, a reusable pipeline and a written number reach every key of a step', async (t) => {
+test('substitutes matrix values, reusable pipeline parameters and numbers in every key of a step', async (t) => {
   const folder = await folderWith(t, {
     'part.yaml': `params: { v: { type: string } }\nmodules:\n  inner:${reading('params.v')}`,
     'main.yaml': `
@@ -57,7 +57,7 @@ modules:
   assertReads(named('each'), 'item');
 });
 
-test('steps survive printing and encoding, and older nodes and clusters do not get them', async () => {
+test('steps round-trip through printing and encoding, and are not sent to older nodes or clusters', async () => {
   const pipeline = await load(`
 params: { n: { type: number, default: 1 } }
 defaults: { run: { shell: sh, working-directory: web } }

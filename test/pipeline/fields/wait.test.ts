@@ -19,7 +19,7 @@ modules:
   c: { wait: { event: scanned } }
   d: { wait: { duration: 90s } }`;
 
-test('each kind of wait compiles without a default timeout, and survives printing', async () => {
+test('each kind of wait compiles without a default timeout, and round-trips through printing', async () => {
   const pipeline = await loadPipeline({ text });
   const spec = await compileRun(pipeline);
   assert.deepEqual(
@@ -66,7 +66,7 @@ test('a wait in a reusable pipeline gets its parameters', async (t) => {
   assert.equal(specProblem(spec), undefined);
 });
 
-test('a resumed run asks again if any parameter has changed, even with --reuse', async () => {
+test('a resumed run needs a new approval if any parameter has changed, even with --reuse', async () => {
   const spec = await compileRun(await loadPipeline({ text }));
   const files = new Map();
   const then = { spec, files, successes: new Map([['a', new Set([0])]]), finished: new Set(['a']) };

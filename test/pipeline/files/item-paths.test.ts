@@ -32,7 +32,7 @@ test('a directory skips system files unless they are named', async (t) => {
   assert.deepEqual(await found('__MACOSX'), ['x.mov']);
 });
 
-test('outputs follow a matrix, a number as written and a reusable pipeline', async (t) => {
+test('output paths can use matrix values, number parameters and reusable pipeline parameters', async (t) => {
   const root = directory(t, {
     'part.yaml': `
 params: { name: {} }
@@ -71,7 +71,7 @@ modules: { m: { foreach: '\${{ params.in }}', run: x, ${keys} } }`;
   }
 });
 
-test('exact paths survive the log, and are shown by their names', () => {
+test('item paths round-trip exactly, and have readable display names', () => {
   const paths = ['a/x.mov', 'b/x.mov', 'c/two\nlines'];
   assert.deepEqual(pathsIn(exactPaths(paths)), paths);
   assert.deepEqual(namesIn(exactPaths(paths)), ['a/x.mov', 'b/x.mov', 'two lines']);

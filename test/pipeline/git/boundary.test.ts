@@ -36,7 +36,7 @@ test('git cannot discover a repository that encloses the node [full]', { skip },
   }
 });
 
-test('no variable that points git at a repository is inherited', { skip }, () => {
+test('environment variables that point git at a repository are not inherited', { skip }, () => {
   const names = git('.', 'rev-parse', '--local-env-vars').split('\n');
   const kept = Object.keys(baseEnvironment(Object.fromEntries(names.map((name) => [name, 'x']))));
   // These two carry settings, such as `safe.directory`.

@@ -63,7 +63,7 @@ const cases: Record<string, Case> = {
 };
 
 for (const [title, { file, source = ['.'], ...setup }] of Object.entries(cases))
-  test(`${title} is reported until either choice is made`, { skip }, async (t) => {
+  test(`${title} is reported until it is explicitly included or excluded`, { skip }, async (t) => {
     const parent = await home(t);
     const top = path.join(parent, 'top');
     if (setup.tracked) checkout(parent, 'top', setup.tracked);
@@ -125,7 +125,7 @@ test('downloaded artifacts and their backups are not reported until they change'
   assert.match(await notices(), /^leaves out `results\/a`, which/);
 });
 
-test('the advice for inputs in the --out directory does not send the results too', async (t) => {
+test('the hint for inputs in the --out directory never suggests uploading the whole directory', async (t) => {
   const top = path.join(await home(t), 'top');
   const out = path.join(top, 'data');
   const notices = async (...source: string[]): Promise<string> =>
@@ -137,7 +137,7 @@ test('the advice for inputs in the --out directory does not send the results too
   assert.equal(await notices('.', 'data/*.txt'), '');
 });
 
-test('system files in a parameter are reported until SKEIN_SYSTEM_FILES chooses', async (t) => {
+test('system files in a parameter are reported unless SKEIN_SYSTEM_FILES is set', async (t) => {
   const directory = await home(t);
   write(directory, { 'in/a': '', 'in/b/Thumbs.db': '' });
   const text = 'params: { f: { type: files } }\nmodules: { a: { run: date } }';

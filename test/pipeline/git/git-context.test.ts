@@ -115,7 +115,7 @@ test('a new commit changes only the modules that read it', async () => {
   assert.notDeepEqual(request(c!), request(d!));
 });
 
-test('unknown facts are reported, and a rerun keeps the recorded ones', async (t) => {
+test('reports missing git metadata, and a rerun keeps the recorded metadata', async (t) => {
   const text = 'modules: { a: { if: "!git.dirty", run: a } }';
   const warnings: string[] = [];
   assert.match(

@@ -65,26 +65,22 @@ test('defaults come from the checkout, or are required [full]', { skip }, async 
   assert.deepEqual((await compiled(PARAMS + MODULES)).params, { ...values, branch: '', tag: 'v1' });
 });
 
-test(
-  'each run of a trigger takes its defaults from what it fetched [full]',
-  { skip },
-  async (t) => {
-    const parent = await home(t);
-    const top = checkout(parent, 'top', { a: '' });
-    git(top, 'checkout', '-q', '-b', 'topic');
-    write(top, { a: 'b' });
-    git(top, 'commit', '-qam', 'Change');
-    git(top, 'checkout', '-q', 'main');
-    const text = `source: { git: "${pathToFileURL(top).href}" }\n${PARAMS}${MODULES}`;
-    const pipeline = await loadPipeline({ text, directory: parent });
-    const place = new DryRunUploads();
-    const { spec, placeholders } = await compileRegistration(pipeline, {}, { place });
-    const { params } = await compileRun(pipeline, registeredParams(spec, placeholders), {
-      place,
-      beside: attachedFilesOf(spec),
-      fetch: { ref: 'topic' },
-    });
-    assert.deepEqual([params['branch'], params['main']], ['topic', 'main']);
-    assert.match(params['about'] as string, /\/top: Change$/);
-  },
-);
+test('each triggered run takes its defaults from the fetched ref [full]', { skip }, async (t) => {
+  const parent = await home(t);
+  const top = checkout(parent, 'top', { a: '' });
+  git(top, 'checkout', '-q', '-b', 'topic');
+  write(top, { a: 'b' });
+  git(top, 'commit', '-qam', 'Change');
+  git(top, 'checkout', '-q', 'main');
+  const text = `source: { git: "${pathToFileURL(top).href}" }\n${PARAMS}${MODULES}`;
+  const pipeline = await loadPipeline({ text, directory: parent });
+  const place = new DryRunUploads();
+  const { spec, placeholders } = await compileRegistration(pipeline, {}, { place });
+  const { params } = await compileRun(pipeline, registeredParams(spec, placeholders), {
+    place,
+    beside: attachedFilesOf(spec),
+    fetch: { ref: 'topic' },
+  });
+  assert.deepEqual([params['branch'], params['main']], ['topic', 'main']);
+  assert.match(params['about'] as string, /\/top: Change$/);
+});

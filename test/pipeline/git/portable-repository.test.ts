@@ -33,38 +33,46 @@ function assertAgree(work: string, original: string, ...commands: string[]): voi
     assert.equal(git(work, ...args), git(original, ...args), args.join(' '));
 }
 
-test('git answers as in the original worktree [full]', { skip }, async (t) => {
-  const parent = await home(t);
-  const main = project(parent);
-  git(main, 'config', 'remote.origin.url', 'https://user:made-up@example.org/r');
-  const top = path.join(parent, 'linked');
-  git(main, 'worktree', 'add', '-qb', 'topic/x', top);
-  commit(main, { private: 'on another branch' });
-  git(main, 'tag', 'v2');
-  const clean = await received(top, 0, ['.', '!readme']);
-  assertAgree(clean, top, 'status -sb', 'describe --dirty', 'log --stat');
-  assert.doesNotMatch(readFileSync(path.join(clean, '.git/config'), 'utf8'), /made-up/);
-  assert.throws(() => git(clean, 'cat-file', '-e', git(main, 'rev-parse', 'HEAD:private')));
-  write(top, { staged: 's', untracked: 'u', readme: '3' });
-  git(top, 'add', 'staged');
-  rmSync(path.join(top, 'web/b'));
-  const dirty = await received(top);
-  assertAgree(dirty, top, 'status -sb', 'describe --dirty', 'diff', 'diff --cached');
-  assert.equal(git(dirty, 'fsck', '--strict'), '');
-});
+test(
+  'git commands give the same output as in the original worktree [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const main = project(parent);
+    git(main, 'config', 'remote.origin.url', 'https://user:made-up@example.org/r');
+    const top = path.join(parent, 'linked');
+    git(main, 'worktree', 'add', '-qb', 'topic/x', top);
+    commit(main, { private: 'on another branch' });
+    git(main, 'tag', 'v2');
+    const clean = await received(top, 0, ['.', '!readme']);
+    assertAgree(clean, top, 'status -sb', 'describe --dirty', 'log --stat');
+    assert.doesNotMatch(readFileSync(path.join(clean, '.git/config'), 'utf8'), /made-up/);
+    assert.throws(() => git(clean, 'cat-file', '-e', git(main, 'rev-parse', 'HEAD:private')));
+    write(top, { staged: 's', untracked: 'u', readme: '3' });
+    git(top, 'add', 'staged');
+    rmSync(path.join(top, 'web/b'));
+    const dirty = await received(top);
+    assertAgree(dirty, top, 'status -sb', 'describe --dirty', 'diff', 'diff --cached');
+    assert.equal(git(dirty, 'fsck', '--strict'), '');
+  },
+);
 
-test('a subdirectory becomes the top, with the real commits [full]', { skip }, async (t) => {
-  const top = project(await home(t));
-  const web = path.join(top, 'web');
-  const work = await received(web);
-  assertAgree(work, web, 'status -s', 'describe --dirty', 'log --format=%H', 'ls-files');
-  assert.equal(git(work, 'diff', 'v1'), git(web, 'diff', '--relative', 'v1'));
-  write(work, { b: 'changed' });
-  assert.equal(git(work, 'status', '-s'), ' M b');
-  git(work, 'reset', '-q', '--hard');
-  assert.equal(git(work, 'status', '-s'), '');
-  assert.equal(readFileSync(path.join(work, 'b'), 'utf8'), '2');
-});
+test(
+  'a subdirectory becomes the repository root, and keeps the original commit IDs [full]',
+  { skip },
+  async (t) => {
+    const top = project(await home(t));
+    const web = path.join(top, 'web');
+    const work = await received(web);
+    assertAgree(work, web, 'status -s', 'describe --dirty', 'log --format=%H', 'ls-files');
+    assert.equal(git(work, 'diff', 'v1'), git(web, 'diff', '--relative', 'v1'));
+    write(work, { b: 'changed' });
+    assert.equal(git(work, 'status', '-s'), ' M b');
+    git(work, 'reset', '-q', '--hard');
+    assert.equal(git(work, 'status', '-s'), '');
+    assert.equal(readFileSync(path.join(work, 'b'), 'utf8'), '2');
+  },
+);
 
 test('history is limited as by `git clone --depth` [full]', { skip }, async (t) => {
   const parent = await home(t);

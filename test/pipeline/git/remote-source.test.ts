@@ -130,7 +130,7 @@ test(
   },
 );
 
-test('ref names are judged as git judges them [full]', { skip }, () => {
+test('ref name validation agrees with git check-ref-format [full]', { skip }, () => {
   const names = 'a a/b ü a.b a@b a..b a/.b a.lock a. a/ /a a//b a~ a^ a:b a? a* a[ a\\b a@{b';
   for (const name of [...names.split(' '), 'a b', 'a\tb', ''])
     assert.equal(

@@ -138,7 +138,7 @@ test(
 );
 
 test(
-  'the ignore files decide, with a warning, if git fails or is missing [full]',
+  'falls back to the ignore files with a warning if git fails or is missing [full]',
   { skip },
   async (t) => {
     const parent = await home(t);

@@ -25,7 +25,7 @@ modules: { a: { run: 'true' } }`,
 };
 
 for (const [title, typed, host] of [
-  ['a derived default follows a changed parameter', {}, 'db.west'],
+  ['a derived default is recomputed when a parameter changes', {}, 'db.west'],
   ['a given value is kept, even if it equals its default', { host: 'db.east' }, 'db.east'],
 ] as const)
   test(title, async (t) => {

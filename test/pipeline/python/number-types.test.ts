@@ -126,7 +126,7 @@ test('the command line warns if an older node drops types that matter', async (t
   assert.deepEqual(await postRun(client, await compile(over('[0.5]')), 'key'), {});
 });
 
-test('a result is neither cached nor resumed for another type', async (t) => {
+test("a cached or resumed result is not reused if a number's type has changed", async (t) => {
   const compile = await compiler(t);
   const param = (text: string): Promise<RunSpec> =>
     compile(withParam('{ type: number }'), { x: text });
@@ -228,7 +228,7 @@ test('the matrix of a function distinguishes 1.0 from 1, wherever it comes from 
   await assert.rejects(compile(`modules: { ${command} }`), /has no combinations/);
 });
 
-test('every reuse of an integer that an older version stored draws a warning', async (t) => {
+test('warns on every reuse of an integer stored by an older version', async (t) => {
   const compile = await compiler(t);
   const spec = await compile(`modules: { m: { ${USES} } }`);
   for (const [level, x, warns] of [

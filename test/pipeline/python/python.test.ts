@@ -125,7 +125,7 @@ test('a function may be defined, assigned or imported, but only at the top level
     assert.equal(outlineOf(code).names, undefined, code);
 });
 
-test('the cache key covers whatever the code may read about its run', () => {
+test('the cache key covers every context field that the code may read', () => {
   const reads = (code: string, hasSource = false): string =>
     pythonReads(JSON.stringify({ files: { 'a.py': '', 'b.py': code } }), 'clips', hasSource).join();
   assert.equal(reads('model.eval(ctx.item)'), '');

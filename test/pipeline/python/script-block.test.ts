@@ -17,7 +17,7 @@ test('only a complete block of the type `script` counts', () => {
     assert.equal(hasScriptBlock(source), false, source);
 });
 
-test('a block makes its modules require uv, also when the run is repeated', async (t) => {
+test('a script block makes its modules require uv, including in a rerun', async (t) => {
   const folder = await folderWith(t, {
     'pipeline.yaml': 'modules: { a: { uses: ./a.py#f }, b: { uses: ./b.py#f } }',
     'a.py': `${BLOCK}def f(ctx): pass\n`,

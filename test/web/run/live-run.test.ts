@@ -25,7 +25,7 @@ test('the table is fetched again if a returning node sends its state instead of 
   assert.equal(live.receive(succeeded('b', 90)), false);
 });
 
-test('an event that overtakes a table is not lost', () => {
+test('an event that arrives while the table is being fetched is not lost', () => {
   const live = opened();
   live.beginFetch();
   live.receive(succeeded('a', 2));

@@ -41,7 +41,7 @@ test('events list failures, restarts and the outages of the nodes of this run', 
   );
 });
 
-test('successes on the critical path fill the list of events, but displace nothing', () => {
+test('critical path successes pad the event list without displacing other events', () => {
   const events = eventsOf(model, times, []);
   const kinds = (wanted: number): string[] =>
     withMilestones(events, model, times, [3, 0, 1], wanted).map(({ kind }) => kind);

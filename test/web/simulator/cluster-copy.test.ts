@@ -68,7 +68,7 @@ test('slot, node and effectful requirements are carried over', () => {
   assert.deepEqual(works['film #w3mk']![1], step);
 });
 
-test('without a finished example, a module takes longer than it has run so far', () => {
+test('estimates a duration from the elapsed time if no similar module has finished', () => {
   const first: TestModule[] = [{ name: 'render', phase: 'claimed', node: 'chen', from: 0 }];
   const { works } = copyCluster(nodes, [tableOf(first, live)], '', submittedAt + 9000);
   assert.deepEqual(works['film #w3mk'], [

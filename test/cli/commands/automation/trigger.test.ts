@@ -96,16 +96,19 @@ test('skein trigger [full]', async (t) => {
     }
   });
 
-  await t.test('a repeated run can be repeated again, and keeps its variables', async () => {
-    const modules = 'modules: { a: { run: \'echo "[$SKEIN_TRIGGER ${{ trigger.name }}]"\' } }';
-    write('again.yaml', `params: { n: { default: x } }\n${modules}`);
-    await skein('trigger add again.yaml');
-    await skein('trigger run again');
-    const resume = 'run again.yaml --rerun a --resume';
-    for (const again of [resume, resume, 'runs rerun -p n=y', 'runs rerun -p n=z'])
-      assert.match(await skein(`${again} ${await lastRun()} --logs`), /\[again again\]/, again);
-    await skein('trigger rm again');
-  });
+  await t.test(
+    'a triggered run keeps its trigger name through repeated resumes and reruns',
+    async () => {
+      const modules = 'modules: { a: { run: \'echo "[$SKEIN_TRIGGER ${{ trigger.name }}]"\' } }';
+      write('again.yaml', `params: { n: { default: x } }\n${modules}`);
+      await skein('trigger add again.yaml');
+      await skein('trigger run again');
+      const resume = 'run again.yaml --rerun a --resume';
+      for (const again of [resume, resume, 'runs rerun -p n=y', 'runs rerun -p n=z'])
+        assert.match(await skein(`${again} ${await lastRun()} --logs`), /\[again again\]/, again);
+      await skein('trigger rm again');
+    },
+  );
 
   await t.test(
     'resuming the run of a push fetches its branch',
@@ -135,7 +138,7 @@ test('skein trigger [full]', async (t) => {
     },
   );
 
-  await t.test('a parameter that each file supplies has no registered value', async () => {
+  await t.test('a file trigger needs its file parameter only when it is run manually', async () => {
     const files = `on: { files: { path: ${JSON.stringify(join(bed.home, 'inbox'))}, param: data } }\nsource:`;
     write('inbox.yaml', REPORT.replace(/on:.*?source:/s, files));
     assert.match(await skein('trigger add inbox.yaml'), /It waits for: files in /);

@@ -107,7 +107,7 @@ test('--grep searches a run or all runs, with the exit codes of grep [full]', as
     assert.equal((await cli.run(['logs', ...args])).code, 2);
 });
 
-test('--grep names what it could not search, and then exits with 2 [full]', async (t) => {
+test('--grep lists the logs that it could not search, and exits with 2 [full]', async (t) => {
   const { cli, api } = await setUp(t);
   api.printed.set('build', [
     { type: 'lost', fence: 1, attempt: 1, node: 'chen', why: 'node' },
@@ -132,7 +132,7 @@ test('--grep names what it could not search, and then exits with 2 [full]', asyn
   });
 });
 
-test('--grep says when a run may have dropped short logs [full]', async (t) => {
+test('--grep warns when a run may have dropped short logs [full]', async (t) => {
   const { cli, api } = await setUp(t);
   const { runId } = await api.submit(fakeSpec({ build: [], test: [] }));
   api.module(runId, 'build', 'succeeded', { tail: 'x'.repeat(SUMMARY_TAILS_LENGTH_MAX) });

@@ -375,7 +375,7 @@ test('shows overwritten lines live, and their final text once', (t) => {
   assert.deepEqual(print('done\n'), ['get | done\n']);
 });
 
-test('in a combined log, a step boundary lacks the bar of output lines', async (t) => {
+test('a combined log prints step boundaries without the | separator', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const step = {
     type: 'step',
@@ -392,7 +392,7 @@ test('in a combined log, a step boundary lacks the bar of output lines', async (
   assert.match((await cli.run(['logs', runId])).stderr, /^split +--- step make$/m);
 });
 
-test('--timestamps prefixes lines, steps are notes, and missing timestamps are reported', async (t) => {
+test('--timestamps prefixes lines and reports missing timestamps, and step boundaries go to stderr', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const [begin, output] = printed(8, 1, 'node1', 'one\n--- step forged\n');
   const step = { type: 'step', fence: 8, attempt: 1, name: 'make' } as const;

@@ -38,7 +38,7 @@ async function plan(from: string, to: string, overrides = none, before = TEXT): 
   return planResume(await compared(before.replace(from, to)), then, overrides);
 }
 
-test('only what a module does or reads counts as a change', async () => {
+test('a module counts as changed only if its action, outputs or inputs change', async () => {
   const cases: [from: string, to: string, build: string][] = [
     ['1m', '2m', ''],
     ['default: a', 'default: b', ''],
@@ -86,7 +86,7 @@ test('items are matched by value, and an earlier item is used once', async () =>
   assert.deepEqual((await plan('[1, 2, 3]', '[3, 2, 4, 1, 1]'))[1]!.entry?.items, [3, 0, 0, 1, 0]);
 });
 
-test('an item that reads its index is not reused at another one, nor repeated if effectful', async () => {
+test('a moved item that reads its index is not reused, and blocks the resume if it is effectful', async () => {
   const text = TEXT.replace('${{ item }}', '${{ item.index }}');
   const moved = await plan('[1, 2, 3]', '[1, 3]', none, text);
   assert.deepEqual(moved[1]!.entry?.items, [1, 0]);
@@ -126,7 +126,7 @@ const runOf = (sketch: Parameters<typeof module>[2]) => ({
   files: new Map<string, string[]>(),
 });
 
-test('a second resume still names what the first one ignored', () => {
+test('a second resume still lists the changes that the first resume ignored', () => {
   const first = { ...runOf({ secrets: ['TOKEN'] }), ...succeeded };
   const now = runOf({ secrets: ['TOKEN'], requires: { memory: 64 } });
   const stale = staleRecord(now.spec, first, planResume(now, first, none))!;

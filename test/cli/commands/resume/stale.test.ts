@@ -6,7 +6,7 @@ import { warnOfStaleResults } from '../../../../src/cli/commands/resume/stale.ts
 import type { CliIo } from '../../../../src/cli/io.ts';
 import { module, spec } from '../../../core/cell/support/cells.ts';
 
-test('a rerun names an ignored setting for the modules that it does not execute', async () => {
+test('a rerun warns about a changed setting only for reused modules', async () => {
   const ignored = [{ kind: 'setting', name: 'requires.memory', modules: [0, 1] }];
   const stale = { oldSource: [], oldParams: [], params: [], ignored };
   const stored = { ...spec([module('a'), module('b')]), resumes: { modules: [], stale } };

@@ -91,7 +91,7 @@ test('no CSV cell begins a formula, whichever separator the spreadsheet uses', (
   assert.equal(csv([['-1.5e-3', '+2', 'a-b']]), '-1.5e-3,+2,a-b\r\n');
 });
 
-test('the parameter summary counts files, keeps spellings, hides sources and is bounded', () => {
+test('the parameter summary counts files, preserves number formats, omits source files and is truncated', () => {
   const tree = { kind: 'tree', cid: cids[0]!, name: '', size: 9, count: 3 };
   const origin = { file: 'p.yaml', bundle: 'b', written: { python: '3.10' } };
   assert.equal(

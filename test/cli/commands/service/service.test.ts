@@ -58,18 +58,22 @@ test('modules do not inherit the socket of the service manager', () => {
   });
 });
 
-test('install copies proxies without credentials, and names what it drops', { skip }, async (t) => {
-  const env = {
-    http_proxy: 'http://gate.test:3128',
-    HTTPS_PROXY: 'http://me:hush@gate.test',
-    CUDA_VISIBLE_DEVICES: '',
-    DOCKER_HOST: 'hush',
-  };
-  const { stdout, stderr } = await new TestBed(t).run(['service', 'install', '--print'], { env });
-  assert.match(stdout, /^Environment=http_proxy=http:\/\/gate\.test:3128$[^]*^EnvironmentFile=/m);
-  assert.match(stderr, /does not get .*CUDA_VISIBLE_DEVICES, DOCKER_HOST/);
-  assert.doesNotMatch(stdout + stderr, /hush/);
-});
+test(
+  'install copies proxy settings without credentials, and lists the omitted environment variables',
+  { skip },
+  async (t) => {
+    const env = {
+      http_proxy: 'http://gate.test:3128',
+      HTTPS_PROXY: 'http://me:hush@gate.test',
+      CUDA_VISIBLE_DEVICES: '',
+      DOCKER_HOST: 'hush',
+    };
+    const { stdout, stderr } = await new TestBed(t).run(['service', 'install', '--print'], { env });
+    assert.match(stdout, /^Environment=http_proxy=http:\/\/gate\.test:3128$[^]*^EnvironmentFile=/m);
+    assert.match(stderr, /does not get .*CUDA_VISIBLE_DEVICES, DOCKER_HOST/);
+    assert.doesNotMatch(stdout + stderr, /hush/);
+  },
+);
 
 const noUnix = process.platform === 'win32' && 'needs file modes and symbolic links';
 
@@ -86,12 +90,16 @@ test('a launchd agent with credentials is private', { skip: noUnix }, (t) => {
   assert.doesNotMatch(manager.render(definition), /hush/);
 });
 
-test("Homebrew's link replaces a versioned path if it leads there", { skip: noUnix }, (t) => {
-  const { home } = new TestBed(t);
-  const binOf = (version: string): string => join(home, 'Cellar/node@24', version, 'bin');
-  for (const dir of [binOf('24.1.0'), binOf('24.2.0_1'), join(home, 'opt')])
-    mkdirSync(dir, { recursive: true });
-  symlinkSync('../Cellar/node@24/24.2.0_1', join(home, 'opt/node@24'));
-  assert.equal(stablePath(binOf('24.2.0_1')), join(home, 'opt/node@24/bin'));
-  assert.equal(stablePath(binOf('24.1.0')), binOf('24.1.0'));
-});
+test(
+  'replaces a versioned Homebrew path with the stable symlink that points to it',
+  { skip: noUnix },
+  (t) => {
+    const { home } = new TestBed(t);
+    const binOf = (version: string): string => join(home, 'Cellar/node@24', version, 'bin');
+    for (const dir of [binOf('24.1.0'), binOf('24.2.0_1'), join(home, 'opt')])
+      mkdirSync(dir, { recursive: true });
+    symlinkSync('../Cellar/node@24/24.2.0_1', join(home, 'opt/node@24'));
+    assert.equal(stablePath(binOf('24.2.0_1')), join(home, 'opt/node@24/bin'));
+    assert.equal(stablePath(binOf('24.1.0')), binOf('24.1.0'));
+  },
+);

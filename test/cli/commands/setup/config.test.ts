@@ -148,7 +148,7 @@ test('SKEIN_API falls back to the node in SKEIN_DATA_DIR, with a warning', async
   assert.equal((await status('--api', listener.url)).code, 3);
 });
 
-test('a named data directory beside the numbered ones is found', (t) => {
+test('finds both named and numbered data directories', (t) => {
   const env = { XDG_DATA_HOME: new TestBed(t).home };
   const dataDirs = ['0', 'main'].map((name) => join(env.XDG_DATA_HOME, 'skein', name));
   for (const dataDir of dataDirs) {

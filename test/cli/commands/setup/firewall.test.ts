@@ -18,7 +18,7 @@ function check(outputs: Record<string, string | false>, file = '') {
   });
 }
 
-test('ufw: the first matching rule decides, and then the default', async () => {
+test('ufw: uses the first matching rule, or else the default policy', async () => {
   const head = 'Status: active\nDefault: deny (incoming), allow (outgoing), disabled (routed)\n\n';
   for (const [rules, state, command = 'sudo ufw allow 9000/tcp'] of [
     ['22/tcp                     ALLOW IN    Anywhere', 'blocked'],
@@ -44,7 +44,7 @@ test('ufw: the first matching rule decides, and then the default', async () => {
   assert.equal(await check({ ufw: false }, 'ENABLED=no'), undefined);
 });
 
-test('firewalld: the ports of the default zone decide', async () => {
+test('firewalld: checks the open ports of the default zone', async () => {
   const zone = (ports: string) =>
     check({ 'firewall-cmd': `public\n  target: default\n  ports: ${ports}\n` });
   assert.equal((await zone('80/tcp 8990-9010/tcp'))?.state, 'open');

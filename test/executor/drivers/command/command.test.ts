@@ -74,7 +74,7 @@ for (const [script, says] of scriptNotExecuted)
     assert.match(error?.message ?? '', says, tail);
   });
 
-test('options of the node are not handed to modules', async (t) => {
+test('modules do not inherit the environment variables that configure the node', async (t) => {
   process.env['SKEIN_KEY'] = 'secret';
   t.after(() => delete process.env['SKEIN_KEY']);
   const { run } = bench(t);

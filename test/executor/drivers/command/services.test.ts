@@ -148,14 +148,14 @@ test("a command's own jobs come before its services [full]", async (t) => {
     assert.equal(...(await inBashAndSkein(t, shared, command, 'alone')), command);
 });
 
-test('`$!` is the program of a service, not a shell around it [full]', async (t) => {
+test('`$!` is the PID of the service, not of a wrapper shell [full]', async (t) => {
   const program = `process.on("SIGTERM", () => process.exit()); fs.writeFileSync("up", ""); setInterval(() => {}, 1e3)`;
   const services = { a: { run: `"$NODE" -e '${program}'`, ready: 'test -e up' } };
   const { ended } = await lab(t, { services, run: 'kill $!; wait $!' });
   assert.equal((await ended).error, null);
 });
 
-test("services print to the module's log while the cell cannot keep theirs [full]", async (t) => {
+test("services write to the module's log if the cell does not support service logs [full]", async (t) => {
   const started = await compiled(
     { services: { a: waiting('a', 'echo bye; exit') }, run: 'echo ok' },
     temporaryFolder(t),

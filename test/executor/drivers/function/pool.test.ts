@@ -98,7 +98,7 @@ test('handles every kind of return value and failure [full]', async (t) => {
   assert.ok((await run(bundled(steps, 'nothing'))).ok, 'the pool goes on');
 });
 
-test('a bundle that cannot be loaded says why [full]', async (t) => {
+test('reports why a bundle cannot be loaded [full]', async (t) => {
   const { run } = bench(t);
   const broken = await run(bundled('export const f = ;', 'f'));
   assert.equal(broken.error?.code, 'MODULE_SPAWN');

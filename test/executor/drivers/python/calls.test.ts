@@ -106,39 +106,43 @@ function evaluator({ run }: Bench): (expression: string) => Promise<unknown> {
   };
 }
 
-test('a return value arrives exactly, or is refused by name [full]', { skip }, async (t) => {
-  const evaluate = evaluator(bench(t));
-  for (const [expression, outputs] of [
-    ['None', {}],
-    ['(1, "a")', { value: [1, 'a'] }],
-    ['Score(0.25)', { loss: 0.25 }],
-    ['{"n": 2**53 - 1, "by": {1: True}}', { n: 2 ** 53 - 1, by: { 1: true } }],
-    [
-      '[pathlib.PurePosixPath("a/b"), datetime.date(2020, 1, 2), Colour.RED]',
-      { value: ['a/b', '2020-01-02', 'red'] },
-    ],
-  ] as const)
-    assert.deepEqual(await evaluate(expression), outputs);
-  for (const [expression, message] of [
-    ['{"loss": float("nan")}', /"loss" is nan/],
-    ['{"a": {"b": [0, -float("inf")]}}', /"a\.b\[1\]" is -inf/],
-    ['{"id": 2**53 + 1}', /"id" is an integer beyond/],
-    ['{"a": {1: 1, "1": 2}}', /two keys are both "1"/],
-    ['{"tags": {"a"}}', /"tags" has the type set/],
-    ['(x for x in "ab")', /has the type generator/],
-    ['loop', /contains itself/],
-    ['{"text": "x" * 1100000}', /"text" takes 1100002 bytes/],
-    ['"x" * 7_000_000', /write large results to a file/],
-    ['{"a b": 1}', /not a valid value name/],
-  ] as const) {
-    const error = String(await evaluate(expression));
-    assert.match(error, /^MODULE_OUTPUT /);
-    assert.match(error, message);
-  }
-});
+test(
+  'a return value is preserved exactly, or rejected with the name of the invalid field [full]',
+  { skip },
+  async (t) => {
+    const evaluate = evaluator(bench(t));
+    for (const [expression, outputs] of [
+      ['None', {}],
+      ['(1, "a")', { value: [1, 'a'] }],
+      ['Score(0.25)', { loss: 0.25 }],
+      ['{"n": 2**53 - 1, "by": {1: True}}', { n: 2 ** 53 - 1, by: { 1: true } }],
+      [
+        '[pathlib.PurePosixPath("a/b"), datetime.date(2020, 1, 2), Colour.RED]',
+        { value: ['a/b', '2020-01-02', 'red'] },
+      ],
+    ] as const)
+      assert.deepEqual(await evaluate(expression), outputs);
+    for (const [expression, message] of [
+      ['{"loss": float("nan")}', /"loss" is nan/],
+      ['{"a": {"b": [0, -float("inf")]}}', /"a\.b\[1\]" is -inf/],
+      ['{"id": 2**53 + 1}', /"id" is an integer beyond/],
+      ['{"a": {1: 1, "1": 2}}', /two keys are both "1"/],
+      ['{"tags": {"a"}}', /"tags" has the type set/],
+      ['(x for x in "ab")', /has the type generator/],
+      ['loop', /contains itself/],
+      ['{"text": "x" * 1100000}', /"text" takes 1100002 bytes/],
+      ['"x" * 7_000_000', /write large results to a file/],
+      ['{"a b": 1}', /not a valid value name/],
+    ] as const) {
+      const error = String(await evaluate(expression));
+      assert.match(error, /^MODULE_OUTPUT /);
+      assert.match(error, message);
+    }
+  },
+);
 
 test(
-  'a return value that loses information draws a warning [full]',
+  'warns when converting a return value loses information [full]',
   { skip: withNumpy === undefined && 'needs TEST_PYTHON_ML' },
   async (t) => {
     const { run } = benchWith(t, withNumpy);
@@ -189,7 +193,7 @@ test(
 );
 
 test(
-  'descriptors 1 and 2 reach the log in order, and only their own call [full]',
+  'stdout and stderr are logged in order, and never mixed between calls [full]',
   { skip },
   async (t) => {
     const source = `

@@ -22,7 +22,7 @@ function useFreeMemory(t: TestContext, bytes: number): void {
   });
 }
 
-test('a full page cache does not make memory scarce', { skip }, (t) => {
+test('a full page cache does not count as memory pressure', { skip }, (t) => {
   useFreeMemory(t, os.totalmem());
   const isScarce = (statistics: string): boolean => {
     const files: Record<string, string> = {
@@ -38,7 +38,7 @@ test('a full page cache does not make memory scarce', { skip }, (t) => {
   assert.equal(isScarce('inactive_file 50\nactive_file 50'), true);
 });
 
-test('scarce memory ends the oldest process that no call is about to use', { skip }, (t) => {
+test('memory pressure evicts the oldest process that has no pending call', { skip }, (t) => {
   useFreeMemory(t, 0);
   let now = 0;
   const hosts: PooledHost[] = [];

@@ -89,22 +89,26 @@ test('warm processes are isolated [full]', async (t) => {
       },
     );
 
-    await t.test(`the files of a ${language} call do not reach the next`, options, async () => {
-      const pids = [];
-      for (const code of [
-        'write("scratch", ""); remove("scratch")',
-        'write(here + "/new", "")',
-        'write(here + "/table", "2")',
-        'remove(here + "/table")',
-        language === 'Python' ? 'import writer' : 'write("scratch", "")',
-        '',
-      ]) {
-        const { pid, found } = outputsOf(await run(call(code)));
-        assert.deepEqual(found, ['1', null, null], `before ${code}`);
-        pids.push(pid);
-      }
-      assert.equal(pids[0], pids[1], 'imports and temporary files keep the process warm');
-    });
+    await t.test(
+      `file changes made by a ${language} call are not visible to the next call`,
+      options,
+      async () => {
+        const pids = [];
+        for (const code of [
+          'write("scratch", ""); remove("scratch")',
+          'write(here + "/new", "")',
+          'write(here + "/table", "2")',
+          'remove(here + "/table")',
+          language === 'Python' ? 'import writer' : 'write("scratch", "")',
+          '',
+        ]) {
+          const { pid, found } = outputsOf(await run(call(code)));
+          assert.deepEqual(found, ['1', null, null], `before ${code}`);
+          pids.push(pid);
+        }
+        assert.equal(pids[0], pids[1], 'imports and temporary files keep the process warm');
+      },
+    );
 
     await t.test(
       `an output beside ${language} code replaces the source file`,

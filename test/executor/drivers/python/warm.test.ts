@@ -18,7 +18,7 @@ def f(ctx): return {"pid": os.getpid(), "seen": SEEN}
 `;
 
 test(
-  'a process is reused only with the same threads, variables and secrets [full]',
+  'a process is reused only with the same thread count, environment variables and secrets [full]',
   { skip },
   async (t) => {
     const { run } = bench(t);

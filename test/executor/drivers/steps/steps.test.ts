@@ -49,7 +49,7 @@ function scene(t: TestContext): Scene {
   };
 }
 
-test('steps share files, and pass on outputs, variables and PATH, but not shell state', async (t) => {
+test('steps share files, outputs, environment variables and PATH, but not shell state', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const outcome = await outcomeOf(`
     env: { A: module, B: module, C: module }
@@ -123,7 +123,7 @@ test('an empty hashFiles is reported, except in a condition [full]', async (t) =
   assert.equal(remark, "hashFiles('*.sum') matched no files");
 });
 
-test('a module can do without output values [full]', async (t) => {
+test('`output-values: false` discards the output values of steps [full]', async (t) => {
   const { error, values } = await scene(t).outcomeOf(`
     steps: [{ run: echo a=1 >> $SKEIN_OUTPUT }]
     output-values: false`);
@@ -153,7 +153,7 @@ test('steps pass on values that are too large for a result [full]', async (t) =>
   assert.match(tooMany.error?.message ?? '', /steps together take more than/);
 });
 
-test('a value over 128 KiB reaches the shell of `shell`, and fails a nested shell [full]', async (t) => {
+test('a value over 128 KiB works with a custom `shell`, but causes an error in a nested shell [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const long = `\${{ format('${'{0}'.repeat(300)}', '${'x'.repeat(500)}') }}`;
   const env = `env: { BIG: "${long}" }`;
@@ -312,7 +312,7 @@ test('the fence deadline ends a clean-up step within the grace period [full]', a
   assert.deepEqual(noted().map(Number).map(lives), [false, false]);
 });
 
-test('a failure stays the error when the clean-up runs into the timeout [full]', async (t) => {
+test('reports the original failure when a cleanup step times out [full]', async (t) => {
   const { outcomeOf } = scene(t);
   const { error, exitCode } = await outcomeOf(`
     timeout: 4s
