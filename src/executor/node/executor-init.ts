@@ -28,7 +28,7 @@ export interface ExecutorInit {
   readonly maxPooled?: number;
   /**
    * The maximum number of launchers that the system's resource limits allow.
-   * @default 64, which is also the upper bound
+   * @default 1024, which is also the upper bound
    */
   readonly maxLaunchers?: number;
   /** The share of runs that are traced. If it is set, executions get a trace context. */

@@ -88,11 +88,8 @@ export const PYTHON_WARM_COUNT = 8;
  * The maximum number of launchers. Each runs one command at a time, and the supervisor spawns
  * further commands itself.
  */
-export const LAUNCHERS_MAX = 64;
-/**
- * A launcher process exits after being idle for this long. A new launcher is started only if two
- * commands start within this time of each other.
- */
+export const LAUNCHERS_MAX = 1024;
+/** A launcher is dismissed after being idle, or failing to become ready, for this long. */
 export const LAUNCHER_IDLE_MS = 10_000;
 /** After a launcher has failed to start, no other is tried for this long. */
 export const LAUNCHER_RETRY_MS = 60_000;

@@ -45,7 +45,7 @@ export function slotsAllowed(
 
 /**
  * Returns how many launcher processes fit within the system limits after reserving resources for
- * `slots` modules. Launchers only speed up module starts, so they must not use resources that
+ * `slots` modules. Commands can run without launchers, so those must not use resources that
  * modules need.
  */
 export function launchersAllowed(

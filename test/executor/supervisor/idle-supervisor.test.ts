@@ -99,7 +99,8 @@ test('a kept directory and the log outlive the supervisor [full]', async (t) => 
 });
 
 test('ignores an idle report that races with a new job [full]', { skip }, async (t) => {
-  const { run, executor } = lab(t);
+  // Without launchers, a command's parent is its supervisor.
+  const { run, executor } = lab(t, { maxLaunchers: 0 });
   await run(command('true'));
   const pid = executor.supervisorPid!;
   process.kill(pid, 'SIGSTOP');

@@ -21,7 +21,7 @@ import { Container, hostNetwork } from '../container/container.ts';
 import type { ContainersHead } from '../container/request.ts';
 import type { CommandProcess, CommandTools } from './command-process.ts';
 import { verdictOn, verdictOnService, type Verdict } from './command-verdict.ts';
-import { startShell, type Enclosure, type ShellInit } from './enclosure.ts';
+import { prepareShell, startShell, type Enclosure, type ShellInit } from './enclosure.ts';
 import { freeGpus } from './free-gpus.ts';
 import { Services } from './services/services.ts';
 import { endWithLog, stopMessage } from '../job.ts';
@@ -157,8 +157,8 @@ export class CommandJob implements Job {
   }
 
   /**
-   * Starts the job. Unless a hook has to run first, the command is spawned before this method
-   * returns.
+   * Starts the job. Unless it has to wait for a hook or a launcher, the command is spawned before
+   * this method returns.
    * @param params The run's parameters as JSON text.
    */
   start(params: string): void {
@@ -173,7 +173,7 @@ export class CommandJob implements Job {
       this.#madeAt = this.#tools.root.ensure();
       const folder = this.#files.make(params);
       if (this.#files.hasBeforeStart || this.#hasCompanions) void this.#place(folder);
-      else this.#run(folder, {});
+      else void this.#runWhenReady(folder, {});
     } catch (error) {
       this.#onStartFailed(error);
     }
@@ -195,7 +195,7 @@ export class CommandJob implements Job {
       const variables = await this.#files.beforeStart(this.#log);
       const ports = await this.#services?.start(folder, { ...this.#envIn(folder), ...variables });
       if (this.#state.name === 'preparing') await this.#enclosure?.open(folder);
-      if (this.#state.name === 'preparing') this.#run(folder, { ...variables, ...ports });
+      await this.#runWhenReady(folder, { ...variables, ...ports });
     } catch (error) {
       if (isSkeinError(error, 'MODULE_SERVICE')) await this.#onServiceFailed(error.message);
       else this.#onStartFailed(error);
@@ -221,6 +221,19 @@ export class CommandJob implements Job {
       message,
     );
     if (this.#state.name === 'preparing') this.#end(verdict);
+  }
+
+  /** Waits for a launcher if necessary, and runs the command unless the job has ended by then. */
+  async #runWhenReady(folder: ExecutionDirectory, places: RunHead['env']): Promise<void> {
+    try {
+      while (this.#state.name === 'preparing') {
+        const pending = prepareShell(this.#enclosure, this.#tools);
+        if (pending === undefined) return this.#run(folder, places);
+        await pending;
+      }
+    } catch (error) {
+      this.#onStartFailed(error);
+    }
   }
 
   /**

@@ -1,7 +1,12 @@
 /** The interface of whatever separates the shells of a module or a service from the node. */
 import type { SkeinError } from '../../../errors.ts';
 import type { ExecutionDirectory } from '../../workdir/working-directory.ts';
-import { startCommand, type CommandInit, type CommandProcess } from './command-process.ts';
+import {
+  startCommand,
+  type CommandInit,
+  type CommandProcess,
+  type CommandTools,
+} from './command-process.ts';
 import type { Shell } from './shell.ts';
 
 /**
@@ -26,6 +31,14 @@ export interface Enclosure {
 
 export interface ShellInit extends CommandInit {
   readonly enclosure?: Enclosure | undefined;
+}
+
+/** Call this before `startShell`, like `Launchers.prepare`. An enclosure needs no launcher. */
+export function prepareShell(
+  enclosure: Enclosure | undefined,
+  { launchers }: CommandTools,
+): Promise<void> | undefined {
+  return enclosure === undefined ? launchers.prepare() : undefined;
 }
 
 /** Starts a shell in its enclosure, or else directly on the node. */

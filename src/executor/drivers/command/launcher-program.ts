@@ -27,11 +27,8 @@ type Call = 'prctl' | 'setsid' | 'openat' | 'dup3' | 'execve';
  */
 export const LAUNCHER_NAME = 'skein-launcher';
 
-/**
- * Linux always accepts this many bytes of arguments and environment, including pointers. Larger
- * requests go through `spawn`.
- */
-const REQUEST_BYTES_MAX = 64 * 1024;
+/** A request is read in pieces of this size. Only `execve` limits its length. */
+const READ_BYTES = 64 * 1024;
 
 export interface LaunchRequest {
   /** The path of the program, followed by its arguments. */
@@ -43,8 +40,8 @@ export interface LaunchRequest {
 }
 
 /**
- * Encodes a request as its length followed by NUL-terminated strings. Returns undefined if the
- * request is too long or a string contains a NUL byte.
+ * Encodes a request as its length followed by NUL-terminated strings. Returns undefined if a
+ * string contains a NUL byte.
  */
 export function encodeRequest({ argv, env, cwd, output }: LaunchRequest): Buffer | undefined {
   const texts = [cwd, output, String(argv.length), ...argv];
@@ -52,7 +49,7 @@ export function encodeRequest({ argv, env, cwd, output }: LaunchRequest): Buffer
   if (texts.some((text) => text.includes('\0'))) return undefined;
   const bytes = Buffer.from(`0000${texts.join('\0')}\0`);
   bytes.writeUInt32BE(bytes.byteLength);
-  return bytes.byteLength > REQUEST_BYTES_MAX ? undefined : bytes;
+  return bytes;
 }
 
 /**
@@ -99,7 +96,7 @@ sub launch {
   syswrite($supervisor, "ready $$\n");
   my $request = '';
   until (length $request >= 4 && length $request == unpack('N', $request)) {
-    sysread($supervisor, $request, ${REQUEST_BYTES_MAX}, length $request) or kill('KILL', $$);
+    sysread($supervisor, $request, ${READ_BYTES}, length $request) or kill('KILL', $$);
   }
   my ($cwd, $output, $count, @env) = unpack('x4 (Z*)*', $request);
   my @argv = splice(@env, 0, $count);

@@ -95,10 +95,16 @@ export class Launcher {
     // too. The exit is ignored while a command is running, because the command's status may still
     // be unread in the socket.
     child.on('exit', () => this.#state.name !== 'running' && this.dismiss());
+    // This also bounds a command's wait for a launcher that hangs.
     this.#idle = setTimeout(
-      () => this.#state.name === 'ready' && this.dismiss(),
+      () => (this.#state.name === 'ready' || this.isForking) && this.dismiss(),
       LAUNCHER_IDLE_MS,
     ).unref();
+  }
+
+  /** Whether the launcher is about to become ready. */
+  get isForking(): boolean {
+    return this.#state.name === 'forking';
   }
 
   /**
@@ -169,6 +175,7 @@ export class Launcher {
     // No command was running, so another process must have killed the idle pre-forked child.
     if (state.name !== 'running') return this.dismiss();
     this.#state = isAlone ? { name: 'forking' } : { name: 'holding', pid: state.pid };
+    this.#idle.refresh();
     // A launcher stops forking once a child has died of a signal, so dismiss it. If the command
     // left processes behind, `DaemonSweeper` dismisses the launcher later.
     if (isAlone && (status & SIGNAL_BITS) !== 0) this.dismiss();

@@ -1,12 +1,12 @@
 /**
- * The supervisor's pool of launchers, the helper processes that start commands. If no launcher is
- * ready, the supervisor spawns the command itself instead of waiting. Launchers are added when
- * commands start in quick succession, and exit when idle.
+ * The supervisor's pool of launchers, the helper processes that start commands. A command waits for
+ * a launcher to start, because Node.js reports its own child's death by a real-time signal as exit
+ * code 0. It never waits for another command to end. Launchers exit when idle.
  */
 import { performance } from 'node:perf_hooks';
 import { encodeRequest, launcherProgram, type LaunchRequest } from './launcher-program.ts';
 import { Launcher, type CommandEnd } from './launcher.ts';
-import { LAUNCHER_IDLE_MS, LAUNCHER_RETRY_MS } from '../../shared/limits.ts';
+import { LAUNCHER_RETRY_MS } from '../../shared/limits.ts';
 import type { StopSignals } from '../../process/stop-signals.ts';
 
 export interface LaunchersInit {
@@ -27,33 +27,37 @@ export class Launchers {
    * The ready launchers. The most recent is used first, so that surplus ones stay idle and exit.
    */
   #ready: Launcher[] = [];
-  /**
-   * The launcher that is still starting. Launchers start one at a time; otherwise every command in
-   * a burst would start a new launcher.
-   */
-  #newest: Launcher | undefined;
+  /** The launchers that have never been ready. */
+  readonly #starting = new Set<Launcher>();
+  /** Wakes the waiting commands, oldest first. At least as many launchers are forking. */
+  readonly #waiting: (() => void)[] = [];
   /** The commands whose leftover processes must stay alive, by process ID. */
   readonly #kept = new Set<number>();
-  #askedAt = -Infinity;
   #failedAt = -Infinity;
 
   constructor(init: LaunchersInit) {
     this.#init = init;
   }
 
-  /** Starts a command and returns its process ID, or undefined if no launcher can take it now. */
-  launch(request: LaunchRequest, onEnd: (end: CommandEnd) => void): number | undefined {
-    const now = performance.now();
-    const isBusy = now - this.#askedAt < LAUNCHER_IDLE_MS;
-    this.#askedAt = now;
+  /**
+   * Starts a launcher for one more command, if necessary. Returns undefined if the command should
+   * start in this tick, because a launcher is ready or none can be had. Otherwise, await the result
+   * and call this again. Nothing is reserved, so a cancelled command has nothing to undo.
+   */
+  prepare(): Promise<void> | undefined {
     // A stop signal such as SIGTERM may have killed a launcher's pre-forked child. Dismiss such
     // launchers, or their next command would appear to fail.
     for (const launcher of this.#ready)
       if (this.#init.signals.receivedSince(launcher.startedAt)) launcher.dismiss();
-    if (this.#ready.length === 0) {
-      if (isBusy) this.#add();
-      return undefined;
-    }
+    if (this.#ready.length > 0) return undefined;
+    const forking = [...this.#all].filter(({ isForking }) => isForking).length;
+    if (forking <= this.#waiting.length && !this.#add()) return undefined;
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** Starts a command and returns its process ID, or undefined if no launcher can take it now. */
+  launch(request: LaunchRequest, onEnd: (end: CommandEnd) => void): number | undefined {
+    if (this.#ready.length === 0) return undefined;
     const bytes = encodeRequest(request);
     return bytes === undefined ? undefined : this.#ready.pop()?.launch(bytes, onEnd);
   }
@@ -81,38 +85,41 @@ export class Launchers {
     return holding.map(({ pid }) => pid);
   }
 
-  #add(): void {
+  /** Starts a launcher, and returns whether that was possible. */
+  #add(): boolean {
     const { perl, countMax, mark } = this.#init;
     const program = this.#program;
-    if (perl === undefined || program === undefined) return;
-    if (this.#newest !== undefined || this.#all.size >= countMax) return;
-    if (performance.now() - this.#failedAt < LAUNCHER_RETRY_MS) return;
+    if (perl === undefined || program === undefined || this.#all.size >= countMax) return false;
+    if (performance.now() - this.#failedAt < LAUNCHER_RETRY_MS) return false;
     try {
-      this.#newest = new Launcher({
+      const added = new Launcher({
         perl,
         program,
         mark,
         onReady: (launcher) => this.#onReady(launcher),
         onGone: (launcher, hadCommand) => this.#onGone(launcher, hadCommand),
       });
-      this.#all.add(this.#newest);
+      this.#all.add(added);
+      this.#starting.add(added);
+      return true;
     } catch {
       this.#failedAt = performance.now();
+      return false;
     }
   }
 
   #onReady(launcher: Launcher): void {
-    if (launcher === this.#newest) this.#newest = undefined;
+    this.#starting.delete(launcher);
     this.#ready.push(launcher);
+    this.#waiting.shift()?.();
   }
 
   #onGone(launcher: Launcher, hadCommand: boolean): void {
     this.#all.delete(launcher);
     this.#ready = this.#ready.filter((each) => each !== launcher);
-    if (launcher === this.#newest) {
-      this.#newest = undefined;
-      this.#failedAt = performance.now();
-    }
+    if (this.#starting.delete(launcher)) this.#failedAt = performance.now();
+    // The last command in line may have counted on this launcher.
+    this.#waiting.pop()?.();
     if (hadCommand) this.#init.onLost();
   }
 }

@@ -15,7 +15,7 @@ import { codeOfError, messageOfError } from '../../shared/node-condition.ts';
 import { ProgressFile } from '../../workdir/progress-file.ts';
 import type { RunHead } from '../command/command-job.ts';
 import type { CommandProcess, CommandTools, StepFailure } from '../command/command-process.ts';
-import type { ShellInit } from '../command/enclosure.ts';
+import { prepareShell, type ShellInit } from '../command/enclosure.ts';
 import type { CommandEnd } from '../command/launcher.ts';
 import { treeOf } from '../job.ts';
 import {
@@ -225,8 +225,13 @@ export class StepSequence implements CommandProcess {
     if (!(await state.shouldRun(step))) return { outcome: { result: 'skipped' }, mayFail: false };
     const mayFail = await state.mayFail(step);
     const settings = await state.settingsOf(step).catch(errorOf);
+    while (!this.#killed.signal.aborted) {
+      const pending = prepareShell(this.#init.enclosure, this.#tools);
+      if (pending === undefined) break;
+      await pending;
+    }
     if (this.#killed.signal.aborted) return { outcome: { result: 'cancelled' }, mayFail };
-    // The module may have been cancelled while files were hashed, which changes the condition.
+    // The module may have been cancelled during these waits, which changes the condition.
     if (status !== this.#status) return this.#attempt(step, index, name, state);
     this.#init.log.beginStep(name);
     if ('code' in settings) return { outcome: { result: 'failure', error: settings }, mayFail };

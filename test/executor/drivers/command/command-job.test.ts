@@ -1,6 +1,6 @@
 /** Tests CommandJob without a supervisor, with cancellations that arrive in every state. */
 import assert from 'node:assert/strict';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { CommandJob, type RunHead } from '../../../../src/executor/drivers/command/command-job.ts';
@@ -12,7 +12,7 @@ import { ProcessKiller } from '../../../../src/executor/process/process-killer.t
 import { findShell } from '../../../../src/executor/drivers/command/shell.ts';
 import { StopSignals } from '../../../../src/executor/process/stop-signals.ts';
 import { SupervisorDirectory } from '../../../../src/executor/workdir/supervisor-directory.ts';
-import { temporaryFolder } from '../../harness.ts';
+import { hasLaunchers, temporaryFolder } from '../../harness.ts';
 
 interface Lab {
   readonly job: CommandJob;
@@ -25,6 +25,7 @@ function lab(
   command: string,
   head: Partial<RunHead> = {},
   memory = new MemoryWatch(),
+  perl?: string,
 ): Lab {
   const folder = temporaryFolder(t);
   const { promise: ended, resolve } = Promise.withResolvers<EndHead>();
@@ -57,8 +58,8 @@ function lab(
     shell: findShell(process.env['PATH'] ?? ''),
     pipes: new PipePool(folder),
     launchers: new Launchers({
-      perl: undefined,
-      countMax: 0,
+      perl,
+      countMax: 1,
       mark: '',
       signals: new StopSignals(),
       onLost: () => {},
@@ -98,6 +99,29 @@ test('a command that is cancelled before its start has no process', async (t) =>
   assert.equal((await ended).code, 'MODULE_FENCED');
   assert.equal(job.processGroup, undefined);
 });
+
+for (const code of ['MODULE_CANCELLED', 'MODULE_FENCED', 'MODULE_TIMEOUT', ''] as const)
+  test(
+    `a command that waits for a broken launcher ${code === '' ? 'runs without it' : `never starts after ${code}`}`,
+    { skip: !hasLaunchers && 'needs launchers' },
+    async (t) => {
+      const perl = path.join(temporaryFolder(t), 'perl');
+      writeFileSync(perl, '#!/bin/sh\nwhile test -e "$0"; do sleep 0.02; done\n', { mode: 0o700 });
+      const prepare = t.mock.method(Launchers.prototype, 'prepare');
+      const spawn = t.mock.method(ProcessKiller.prototype, 'spawnRoot');
+      const timeoutMs = code === 'MODULE_TIMEOUT' ? 1 : 0;
+      const { job, ended } = lab(t, 'true', { timeoutMs }, undefined, perl);
+      job.start('{}');
+      assert.equal(job.processGroup, undefined);
+      if (code === 'MODULE_TIMEOUT') await ended;
+      else if (code !== '') job.cancel(code === 'MODULE_FENCED' ? 'now' : 'grace', code);
+      rmSync(perl);
+      await prepare.mock.calls[0]!.result;
+      assert.equal((await ended).code, code);
+      assert.equal(spawn.mock.callCount(), code === '' ? 1 : 0);
+      assert.equal(prepare.mock.callCount(), code === '' ? 2 : 1);
+    },
+  );
 
 test('keeps the first stop reason when a command is stopped repeatedly', async (t) => {
   const { job, ends, ended } = lab(t, 'trap "" TERM; while true; do sleep 0.01; done');

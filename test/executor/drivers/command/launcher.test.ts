@@ -20,6 +20,7 @@ import {
   hasLaunchers,
   launchersOf,
   lives,
+  steps,
   temporaryFolder,
   until,
   withLaunchers,
@@ -62,15 +63,17 @@ test('a command sees the same environment with and without a launcher', { skip }
     echo "group $((group - $$)), session $((session - $$)), terminal $terminal"
     wc -c; readlink /proc/self/fd/0; grep -h flags /proc/self/fdinfo/[02]; ls /proc/self/fd
   } > ${found}/${name}; test /dev/stdout -ef /dev/stderr; cat /proc/$PPID/comm`;
-  const direct = await lab.run(command(look('a'), { env, fence: 9001 }));
+  const without = bench(t, { maxLaunchers: 0 });
+  const direct = await without.run(command(look('a'), { env, fence: 9001 }));
   const other = await launched(lab, look('b'), { env, fence: 9001 });
   assert.deepEqual([direct.error, other.error], [null, null], direct.tail + other.tail);
   assert.notEqual(direct.tail, `${LAUNCHER_NAME}\n`);
   assert.equal(other.tail, `${LAUNCHER_NAME}\n`);
   const [first, second] = ['a', 'b'].map((name) =>
     readFileSync(join(found, name), 'utf8')
-      .replaceAll(/\/x\d+\b/g, '/x')
-      .replaceAll(/^(SKEIN_EXECUTION=.*-)\d+$/gm, '$1'),
+      .replaceAll(without.workDir, lab.workDir)
+      .replaceAll(/\/[^/]+\/x\d+\b/g, '/x')
+      .replaceAll(/^(SKEIN_EXECUTION=).+$/gm, '$1'),
   );
   assert.equal(second, first);
   assert.match(second ?? '', /^group 0, session 0, terminal 0\n0\n\/dev\/null$/m);
@@ -89,9 +92,6 @@ test('distinguishes signals from exit codes [full]', { skip }, async (t) => {
     ['ulimit -c 0; kill -FPE $$', 'ended by SIGFPE', null],
     ['kill -INT $$', 'ended by SIGINT', null],
     ['kill -KILL 0', 'ended by SIGKILL', null],
-    ['echo before; kill -35 $$; echo after', 'exit code 163', 163],
-    [`exec sh -c 'kill -35 $$'`, 'exit code 163', 163],
-    ['kill -40 $$', 'exit code 168', 168],
     // An orphan that exits first must not be mistaken for the command.
     ['(sh -c "exit 7" &); sleep 0.1; exit 4', 'exit code 4', 4],
   ] as const) {
@@ -101,6 +101,22 @@ test('distinguishes signals from exit codes [full]', { skip }, async (t) => {
     ])
       assert.deepEqual([outcome.error?.message, outcome.exitCode], [message, exitCode], script);
   }
+});
+
+test('a real-time signal fails every command of a first burst [full]', { skip }, async (t) => {
+  const { run } = bench(t);
+  // Without a launcher, a child that holds the output pipe always hides the signal.
+  const held = 'sleep 1000 & kill -35 $$';
+  const executions = Array.from({ length: 4 }, () => [
+    command(held),
+    command(held, { env: { 'A-B': 'x'.repeat(100_000) } }),
+    steps(['sleep 1000 &', held]),
+    command('echo before; kill -35 $$; echo after'),
+    command(`exec sh -c 'kill -35 $$'`),
+  ]).flat();
+  for (const { error, exitCode } of await Promise.all(executions.map((each) => run(each))))
+    assert.deepEqual([error?.message, exitCode], ['exit code 163', 163]);
+  assert.equal((await run(command('kill -40 $$'))).exitCode, 168);
 });
 
 test('captures short, long and late output completely [full]', { skip }, async (t) => {
@@ -131,7 +147,7 @@ test('a command and its values never appear in process arguments [full]', { skip
 });
 
 test(
-  'commands that a launcher cannot run behave as they do without one [full]',
+  'invalid and large environments behave as they do without a launcher [full]',
   { skip },
   async (t) => {
     const lab = bench(t);
@@ -336,10 +352,12 @@ test('tries a broken Perl once, then runs without launchers [full]', { skip }, a
     onLost: () => assert.fail(),
   });
   const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
-  const isRefused = (): boolean => launchers.launch(request, () => assert.fail()) === undefined;
-  assert.ok(await until(() => isRefused() && pids().length > 0 && !lives(pids()[0]!)));
-  let asked = 0;
-  assert.ok(await until(() => isRefused() && ++asked === 20));
+  await launchers.prepare();
+  assert.equal(launchers.prepare(), undefined);
+  assert.equal(
+    launchers.launch(request, () => assert.fail()),
+    undefined,
+  );
   assert.equal(pids().length, 1);
 });
 
