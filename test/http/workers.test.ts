@@ -74,6 +74,29 @@ test("a token cannot act for another token's worker or claim", async () => {
   );
 });
 
+test('a repeated removal succeeds, and spares a new registration and its claim', async () => {
+  const call = accessCluster('worker-removal', 1).servers[0]!;
+  const payload = { workerId: 'one' };
+  const register = (): Promise<unknown> =>
+    call(OWNER, 'POST /api/v1/workers', { payload: { ...payload, silenceMs: 3_600_000 } });
+  const remove = async (key: string): Promise<number> => {
+    const headers = { 'idempotency-key': key };
+    return (await call(OWNER, 'DELETE /api/v1/workers/one', { headers })).statusCode;
+  };
+  await register();
+  assert.deepEqual([await remove('a'), await remove('a'), await remove('b')], [200, 200, 404]);
+
+  await register();
+  const text = 'modules: { a: { worker: w, timeout: 0 } }';
+  const spec = await compileRun(await loadPipeline({ text }));
+  await call(OWNER, 'POST /api/v1/runs', { payload: { spec } });
+  await call(OWNER, 'POST /api/v1/claims', { payload });
+  assert.equal(await remove('a'), 200);
+  const worker = await call(OWNER, 'GET /api/v1/workers/one');
+  assert.equal(worker.json<{ claims: unknown[] }>().claims.length, 1);
+  assert.deepEqual([await remove('b'), await remove('c')], [200, 404]);
+});
+
 test('JSON may have the default content type of common clients, and others get a hint [full]', async () => {
   const call = accessCluster('worker-content-types', 1).servers[0]!;
   const register = (type: string): ReturnType<typeof call> =>

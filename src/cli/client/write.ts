@@ -29,7 +29,7 @@ interface WriteOptions {
 }
 
 /** Sends a write, and prints the node's partition warning on stderr if there is one. */
-export type Write = <N extends WriteName | 'DELETE /api/v1/workers/{worker}'>(
+export type Write = <N extends WriteName>(
   name: N,
   ...input: LastParameter<OperationInput<N> & WriteOptions>
 ) => Promise<Answer<N>>;

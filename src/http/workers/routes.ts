@@ -64,9 +64,12 @@ export const workerOperations = [
     summary: 'Remove an HTTP worker and requeue its claims',
     role: 'worker',
     action: 'workers.remove',
+    isWrite: true,
     answer: schemas.removedSchema,
-    handle: async ({ workersOf }, { params: { worker }, request }) => {
-      await workersOf(request).call('remove', worker);
+    handle: async ({ workersOf }, { params: { worker }, request, write: { requestKey } }) => {
+      const { call } = workersOf(request);
+      if (requestKey === undefined) await call('remove', worker);
+      else await call('removeOnce', worker, requestKey);
       return { workerId: worker };
     },
   }),

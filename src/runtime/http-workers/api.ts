@@ -144,6 +144,8 @@ export interface HttpWorkersApi {
   list(done: Done<readonly WorkerView[]>): void;
   /** Deletes a registration, and requeues its claims without counting a loss. */
   remove(worker: string, done: Done): void;
+  /** Like `remove`, but a repeat with the same key succeeds and changes nothing. */
+  removeOnce(worker: string, requestKey: string, done: Done): void;
   /** Waits for a claim. `done` receives null if there is none in time. */
   poll(request: PollRequest, done: Done<Claim | null>): Poll;
   /**

@@ -33,7 +33,8 @@ function callSchema() {
     call('heartbeat', { worker: name }),
     call('get', { worker: name }),
     call('list', {}),
-    call('remove', { worker: name }),
+    /** `write` is the write ID for the client's request key. Older leaders ignore it. */
+    call('remove', { worker: name, write: name.exactOptional() }),
     call('poll', {
       ...poll,
       via: name,

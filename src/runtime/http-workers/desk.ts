@@ -142,6 +142,11 @@ export class WorkerDesk {
 
   *#ofWorker(call: CallOf<'get' | 'heartbeat' | 'remove' | 'poll' | 'abandon'>): Flow<Answer> {
     const { worker: id } = call;
+    const write = call.op === 'remove' ? call.write : undefined;
+    const remove = (): Flow<Answer> =>
+      this.#write({ type: 'delete', ...this.#row(id, write), row: '' });
+    // The log answers a repeat with the first reply. Claims made since then must not be released.
+    if (write !== undefined && this.#state.writes.has(write)) return yield* remove();
     const worker = workerOf(this.#state, id);
     if (worker === undefined) return this.#notFound(call);
     const problem = ownerProblem(id, worker, call.owner);
@@ -155,7 +160,7 @@ export class WorkerDesk {
         return this.#view(id, worker);
       case 'remove':
         this.#release(claimsOfWorker(this.#state, id), 'released');
-        return yield* this.#write({ type: 'delete', ...this.#row(id), row: '' });
+        return yield* remove();
       case 'poll':
         this.presence.polled(id);
         yield* this.#returnCarried(id);
@@ -214,8 +219,11 @@ export class WorkerDesk {
   }
 
   /** The write ID keeps a second copy of the command from undoing a later one. */
-  #row(key: string): Omit<Extract<Command, { type: 'delete' }>, 'type' | 'row'> {
-    return { now: this.#replica.stamp(), table: 'workers', key, write: this.#context.newWriteId() };
+  #row(
+    key: string,
+    write = this.#context.newWriteId(),
+  ): Omit<Extract<Command, { type: 'delete' }>, 'type' | 'row'> {
+    return { now: this.#replica.stamp(), table: 'workers', key, write };
   }
 
   *#write(command: Command): Flow<null | SkeinError | undefined> {

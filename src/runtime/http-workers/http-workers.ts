@@ -9,6 +9,7 @@ import { utf8 } from '../../protocol/bytes.ts';
 import { WORKER_SILENCE_MS } from '../../records/http-workers.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { CopyOutcome } from '../blobs/copy-requests.ts';
+import { writeId } from '../client/write-ids.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import type { LogResponse } from '../logs/requests.ts';
 import type {
@@ -82,6 +83,11 @@ export class HttpWorkers implements HttpWorkersApi {
 
   remove(worker: string, done: Done): void {
     this.#call({ op: 'remove', owner: this.#owner, worker }, (error) => done(error));
+  }
+
+  removeOnce(worker: string, requestKey: string, done: Done): void {
+    const write = writeId(requestKey, ['removeWorker', this.#owner, worker]);
+    this.#call({ op: 'remove', owner: this.#owner, worker, write }, (error) => done(error));
   }
 
   poll({ worker, key, waitMs, holding }: PollRequest, done: Done<Claim | null>): Poll {

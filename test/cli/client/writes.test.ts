@@ -95,11 +95,9 @@ test('writes of secrets, tokens, receivers, triggers and workers send --request-
     const { stderr } = await bed.run([...command.split(' '), '--request-key', 'k1'], {
       stdin: 'value',
     });
-    const advice = command.startsWith('worker')
-      ? /Check `skein worker list`/
-      : command.startsWith('token create')
-        ? /If `skein token list` shows a, revoke it/
-        : /Repeat the command with --request-key k1 /;
+    const advice = command.startsWith('token create')
+      ? /If `skein token list` shows a, revoke it/
+      : /Repeat the command with --request-key k1 /;
     assert.match(stderr, advice, command);
     const sent = request.mock.calls.map((call) => call.arguments[2]?.headers);
     assert.deepEqual(sent, [{ 'idempotency-key': 'k1' }], command);

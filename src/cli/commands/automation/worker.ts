@@ -4,7 +4,7 @@ import type { WorkerJson } from '../../../http/workers/schemas.ts';
 import { timeOf } from '../../output/format.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
-import { readOptions, requestKey, writeOptions } from '../../options.ts';
+import { readOptions, writeOptions } from '../../options.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -31,17 +31,9 @@ const remove = defineCommand({
   details: ['The worker can register again, unless you also revoke its token.'],
   arguments: { id: 'The ID of a worker, as shown by `skein worker list`' },
   examples: [['Remove a worker', 'skein worker remove box-1']],
-  options: {
-    ...writeOptions,
-    '--request-key <key>': {
-      help: 'Send this key; unlike other writes, a repeated removal is not detected',
-      parse: requestKey,
-    },
-  },
+  options: writeOptions,
   async run({ write, print }, id) {
-    // The node ignores the request key of this operation.
-    const advice = 'Check `skein worker list` before you repeat the command.';
-    const removed = await write('DELETE /api/v1/workers/{worker}', { worker: id, advice });
+    const removed = await write('DELETE /api/v1/workers/{worker}', { worker: id });
     print(removed, id, `Removed the worker ${id}`);
   },
 });
