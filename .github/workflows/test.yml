@@ -17,7 +17,7 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
@@ -27,3 +27,4 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm test
+      - run: npm run test:full -- --no-build unit
