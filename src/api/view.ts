@@ -63,10 +63,3 @@ export function declaredFields<S extends z.ZodObject>(schema: S, view: View<S>):
   }
   return fields as View<S>;
 }
-
-/** Moves fields to the end of a view, where released versions have them in their JSON. */
-export function withLast<T extends object>(view: T, ...keys: readonly (keyof T)[]): T {
-  const others = Object.entries(view).filter(([key]) => !keys.includes(key as keyof T));
-  const moved = keys.filter((key) => key in view).map((key) => [key, view[key]]);
-  return Object.fromEntries([...others, ...moved]) as T;
-}

@@ -5,7 +5,7 @@ import path from 'node:path';
 import test from 'node:test';
 import * as z from 'zod';
 import { targetOf } from '../../src/api/target.ts';
-import { declaredFields, presenter, time, withLast } from '../../src/api/view.ts';
+import { declaredFields, presenter, time } from '../../src/api/view.ts';
 
 test('encodes parameters and the query, and keeps the slashes of a path', () => {
   const input = { params: { claim: 'a/b', path: 'c/d e' }, query: { x: '&', y: undefined, z: 0 } };
@@ -32,7 +32,6 @@ test('selects and orders the fields of a view', () => {
   const schema = z.strictObject({ a: z.int(), b: z.int(), c: z.int().exactOptional() });
   const view = { b: 2, internal: 0, a: 1 };
   assert.deepEqual(Object.keys(declaredFields(schema, view)), ['a', 'b']);
-  assert.deepEqual(Object.keys(withLast(view, 'b')), ['internal', 'a', 'b']);
 });
 
 function filesWith(glob: string, pattern: RegExp): string[] {

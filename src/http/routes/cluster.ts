@@ -62,8 +62,7 @@ export const clusterOperations = [
     summary: 'Predict the impact of losing a node',
     role: 'viewer',
     answer: view.nodeLossSchema,
-    handle: async ({ api }, { params: { node } }) =>
-      view.presentLoss(await api.nodeLoss(findNode(api.nodes(), node).nodeId)),
+    handle: ({ api }, { params: { node } }) => api.nodeLoss(findNode(api.nodes(), node).nodeId),
   }),
   operation('POST /api/v1/nodes/{node}:drain', {
     summary: 'Stop scheduling modules on a node',

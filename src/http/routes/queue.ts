@@ -2,7 +2,7 @@
 import { queueExplanationSchema, queuePausedSchema, queueSchema } from '../views/queue.ts';
 import { reasonBodySchema, runQuerySchema } from '../server/schemas.ts';
 import { operation } from '../server/operation.ts';
-import { declaredFields, withLast } from '../../api/view.ts';
+import { declaredFields } from '../../api/view.ts';
 
 /** Leaders of earlier versions do not send these fields. */
 const older = { waitingRunsCount: 0, waitingRuns: [] };
@@ -23,10 +23,7 @@ export const queueOperations = [
     role: 'viewer',
     description: 'Covers the oldest 100 runs and groups their modules by reason.',
     answer: queueExplanationSchema,
-    handle: async ({ api }) => {
-      const { groups, ...counts } = await api.explainQueue();
-      return { ...counts, groups: groups.map((group) => withLast(group, 'reasons')) };
-    },
+    handle: ({ api }) => api.explainQueue(),
   }),
   operation('POST /api/v1/queue:pause', {
     summary: 'Pause scheduling in the whole cluster',

@@ -27,7 +27,7 @@ import { readSubmission } from '../../io/submissions/read.ts';
 import { rerunSubmission } from './run-origin.ts';
 import { plainParamsOf } from '../server/json-body.ts';
 import { operation } from '../server/operation.ts';
-import { type View, declaredFields, withLast } from '../../api/view.ts';
+import { type View, declaredFields } from '../../api/view.ts';
 import { notImplemented } from '../server/problem.ts';
 
 const cancelledSchema = z
@@ -180,10 +180,7 @@ export const runOperations = [
     summary: 'Explain why the ready modules of a run are not running',
     role: 'viewer',
     answer: queue.runExplanationSchema,
-    handle: async ({ api }, { params: { run } }) => {
-      const found = await api.explainRun(run);
-      return { ...found, groups: found.groups.map((group) => withLast(group, 'titles')) };
-    },
+    handle: ({ api }, { params: { run } }) => api.explainRun(run),
   }),
   operation('GET /api/v1/runs/{run}/progress', {
     summary: 'Show the progress and estimated remaining time of a run',

@@ -3,10 +3,10 @@ import * as z from 'zod';
 import { healthCodes } from '../../core/text/health.ts';
 import { type Capabilities, nodeCapabilities } from '../../records/capabilities.ts';
 import { schemaOf } from '../../records/json-schema.ts';
-import type { ClusterStatus, NodeLoss, NodeView } from '../../runtime/api.ts';
+import type { ClusterStatus, NodeView } from '../../runtime/api.ts';
 import { count, itemTitle, json, pauseSchema, time } from './common.ts';
 import { executionState } from './runs.ts';
-import { type View, presenter, declaredFields, withLast } from '../../api/view.ts';
+import { presenter } from '../../api/view.ts';
 
 const trouble = {
   code: z.string().meta({ description: 'Code of the node condition, such as `disk-full`' }),
@@ -345,34 +345,22 @@ export interface NodeChangesJson {
   readonly complete?: true;
 }
 
-const formatNode = presenter(nodeViewSchema);
+export const presentNode: (node: NodeView) => NodeJson = presenter(nodeViewSchema);
 const formatStatus = presenter(statusSchema);
 
-export function presentNode(node: NodeView): NodeJson {
-  return formatNode(withLast(node, 'onlineSince', 'troubles'));
-}
-
 export type ActivityJson = z.infer<typeof activitySchema>;
-
-export function presentLoss(loss: NodeLoss): View<typeof nodeLossSchema> {
-  const view = { ...withLast(loss, 'successors', 'summary') };
-  for (const key of ['restarted', 'effectful', 'remade', 'failing', 'gone', 'stranded'] as const)
-    view[key] = declaredFields(affected, loss[key]);
-  return view;
-}
 
 /** @param httpUrl The URL of this node's HTTP server, or '' if it listens only on its socket. */
 export function presentStatus(
   { asOf, undelivered, ...cluster }: ClusterStatus,
   httpUrl: string,
 ): StatusJson {
-  const view = {
+  return formatStatus({
     ...cluster,
     ...(asOf !== undefined && { asOf: new Date(asOf).toISOString() }),
     ...(undelivered && {
       undelivered: undelivered.map((one) => ({ ...one, since: new Date(one.since).toISOString() })),
     }),
-  };
-  const ordered = withLast(view, 'health', 'asOf', 'troubles', 'apart', 'merges', 'undelivered');
-  return formatStatus({ ...ordered, httpUrl });
+    httpUrl,
+  });
 }

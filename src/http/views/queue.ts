@@ -4,7 +4,7 @@ import type { ModuleExplanation } from '../../runtime/api.ts';
 import { modulePhase, runPhase, runSummaryShape } from './runs.ts';
 import { count, itemTitle, pauseSchema, time, warningShape } from './common.ts';
 import { cacheExplanationSchema } from './cache-explanation.ts';
-import { type View, withLast } from '../../api/view.ts';
+import type { View } from '../../api/view.ts';
 
 const reasonCodes = [
   'needs',
@@ -278,6 +278,6 @@ export function presentModuleExplanation(
 ): View<typeof moduleExplanationSchema> {
   const { cache, isUnopenedWait: _, ...explanation } = whole;
   if (cache === undefined) return explanation;
-  const changes = cache.changes.map(({ trees: _trees, ...change }) => withLast(change, 'files'));
-  return { ...explanation, cache: withLast({ ...cache, changes }, 'changes') };
+  const changes = cache.changes.map(({ trees: _trees, ...change }) => change);
+  return { ...explanation, cache: { ...cache, changes } };
 }

@@ -458,12 +458,8 @@ export function lazyModuleListJson({ moduleList }: RunView): Omit<ModuleListJson
 export function presentModule(module: ModuleView): ModuleJson {
   return {
     ...module,
-    item: module.item && { ...module.item },
     needs: [...module.needs],
-    values: module.values,
-    ...(module.valuesJson !== undefined && { valuesJson: module.valuesJson }),
-    files: { ...module.files },
-    holders: module.holders.map((holder) => ({ ...holder })),
+    holders: [...module.holders],
     limits: [...module.limits],
     copy: module.copy && { ...module.copy, startedAt: timeText(module.copy.startedAt) },
     startedAt: timeText(module.startedAt),
