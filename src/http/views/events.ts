@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { ClusterEvent, RunEvent } from '../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
 import { modulePhase, runPhase, waitsFor } from './runs.ts';
+import { clusterChanges } from '../../runtime/api/events.ts';
 
 export const runEventSchema = z
   .strictObject({
@@ -38,17 +39,7 @@ export const clusterEventSchema = z
     sequence: count,
     at: time,
     type: z.enum(['node', 'cell', 'queue']),
-    change: z.enum([
-      'came',
-      'left',
-      'lost',
-      'drained',
-      'undrained',
-      'leads',
-      'voters',
-      'paused',
-      'resumed',
-    ]),
+    change: z.enum(clusterChanges),
     nodes: z.array(z.string()),
     nodeIds: z.array(z.string()),
     note: z.string(),

@@ -5,44 +5,7 @@ import { modulePhase, runPhase, runSummaryShape } from './runs.ts';
 import { count, itemTitle, pauseSchema, time, warningShape } from './common.ts';
 import { cacheExplanationSchema } from './cache-explanation.ts';
 import type { View } from '../../api/view.ts';
-
-const reasonCodes = [
-  'needs',
-  'barrier',
-  'retry',
-  'queue-paused',
-  'run-paused',
-  'group',
-  'parallel',
-  'limit',
-  'apart',
-  'again',
-  'inputs',
-  'memory',
-  'no-nodes',
-  'unfit',
-  'drained',
-  'silent',
-  'closed',
-  'full',
-  'holder',
-  'soon',
-  'no-leader',
-  'wait',
-  'items',
-  'executing',
-  'ended',
-] as const;
-const verdicts = [
-  'executes',
-  'unfit',
-  'drained',
-  'silent',
-  'closed',
-  'full',
-  'behind',
-  'room',
-] as const;
+import { nodeVerdicts, reasonCodes } from '../../core/plan/explain/reason-code.ts';
 
 const ms = z.number().meta({ description: 'Milliseconds' });
 const placementSchema = z
@@ -100,7 +63,7 @@ const explanationShape = {
       z.strictObject({
         node: z.string(),
         nodeId: z.string(),
-        verdict: z.enum(verdicts),
+        verdict: z.enum(nodeVerdicts),
         text: z.string(),
       }),
     )

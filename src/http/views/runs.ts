@@ -14,9 +14,11 @@ import {
 } from './common.ts';
 import { waitKinds } from '../../records/automation/wait.ts';
 import { presenter, declaredFields } from '../../api/view.ts';
+import { runPhases } from '../../core/cell/spec/events.ts';
+import { executionEnds } from '../../core/cell/state/state.ts';
 
 export const status = z.enum(['pending', 'running', 'completed', 'failed']);
-export const runPhase = z.enum(['queued', 'running', 'paused', 'succeeded', 'failed', 'cancelled']);
+export const runPhase = z.enum(runPhases);
 export const modulePhase = z.enum([
   'waiting',
   'ready',
@@ -254,14 +256,7 @@ export const moduleListSchema = z
   .meta({ id: 'ModuleList' });
 const column = <T extends z.ZodType>(cell: T): z.ZodArray<T> => z.array(cell);
 const position = z.int().min(-1);
-export const executionState = z.enum([
-  'running',
-  'succeeded',
-  'failed',
-  'lost',
-  'returned',
-  'stopped',
-]);
+export const executionState = z.enum(['running', ...executionEnds]);
 export const runTableSchema = z
   .strictObject({
     sequence: count.meta({

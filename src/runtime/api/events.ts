@@ -57,19 +57,22 @@ export interface ClusterEvent {
    * `undrained`. Cell events: `leads` (new leader) and `voters` (new set of voters). Queue events:
    * `paused` and `resumed`.
    */
-  readonly change:
-    | 'came'
-    | 'left'
-    | 'lost'
-    | 'drained'
-    | 'undrained'
-    | 'leads'
-    | 'voters'
-    | 'paused'
-    | 'resumed';
+  readonly change: (typeof clusterChanges)[number];
   /** The names of the affected nodes; empty for queue events. */
   readonly nodes: readonly string[];
   readonly nodeIds: readonly NodeId[];
   /** The reason for pausing the queue; otherwise ''. */
   readonly note: string;
 }
+
+export const clusterChanges = [
+  'came',
+  'left',
+  'lost',
+  'drained',
+  'undrained',
+  'leads',
+  'voters',
+  'paused',
+  'resumed',
+] as const;

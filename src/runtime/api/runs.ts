@@ -4,7 +4,7 @@ import type { GitFacts } from '../../records/run.ts';
 import type { ConditionFields } from '../../core/cell/state/conditions.ts';
 import type { PassthroughFields } from '../../records/module.ts';
 import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
-import type { Pause } from '../../core/cell/state/state.ts';
+import type { Pause, ExecutionEnd } from '../../core/cell/state/state.ts';
 import type {
   FilesRef,
   Json,
@@ -290,13 +290,7 @@ export interface RunView extends RunSummary {
  * How an execution ended. `returned`: its node requeued the module. `stopped`: it was cancelled, or
  * another execution finished first.
  */
-export type ExecutionEndShown =
-  | 'running'
-  | 'succeeded'
-  | 'failed'
-  | 'lost'
-  | 'returned'
-  | 'stopped';
+export type ExecutionEndShown = 'running' | ExecutionEnd;
 
 /**
  * One execution of a module. Times are in Unix milliseconds; 0 means not reached yet or unknown.

@@ -48,10 +48,8 @@ import {
   executionEnds,
   isFinal,
   isRunFinal,
-  modulePhases,
   openModules,
   phaseOrdinal,
-  runPhases,
   type CellHooks,
   type CellState,
   type Ending,
@@ -65,6 +63,7 @@ import {
   type WorkerClaim,
   type Writable,
 } from '../state/state.ts';
+import { runPhases, modulePhases } from '../spec/events.ts';
 import { addAuditEntry, readAuditEntries } from '../state/audit.ts';
 import { readTables } from '../tables/snapshot.ts';
 import type { Capabilities, EarlierExecution, ModulePhase } from '../spec/types.ts';

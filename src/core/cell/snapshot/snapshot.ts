@@ -24,7 +24,6 @@ import { encodeSpecInSlices } from '../spec/spec-encoding.ts';
 import {
   executionEnds,
   phaseOrdinal,
-  runPhases,
   type CellState,
   type Flow,
   type ModuleRecord,
@@ -32,6 +31,7 @@ import {
   type Pause,
   type RunRecord,
 } from '../state/state.ts';
+import { runPhases } from '../spec/events.ts';
 import { encodeAuditLog } from '../state/audit.ts';
 import { encodeTables } from '../tables/snapshot.ts';
 import { encodeWrites } from '../state/writes.ts';

@@ -1,19 +1,29 @@
 /** The phases of runs and modules, and the events that applying a command emits. */
 import type { CellId, Cid, Fence, NodeId, RunId, RunNumber, SessionId } from '../../lib/ids.ts';
 
-export type RunPhase = 'queued' | 'running' | 'paused' | 'succeeded' | 'failed' | 'cancelled';
+export type RunPhase = (typeof runPhases)[number];
+export const runPhases = [
+  'queued',
+  'running',
+  'paused',
+  'succeeded',
+  'failed',
+  'cancelled',
+] as const;
 /**
  * The phase of a module. `expanded` means that it has a `foreach` and its items are in progress.
  */
-export type ModulePhase =
-  | 'waiting'
-  | 'ready'
-  | 'claimed'
-  | 'expanded'
-  | 'succeeded'
-  | 'failed'
-  | 'skipped'
-  | 'cancelled';
+export type ModulePhase = (typeof modulePhases)[number];
+export const modulePhases = [
+  'waiting',
+  'ready',
+  'claimed',
+  'expanded',
+  'succeeded',
+  'failed',
+  'skipped',
+  'cancelled',
+] as const;
 
 /**
  * A change caused by a log entry, for the planner, watchers and workers. The log alone determines

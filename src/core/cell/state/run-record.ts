@@ -7,13 +7,13 @@ import { childrenOf, type Children } from '../spec/needs.ts';
 import { runIdOf, shortIdOf } from '../spec/run-id.ts';
 import type { Origin } from './lineage-state.ts';
 import {
-  modulePhases,
   phaseOrdinal,
   type EarlierClaim,
   type ModuleRecord,
   type PastExecution,
   type RunRecord,
 } from './state.ts';
+import { modulePhases } from '../spec/events.ts';
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { newWavesInSlices } from './waves.ts';
 

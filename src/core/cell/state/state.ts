@@ -116,7 +116,8 @@ export interface HedgeClaim {
  * How an execution ended. `returned` means that its node requeued it. `stopped` means that it was
  * cancelled or superseded.
  */
-export type ExecutionEnd = 'succeeded' | 'failed' | 'lost' | 'returned' | 'stopped';
+export type ExecutionEnd = (typeof executionEnds)[number];
+export const executionEnds = ['succeeded', 'failed', 'lost', 'returned', 'stopped'] as const;
 
 /** The times of an earlier execution of a module, such as a failed attempt before a retry. */
 export interface PastExecution extends MemoryTaken {
@@ -648,32 +649,6 @@ export interface CellState {
     { readonly revision: LogIndex; readonly digest: readonly number[] }
   >;
 }
-
-export const modulePhases = [
-  'waiting',
-  'ready',
-  'claimed',
-  'expanded',
-  'succeeded',
-  'failed',
-  'skipped',
-  'cancelled',
-] as const satisfies readonly ModulePhase[];
-export const executionEnds = [
-  'succeeded',
-  'failed',
-  'lost',
-  'returned',
-  'stopped',
-] as const satisfies readonly ExecutionEnd[];
-export const runPhases = [
-  'queued',
-  'running',
-  'paused',
-  'succeeded',
-  'failed',
-  'cancelled',
-] as const satisfies readonly RunPhase[];
 
 /** The index of each phase in a run's `counts`. The final phases come last. */
 export const phaseOrdinal: Readonly<Record<ModulePhase, number>> = {

@@ -20,7 +20,7 @@ import {
 import { moduleAt, type CellState, type SessionRecord } from '../../cell/state/state.ts';
 import type { Capabilities, RunningClaim } from '../../cell/spec/types.ts';
 import type { Fence, NodeId, SessionId } from '../../lib/ids.ts';
-import type { Reason } from './reason-code.ts';
+import type { Reason, NodeVerdict } from './reason-code.ts';
 import type { Competition } from './competition.ts';
 import { joinedNode } from '../../cell/rules/joined-nodes.ts';
 import { isResting, sleeperOf } from '../../cell/tables/sleepers.ts';
@@ -60,27 +60,6 @@ export interface SessionStatus {
   /** Why the node's options keep it from taking work, as a clause without a subject. */
   readonly closed?: string | undefined;
 }
-
-/**
- * The status of a node with respect to one module:
- * - `executes`: is running the module
- * - `unfit`: can never meet the module's requirements
- * - `drained`: accepts no new modules
- * - `silent`: is not responding
- * - `closed`: offers no slots right now
- * - `full`: has too little free CPU or memory, or too few free GPUs
- * - `behind`: has capacity, but modules with a higher priority come first
- * - `room`: could take the module
- */
-export type NodeVerdict =
-  | 'executes'
-  | 'unfit'
-  | 'drained'
-  | 'silent'
-  | 'closed'
-  | 'full'
-  | 'behind'
-  | 'room';
 
 export interface NodeExplanation {
   /** The name of the node. */

@@ -7,11 +7,11 @@ import { limitsOf } from '../../../../src/core/cell/state/permits.ts';
 import {
   isFinal,
   isRunFinal,
-  modulePhases,
   type CellState,
   type ModuleRecord,
   type RunRecord,
 } from '../../../../src/core/cell/state/state.ts';
+import { modulePhases } from '../../../../src/core/cell/spec/events.ts';
 import type { ModulePhase } from '../../../../src/core/cell/spec/types.ts';
 
 interface Seen {
