@@ -3,9 +3,11 @@
 /** The file with the run's details, stored beside the module directories. */
 export const RUN_FILE = 'run.json';
 
-interface NamedModule {
+/** A module or `foreach` item of a run. */
+export interface ResultMaker {
   readonly name: string;
   readonly item: { readonly of: string; readonly index: number } | null;
+  /** The number of items, if this is a `foreach` module. */
   readonly items: number | null;
 }
 
@@ -14,7 +16,7 @@ interface NamedModule {
  * in that module's directory. Names that would collide, such as `a/b` and `a_b`, get distinct
  * directories. The result does not depend on which modules are downloaded.
  */
-export function moduleDirectories(modules: readonly NamedModule[]): Map<string, string> {
+export function moduleDirectories(modules: readonly ResultMaker[]): Map<string, string> {
   const folders = new Map<string, string>();
   const taken = new Set([RUN_FILE]);
   for (const { name, item } of modules) {
@@ -51,10 +53,10 @@ export function safePath(file: string): string {
  * Returns the wanted module with its items, or all modules if `wanted` is undefined.
  * @param find Resolves display names and name prefixes.
  */
-export async function selectModules<T extends Pick<NamedModule, 'name' | 'item'>>(
+export async function selectModules<T extends Pick<ResultMaker, 'name' | 'item'>>(
   { moduleList }: { readonly moduleList: readonly T[] },
   wanted: string | undefined,
-  find: (wanted: string) => Promise<Pick<NamedModule, 'name'>>,
+  find: (wanted: string) => Promise<Pick<ResultMaker, 'name'>>,
 ): Promise<readonly T[]> {
   if (wanted === undefined) return moduleList;
   const called = (asked: string): readonly T[] =>

@@ -611,11 +611,7 @@ export class NodeRuntime {
   submit(
     spec: RunSpec | EncodedSpec,
     requestKey: string,
-    done: GatewayDone<{
-      readonly runId: RunId;
-      readonly run: RunNumber;
-      readonly duplicate: boolean;
-    }>,
+    done: GatewayDone<Extract<Reply, { type: 'run' }>>,
     by?: Actor,
     isAbandoned?: IsAbandoned,
   ): void {
@@ -669,11 +665,7 @@ export class NodeRuntime {
 
   rerun(
     request: Parameters<Gateway['rerun']>[0],
-    done: GatewayDone<{
-      readonly runId: RunId;
-      readonly run: RunNumber;
-      readonly duplicate: boolean;
-    }>,
+    done: GatewayDone<Extract<Reply, { type: 'run' }>>,
     isAbandoned?: IsAbandoned,
   ): void {
     this.#gateway.rerun(request, WRITE_TIMEOUT_MS, done, isAbandoned);

@@ -1,4 +1,5 @@
 /** Limits and fixed delays of the Raft core. */
+import type { Config } from './types.ts';
 
 /** Maximum number of entries in one Append. */
 export const APPEND_ENTRIES_MAX = 1024;
@@ -91,15 +92,7 @@ export const LOST_LEADER_RETRY_MS = 50;
 const ENTRY_OVERHEAD_BYTES = 32;
 const CONFIG_MEMBER_BYTES = 96;
 
-export function entryBytes(entry: {
-  readonly data: Uint8Array;
-  readonly config?: {
-    readonly voters: readonly string[];
-    readonly outgoing: readonly string[];
-    readonly standbys: readonly string[];
-    readonly removed: readonly string[];
-  };
-}): number {
+export function entryBytes(entry: { readonly data: Uint8Array; readonly config?: Config }): number {
   const config = entry.config;
   const members =
     config === undefined

@@ -14,11 +14,7 @@ import { writeParts } from '../disk/sparse-files.ts';
 import { inParallel } from '../in-parallel.ts';
 import { sha256, type DirectoryBlobStore, type HashedFile } from './directory-store.ts';
 import { isSealed, SEAL } from './layout.ts';
-
-export interface Imported {
-  readonly cid: Cid;
-  readonly size: number;
-}
+import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 
 /**
  * Stores `source` as a blob. If the source fails early, nothing is left behind. An existing blob
@@ -29,7 +25,7 @@ export interface Imported {
 export async function importFile(
   store: DirectoryBlobStore,
   source: AsyncIterable<Uint8Array>,
-): Promise<Imported> {
+): Promise<NamedBlob> {
   const incoming = new IncomingFile(store);
   try {
     return await incoming.take(source);
@@ -44,7 +40,10 @@ export async function importFile(
  * empty file list, so writing it each time would cost most of a short module's time.
  * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
  */
-export async function importBytes(store: DirectoryBlobStore, bytes: Uint8Array): Promise<Imported> {
+export async function importBytes(
+  store: DirectoryBlobStore,
+  bytes: Uint8Array,
+): Promise<NamedBlob> {
   const named = await hashBytes(bytes);
   if (!store.isDurable(named.cid)) return importFile(store, Readable.from([bytes]));
   store.onAdded(named.cid, named.size);
@@ -75,7 +74,7 @@ export class IncomingFile {
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED; errors of `source` are
    * passed through.
    */
-  async take(source: AsyncIterable<Uint8Array>): Promise<Imported> {
+  async take(source: AsyncIterable<Uint8Array>): Promise<NamedBlob> {
     const handle = await stored(open(this.#file, this.#exists ? 'r+' : 'wx', 0o600));
     this.#exists = true;
     try {
@@ -123,10 +122,10 @@ export class IncomingFile {
 export async function moveFilesIn(
   store: DirectoryBlobStore,
   files: readonly string[],
-): Promise<Imported[]> {
+): Promise<NamedBlob[]> {
   // Without this, a module whose optional outputs are all missing would wait for a directory sync.
   if (files.length === 0) return [];
-  const read: (Imported & HashedFile)[] = [];
+  const read: (NamedBlob & HashedFile)[] = [];
   const taken = new Map<Cid, HashedFile>();
   await inParallel([...files.entries()], async ([at, file]) => {
     // The module may have removed permissions. Hashing needs read access, and on some systems
@@ -168,13 +167,13 @@ export async function moveFilesIn(
  * Returns the CID and size of a file without storing it.
  * @throws SkeinError BLOB_TOO_LARGE, BLOB_STORE_FAILED
  */
-export async function hashFile(file: string): Promise<Imported> {
+export async function hashFile(file: string): Promise<NamedBlob> {
   const { cid, size } = await readFile(file);
   return { cid, size };
 }
 
 /** Returns the CID and size of `bytes` without storing them. */
-export async function hashBytes(bytes: Uint8Array): Promise<Imported> {
+export async function hashBytes(bytes: Uint8Array): Promise<NamedBlob> {
   const digests: Uint8Array[] = [];
   for (let at = 0; at === 0 || at < bytes.byteLength; at += BLOB_CHUNK_BYTES)
     digests.push(await sha256(bytes.subarray(at, at + BLOB_CHUNK_BYTES)));
@@ -182,7 +181,7 @@ export async function hashBytes(bytes: Uint8Array): Promise<Imported> {
   return { cid, size: bytes.byteLength };
 }
 
-async function readFile(file: string): Promise<Imported & HashedFile> {
+async function readFile(file: string): Promise<NamedBlob & HashedFile> {
   const handle = await stored(open(file, 'r'));
   try {
     const read = await digestChunks(handle);

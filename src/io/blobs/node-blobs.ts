@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LocalFile } from '../../pipeline/files/find-source.ts';
-import type { BlobPlace } from '../../pipeline/files/param-files.ts';
+import type { BlobPlace, NamedBlob } from '../../pipeline/files/param-files.ts';
 import type { StoredBlob } from '../../ports/blobs.ts';
 import { checkedCid } from '../../protocol/cid.ts';
 import { decodeDetailsInSlices, encodeDetailsInSlices } from '../../protocol/details-codec.ts';
@@ -25,7 +25,7 @@ import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
 import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/blobs/housekeeper.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
-import { importFile, type Imported } from './import-file.ts';
+import { importFile } from './import-file.ts';
 import { wholeFile } from './layout.ts';
 import { FileHashCache } from './file-hash-cache.ts';
 import { putKnown, type UploadTarget } from './incremental-upload.ts';
@@ -130,7 +130,7 @@ export class NodeBlobs implements BlobPlace {
    * Stores the content of `source`.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  put(source: AsyncIterable<Uint8Array>): Promise<Imported> {
+  put(source: AsyncIterable<Uint8Array>): Promise<NamedBlob> {
     return importFile(this.#store, source);
   }
 
@@ -138,8 +138,8 @@ export class NodeBlobs implements BlobPlace {
    * Copies local files into the store.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  async putFiles(files: readonly string[]): Promise<Imported[]> {
-    const imported: Imported[] = [];
+  async putFiles(files: readonly string[]): Promise<NamedBlob[]> {
+    const imported: NamedBlob[] = [];
     const small = new SmallFiles(this.#store);
     await inParallel([...files.entries()], async ([at, file]) => {
       const { size } = await stat(file);
@@ -157,12 +157,12 @@ export class NodeBlobs implements BlobPlace {
     folder: string,
     files: readonly LocalFile[],
     tell: (done: number) => void,
-  ): Promise<readonly (Imported | undefined)[]> {
+  ): Promise<readonly (NamedBlob | undefined)[]> {
     const place: UploadTarget = {
       missing: (cids) => Promise.resolve(this.missing(cids)),
       putSmall: async (small) => {
         const writer = new SmallFiles(this.#store);
-        const imported: Imported[] = [];
+        const imported: NamedBlob[] = [];
         for (const bytes of small) imported.push(await writer.add(bytes));
         await writer.end();
         return imported;
@@ -186,7 +186,7 @@ export class NodeBlobs implements BlobPlace {
    * Stores the files of a pack (see pack.ts) and returns their blobs in order.
    * @throws SkeinError REQUEST_INVALID, REQUEST_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  putPack(source: AsyncIterable<Uint8Array>): Promise<Imported[]> {
+  putPack(source: AsyncIterable<Uint8Array>): Promise<NamedBlob[]> {
     return importPack(this.#store, source);
   }
 
@@ -247,7 +247,7 @@ export class NodeBlobs implements BlobPlace {
    * Stores a file list (the paths and CIDs of a directory's files) as a blob.
    * @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  putTree(files: readonly BlobFile[]): Promise<Imported> {
+  putTree(files: readonly BlobFile[]): Promise<NamedBlob> {
     return inSlices((slice) => encodeTreeInSlices(files, slice)).then((bytes) =>
       this.putBytes(bytes),
     );
@@ -259,7 +259,7 @@ export class NodeBlobs implements BlobPlace {
    */
   async putList(
     files: readonly { readonly path: string; readonly cid: string; readonly executable: boolean }[],
-  ): Promise<Imported> {
+  ): Promise<NamedBlob> {
     const named = files.map(({ path, cid: text, executable }): BlobFile => {
       const { cid, size } = this.#here(text);
       return { path, cid, size, executable };
@@ -281,7 +281,7 @@ export class NodeBlobs implements BlobPlace {
   }
 
   /** @throws SkeinError BLOB_TOO_LARGE, BLOB_DISK_FULL, BLOB_STORE_FAILED */
-  putBytes(bytes: Uint8Array): Promise<Imported> {
+  putBytes(bytes: Uint8Array): Promise<NamedBlob> {
     return this.put(Readable.from([bytes]));
   }
 

@@ -9,7 +9,7 @@ import { isDiskFull } from '../../ports/disk.ts';
 import { cidOf } from '../../protocol/cid.ts';
 import { PACK_HEAD_BYTES, packedBytes } from '../../protocol/pack-codec.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
-import type { Imported } from './import-file.ts';
+import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 
 /** The largest file that a pack may contain. Larger files are sent separately. */
 export const PACKED_BYTES_MAX = 128 * 1024;
@@ -29,9 +29,9 @@ const WRITERS_MAX = 16;
 export async function importPack(
   store: DirectoryBlobStore,
   source: AsyncIterable<Uint8Array>,
-): Promise<Imported[]> {
+): Promise<NamedBlob[]> {
   const writer = new SmallFiles(store);
-  const imported: Imported[] = [];
+  const imported: NamedBlob[] = [];
   for await (const bytes of unpacked(source)) {
     if (imported.length >= PACK_FILES_MAX)
       throw new SkeinError(
@@ -86,8 +86,8 @@ export class SmallFiles {
    * @param bytes The content, which must fit in one blob chunk.
    * @throws SkeinError BLOB_DISK_FULL, BLOB_STORE_FAILED
    */
-  async add(bytes: Uint8Array): Promise<Imported> {
-    const imported: Imported = {
+  async add(bytes: Uint8Array): Promise<NamedBlob> {
+    const imported: NamedBlob = {
       cid: cidOf('raw', hash('sha256', bytes, 'buffer')),
       size: bytes.byteLength,
     };
@@ -102,7 +102,7 @@ export class SmallFiles {
     return imported;
   }
 
-  async #write({ cid, size }: Imported, bytes: Uint8Array): Promise<void> {
+  async #write({ cid, size }: NamedBlob, bytes: Uint8Array): Promise<void> {
     if (!this.#store.has(cid)) {
       await this.#store.makeRoom(size, 0);
       await done((end) => this.#store.write(cid, bytes, end));

@@ -9,7 +9,8 @@
 import type { Readable } from 'node:stream';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { DirectoryBlobStore } from './directory-store.ts';
-import { IncomingFile, type Imported } from './import-file.ts';
+import { IncomingFile } from './import-file.ts';
+import type { NamedBlob } from '../../pipeline/files/param-files.ts';
 import { UPLOAD_KEPT_MS, UPLOADS_MAX } from './limits.ts';
 
 /** The progress of an upload. */
@@ -18,14 +19,14 @@ export interface UploadState {
   readonly received: number;
   /** Whether all data has arrived and is being synced. The client should poll again. */
   readonly finishing: boolean;
-  readonly stored: Imported | null;
+  readonly stored: NamedBlob | null;
 }
 
 interface Session {
   file: IncomingFile;
   /** The transfer in progress. */
   running: { readonly source: Readable; readonly over: Promise<unknown> } | undefined;
-  stored: Imported | undefined;
+  stored: NamedBlob | undefined;
   /**
    * The error that rejected the upload. It is reported again in case the first response was lost.
    */
@@ -48,7 +49,7 @@ export class UploadSessions {
    * @throws SkeinError REQUEST_INVALID if `offset` is not the resume position; BLOB_TOO_LARGE,
    * BLOB_DISK_FULL, BLOB_STORE_FAILED, LIMIT_EXCEEDED; errors of `source` are passed through.
    */
-  async put(key: string, offset: number, source: Readable): Promise<Imported> {
+  async put(key: string, offset: number, source: Readable): Promise<NamedBlob> {
     const session = this.#session(key);
     try {
       while (session.running !== undefined) await stop(session.running);
@@ -59,7 +60,7 @@ export class UploadSessions {
     }
   }
 
-  #run(session: Session, offset: number, source: Readable): Promise<Imported> {
+  #run(session: Session, offset: number, source: Readable): Promise<NamedBlob> {
     const { received } = session.file;
     if (offset !== received) {
       if (offset !== 0)
@@ -97,7 +98,7 @@ export class UploadSessions {
     };
   }
 
-  async #take(session: Session, source: Readable): Promise<Imported> {
+  async #take(session: Session, source: Readable): Promise<NamedBlob> {
     try {
       return (session.stored = await session.file.take(source));
     } catch (error) {

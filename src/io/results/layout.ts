@@ -3,7 +3,8 @@
  * use this, so that `--out` and the zip archive have the same paths.
  */
 import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
-import { ResultNames, resultOutputs, type ResultMaker } from './result-names.ts';
+import { ResultNames, resultOutputs } from './result-names.ts';
+import type { ResultMaker } from '../artifact-paths.ts';
 import { ResultTree, type NamedTree, type OutputTree, type Renamed } from './result-tree.ts';
 
 /** A final artifact that a module or item produced. */

@@ -7,14 +7,7 @@ import { consumedFiles } from '../../core/cell/state/copies.ts';
 import { filesOf } from '../../core/cell/spec/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { constantPrefix, isVariable } from '../../core/lib/paths/output-pattern.ts';
-
-/** A module or `foreach` item of a run. */
-export interface ResultMaker {
-  readonly name: string;
-  readonly item: { readonly of: string; readonly index: number } | null;
-  /** The number of items, if this is a `foreach` module. */
-  readonly items: number | null;
-}
+import type { ResultMaker } from '../artifact-paths.ts';
 
 /** A final output of a run: one that no other module takes as an input. */
 export interface ResultOutput {

@@ -2,27 +2,18 @@
  * Maps one output of a module to its paths in the results directory. Files may be renamed to avoid
  * collisions, so symlinks are updated to point to the new names.
  */
-import type { BlobFolder, FileMarks } from '../../core/cell/spec/types.ts';
+import type { BlobFolder, BlobFile } from '../../core/cell/spec/types.ts';
 import { isComputed } from '../../core/lib/paths/output-pattern.ts';
-import { safePath } from '../artifact-paths.ts';
+import { safePath, type ResultMaker } from '../artifact-paths.ts';
 import {
   belowPattern,
   folderBelowPattern,
   type ResultFile,
-  type ResultMaker,
   type ResultNames,
 } from './result-names.ts';
 
-export interface DownloadFile {
-  /** The path relative to the download directory, separated by `/`. */
-  readonly path: string;
-  readonly cid: string;
-  readonly size: number;
-  readonly executable: boolean;
-  readonly marks?: FileMarks;
-  /** Set if the file is a symlink: its target, also relative to the download directory. */
-  readonly link?: string;
-}
+/** A file whose path and symlink target are relative to the download directory. */
+export type DownloadFile = Omit<BlobFile, 'cid'> & { readonly cid: string };
 
 /** The entries of an output, with the paths that they had in the working directory. */
 export interface OutputTree {

@@ -4,7 +4,7 @@ import type { NodeCondition } from '../../core/lib/node-condition.ts';
 import type { Pause } from '../../core/cell/state/state.ts';
 import type { Capabilities } from '../../core/cell/spec/types.ts';
 import type { Health } from '../../core/text/health.ts';
-import type { LeadLoss } from '../../core/plan/explain/loss-text.ts';
+import type { LeadLoss, Voter } from '../../core/plan/explain/loss-text.ts';
 import type { WorkLoss } from '../../core/plan/explain/loss.ts';
 import type { ExecutionEndShown } from './runs.ts';
 import type { DeliveryProblem } from './notifications.ts';
@@ -181,16 +181,8 @@ export interface ClusterStatus {
   readonly leader: string;
   /** The leader's peer ID; '' if no leader is known. */
   readonly leaderId: NodeId | '';
-  readonly voters: readonly {
-    readonly nodeId: NodeId;
-    readonly name: string;
-    readonly alive: boolean;
-  }[];
-  readonly standbys: readonly {
-    readonly nodeId: NodeId;
-    readonly name: string;
-    readonly alive: boolean;
-  }[];
+  readonly voters: readonly Voter[];
+  readonly standbys: readonly Voter[];
   /** Whether runs can be accepted: the node has a leader with a quorum, or `cutOff` is set. */
   readonly quorum: boolean;
   /**

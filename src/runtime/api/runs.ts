@@ -16,6 +16,7 @@ import type {
   RunPolicy,
 } from '../../core/cell/spec/types.ts';
 import type { ReadOptions } from './requests.ts';
+import type { ModuleCounts } from '../../core/lib/module-counts.ts';
 
 /** The phase of a run or module, simplified to four common values. */
 export type Status = 'pending' | 'running' | 'completed' | 'failed';
@@ -41,16 +42,7 @@ export interface RunSummary {
   /** When the run finished, in Unix milliseconds; 0 until then. */
   readonly finishedAt: number;
   /** The number of modules in each phase. */
-  readonly modules: {
-    readonly total: number;
-    readonly succeeded: number;
-    readonly failed: number;
-    readonly claimed: number;
-    readonly ready: number;
-    readonly waiting: number;
-    readonly cancelled: number;
-    readonly skipped: number;
-  };
+  readonly modules: ModuleCounts;
   /** Why the run did not succeed, or which other run it is waiting for; otherwise ''. */
   readonly reason: string;
   /** The priority, from 1 to 10. Modules of higher-priority runs start first. */

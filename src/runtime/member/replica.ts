@@ -39,7 +39,8 @@ import { LogClock } from './log-clock.ts';
 import { RunAges } from './run-ages.ts';
 import { PendingReads, type ReadDone } from './pending-reads.ts';
 import { Proposals, type ProposalDone } from './proposals.ts';
-import { SnapshotImage, restoreImage, type CapturedSnapshot } from './snapshot-image.ts';
+import { SnapshotImage, restoreImage } from './snapshot-image.ts';
+import type { Snapshot } from '../storage/snapshot-file.ts';
 import { SnapshotPace } from './snapshot-pace.ts';
 import { establishesCell } from '../storage/inspect.ts';
 import type { LogStore } from '../storage/log-store.ts';
@@ -432,7 +433,7 @@ export class Replica {
    * Captures a snapshot of the state now or shortly after, for example for a lagging follower.
    * `done` is not called if the replica stops.
    */
-  capture(done: (snapshot: CapturedSnapshot) => void): void {
+  capture(done: (snapshot: Snapshot) => void): void {
     const [image, raft] = [this.#image, this.raft];
     this.#applier.between(function* (state, index, slice) {
       const sections = yield* image.encode(state, slice);

@@ -11,7 +11,6 @@ import { headerOf } from '../../core/cell/snapshot/restore.ts';
 import { fromSections, toSections, type RunSection } from '../../core/cell/snapshot/snapshot.ts';
 import { createCell, type CellHooks, type CellState } from '../../core/cell/state/state.ts';
 import type { Mutants } from '../../core/lib/mutants.ts';
-import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import {
   decodeSnapshotValue,
@@ -44,12 +43,6 @@ function decodeParts<T>(
     if (isSkeinError(error, 'FRAME_INVALID')) return undefined;
     throw error;
   }
-}
-
-export interface CapturedSnapshot {
-  readonly meta: SnapshotMeta;
-  /** The header section, followed by one section per run. */
-  readonly sections: readonly Uint8Array[];
 }
 
 interface Encoded {

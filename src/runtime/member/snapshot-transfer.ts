@@ -13,7 +13,7 @@ import type { BulkMessage } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from './replica.ts';
 import type { Routine } from '../routine.ts';
-import type { CapturedSnapshot } from './snapshot-image.ts';
+import type { Snapshot } from '../storage/snapshot-file.ts';
 
 /**
  * The minimum delay before an unacknowledged slice is resent. On a slow link, the delay grows to
@@ -77,7 +77,7 @@ export class SnapshotSender {
     });
   }
 
-  #begin(to: MemberId, { meta, sections }: CapturedSnapshot): void {
+  #begin(to: MemberId, { meta, sections }: Snapshot): void {
     const now = this.#context.now();
     const sizes = sections.map((section) => section.length);
     const stream = concatBytes(sections);
@@ -148,12 +148,6 @@ interface Receiving {
   received: number;
 }
 
-/** A completely received snapshot. */
-export interface ArrivedSnapshot {
-  readonly meta: SnapshotMeta;
-  readonly sections: readonly Uint8Array[];
-}
-
 export class SnapshotReceiver {
   readonly #context: NodeContext;
   readonly #cell: CellId;
@@ -171,7 +165,7 @@ export class SnapshotReceiver {
    * @param have The index already applied locally.
    * @returns The snapshot, once its last slice has arrived.
    */
-  receive(from: NodeId, message: SnapshotSlice, have: number): ArrivedSnapshot | undefined {
+  receive(from: NodeId, message: SnapshotSlice, have: number): Snapshot | undefined {
     const total = message.sections.reduce((sum, size) => sum + size, 0);
     if (message.meta.index <= have || total > SNAPSHOT_BYTES_MAX || message.sections.length === 0) {
       this.#answer(from, message, -1);

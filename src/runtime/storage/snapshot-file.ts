@@ -25,6 +25,7 @@ const MAGIC = 0x31534b53;
 
 export interface Snapshot {
   readonly meta: SnapshotMeta;
+  /** The header section, followed by one section per run. */
   readonly sections: readonly Uint8Array[];
 }
 

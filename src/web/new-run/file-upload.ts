@@ -2,17 +2,13 @@
 import { isSystemFile } from '../../core/lib/paths/system-files.ts';
 import { call } from '../api/api.ts';
 import { upload } from '../api/upload.ts';
+import type { ModuleJson } from '../../http/views/runs.ts';
 
 /** Maximum number of concurrent uploads. */
 const AT_ONCE = 3;
 
 /** A reference to stored files, as it appears in a run's parameters. */
-export interface KnownFiles {
-  readonly cid: string;
-  readonly name: string;
-  readonly size: number;
-  readonly count: number;
-}
+export type KnownFiles = Pick<ModuleJson['files'][string], 'cid' | 'name' | 'size' | 'count'>;
 
 /**
  * Returns a completed upload state for the files of an earlier run, which the cluster already

@@ -180,7 +180,7 @@ export function formValues(params: RunPipelineJson['params']): Draft['values'] {
 
 function valueOf(value: RunPipelineJson['params'][string]): Value | undefined {
   if (value === null) return undefined;
-  if (typeof value === 'object') return knownFiles(value as unknown as KnownFiles);
+  if (typeof value === 'object') return knownFiles(value as KnownFiles);
   return typeof value === 'number' ? String(value) : value;
 }
 

@@ -331,3 +331,11 @@ function titlesOf({ modules: { name, itemOf }, itemNames }: RunTableJson): reado
     return called === '' ? own : `${name[of]} (${called})`;
   });
 }
+
+/** What each tab of a run's page receives. */
+export interface TabProps {
+  readonly model: RunModel;
+  readonly table: RunTableJson;
+  /** The name of the selected module, or ''. */
+  readonly chosen: string;
+}

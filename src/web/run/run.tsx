@@ -1,14 +1,13 @@
 /** The page of a run: its header, its tabs, and the drawer of the selected module. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import type { RunTableJson } from '../../http/views/runs.ts';
 import { path, query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
 import { Empty, Page, PageHeader, Tabs } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { GraphTab } from './graph/graph-tab.tsx';
 import { RunHeader } from './run-header.tsx';
-import type { RunModel } from './run-model.ts';
+import type { TabProps } from './run-model.ts';
 import { currentModel, openRun, problem, watchRun } from './run-store.ts';
 
 const ModulesPart = lazy(() => import('./module-list.tsx'));
@@ -22,13 +21,6 @@ const LogsPart = lazy(() => import('../logs/run-logs.tsx'));
 const ArtifactsPart = lazy(() => import('./artifacts/run-artifacts.tsx'));
 
 const ParametersPart = lazy(() => import('./parameters.tsx'));
-
-interface TabProps {
-  readonly model: RunModel;
-  readonly table: RunTableJson;
-  /** The name of the selected module, or ''. */
-  readonly chosen: string;
-}
 
 interface Tab {
   /** The value of the query parameter `tab`. */

@@ -1,6 +1,5 @@
 /** Completes modules without running them, from the result cache or from a resumed run. */
 import type { ImagePin } from '../../../records/image-pin.ts';
-import type { NodeId, RunNumber } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { supports } from '../spec/level.ts';
 import { findRun, openNeeds, specOf } from '../state/accessors.ts';
@@ -199,12 +198,7 @@ function takeResult(
 export function reused(
   source: ModuleRecord,
   now: number,
-): {
-  readonly nodeId: NodeId | '';
-  readonly reusedFrom: RunNumber;
-  readonly startedAt: number;
-  readonly holders: readonly NodeId[];
-} {
+): Pick<ModuleRecord, 'nodeId' | 'reusedFrom' | 'startedAt' | 'holders'> {
   return {
     nodeId: source.nodeId,
     reusedFrom: source.reusedFrom === 0 ? source.run.number : source.reusedFrom,

@@ -6,7 +6,8 @@ import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
 import type { Affected, WorkLoss } from './loss.ts';
 
-interface Voter {
+/** A voter or a standby. */
+export interface Voter {
   readonly nodeId: NodeId;
   readonly name: string;
   readonly alive: boolean;

@@ -13,7 +13,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
-import type { Explainer, Reason } from '../../../core/plan/explain/explain.ts';
+import type { Explainer, Reason, Explanation } from '../../../core/plan/explain/explain.ts';
 import type { NodeExplanation } from '../../../core/plan/explain/nodes.ts';
 import { pauseReasons } from '../../../core/plan/explain/reasons.ts';
 import { formatCount } from '../../../core/text/count.ts';
@@ -74,12 +74,7 @@ export function* runExplanation(
  * have no session with the leader.
  */
 export function withGossip<
-  E extends {
-    readonly nodes: readonly NodeExplanation[];
-    readonly reasons: readonly Reason[];
-    readonly isForWorkers?: true;
-    readonly isUnopenedWait?: true;
-  },
+  E extends Pick<Explanation, 'nodes' | 'reasons' | 'isForWorkers' | 'isUnopenedWait'>,
 >(explained: E, members: readonly NodeView[]): E {
   if (
     explained.isForWorkers === true ||

@@ -3,22 +3,17 @@
  * a view for each run.
  */
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
-import type { RunId } from '../../../core/lib/ids.ts';
-import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunGroup, RunList, RunListOptions, RunSummary } from '../../api.ts';
 import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
 import { statusOfRun } from './views.ts';
+import type { RunRecord } from '../../../core/cell/state/state.ts';
 
 /** The fields shared by run records and run views. */
-interface Listed {
-  readonly runId: RunId;
-  readonly shortId: string;
-  readonly phase: RunPhase;
-  readonly submittedAt: number;
-  readonly startedAt: number;
-  readonly finishedAt: number;
-}
+type Listed = Pick<
+  RunRecord,
+  'runId' | 'shortId' | 'phase' | 'submittedAt' | 'startedAt' | 'finishedAt'
+>;
 
 interface Reader<R> {
   readonly nameOf: (run: R) => string;

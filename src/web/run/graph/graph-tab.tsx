@@ -1,11 +1,10 @@
 /** The Graph tab of a run: what needs an answer, the graph, the failures and the queue. */
 import { groupedCount } from '../../../core/text/count.ts';
-import type { RunTableJson } from '../../../http/views/runs.ts';
 import { InlineCodeText } from '../../ui/components.tsx';
 import { Icon, statuses, StatusIcon } from '../../ui/icon.tsx';
 import { Banner } from '../../ui/layout.tsx';
 import { lazy } from '../../ui/lazy.tsx';
-import type { RunModel } from '../run-model.ts';
+import type { TabProps } from '../run-model.ts';
 import { changes } from '../run-store.ts';
 import { Graph } from './graph.tsx';
 import { QueuedModules } from './queued-modules.tsx';
@@ -13,15 +12,7 @@ import { QueuedModules } from './queued-modules.tsx';
 const FailuresPart = lazy(() => import('./failures.tsx'));
 const WaitsPart = lazy(() => import('./waits.tsx'));
 
-export function GraphTab({
-  model,
-  table: { run, cleansUp },
-  chosen,
-}: {
-  model: RunModel;
-  table: RunTableJson;
-  chosen: string;
-}) {
+export function GraphTab({ model, table: { run, cleansUp }, chosen }: TabProps) {
   // Subscribe to changes explicitly, because the model is mutated in place.
   void changes.value;
   const { failed, ready } = model.counts;
