@@ -14,6 +14,7 @@ import { duration, readOptions, writeOptions } from '../options.ts';
 import { waitForDrain } from '../client/wait-for-drain.ts';
 import { VOUCH_WARNING } from '../output/vouch-warning.ts';
 import { defineCommand, type Session } from '../command.ts';
+import { firstLines } from '../../core/text/list.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -296,16 +297,13 @@ function describe(node: NodeJson, work: NodeWorkJson, now: number): string {
 }
 
 function workLines(work: NodeWorkJson, now: number): string[] {
-  const shown = work.modules
-    .slice(0, MODULES_SHOWN_MAX)
-    .map(
-      ({ shortId, module, startedAt }) =>
-        `  ${shortId}/${oneLine(module)} for ${shortSpan(now - timeOf(startedAt))}`,
-    );
-  if (work.count > shown.length) shown.push(`  … and ${work.count - shown.length} more`);
+  const lines = work.modules.map(
+    ({ shortId, module, startedAt }) =>
+      `${shortId}/${oneLine(module)} for ${shortSpan(now - timeOf(startedAt))}`,
+  );
   return [
     `Running:   ${work.count === 0 ? 'nothing' : formatCount(work.count, 'module')}`,
-    ...shown,
+    ...firstLines(lines, MODULES_SHOWN_MAX, { total: work.count, indent: '  ' }),
   ];
 }
 

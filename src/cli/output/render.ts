@@ -176,11 +176,8 @@ export function progressLine(tracker: RunTracker, now: number): string {
 export function memoryBlock({ moduleList }: Pick<RunJson, 'moduleList'>): string[] {
   const told = moduleList.filter((module) => memoryAdvice(module) !== '');
   if (told.length === 0) return [];
-  const lines = told
-    .slice(0, ADVICE_SHOWN_MAX)
-    .map((module) => `   ${oneLine(module.name)} ${memoryText(module)}`);
-  const more = told.length - lines.length;
-  return [['Memory', ...lines, ...(more === 0 ? [] : [`   … and ${more} more`])].join('\n')];
+  const lines = told.map((module) => `${oneLine(module.name)} ${memoryText(module)}`);
+  return [['Memory', ...firstLines(lines, ADVICE_SHOWN_MAX, { indent: '   ' })].join('\n')];
 }
 
 const words: { readonly [phase in RunJson['phase']]: string } = {

@@ -4,7 +4,7 @@
  */
 import { anyRequires } from '../../core/cell/spec/matching.ts';
 import type { ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
-import { commaList } from '../../core/text/list.ts';
+import { commaList, firstLines } from '../../core/text/list.ts';
 import { singleQuote } from '../../core/text/shell-quote.ts';
 import { FAILURE_CAUSE } from '../../records/actions.ts';
 import { asTemplate } from '../expressions/renaming.ts';
@@ -50,9 +50,9 @@ function warningOf(names: readonly string[]): string {
 }
 
 function linesOf(todo: readonly string[]): string[] {
+  const lines = todo.map((entry) => `todo: ${entry.slice(0, SHOWN_LENGTH_MAX)}`);
   return [
-    ...todo.slice(0, SHOWN_MAX).map((entry) => `todo: ${entry.slice(0, SHOWN_LENGTH_MAX)}`),
-    ...(todo.length > SHOWN_MAX ? [`… and ${todo.length - SHOWN_MAX} more`] : []),
+    ...firstLines(lines, SHOWN_MAX),
     'This module needs your attention. Edit it in the pipeline file, then delete its `todo`.',
   ];
 }

@@ -10,6 +10,7 @@ import { imageArchitecture, newest, possiblyNewer, ranked, type NodeReport } fro
 import type { ImageHistory, ReadHistory } from './history.ts';
 import { IMAGE_PULLERS_MAX } from './limits.ts';
 import type { ImageRequests } from './requests.ts';
+import { commaList } from '../../core/text/list.ts';
 
 export interface Survey {
   readonly own: NodeReport;
@@ -176,9 +177,8 @@ export class ImageResolver {
   }
 }
 
-function nodesClause(start: string, [first, ...others]: readonly string[]): string[] {
-  const more = others.length === 0 ? '' : ` and ${others.length} more`;
-  return first === undefined ? [] : [`${start} ${first}${more}`];
+function nodesClause(start: string, nodes: readonly string[]): string[] {
+  return nodes.length === 0 ? [] : [`${start} ${commaList(nodes, 1)}`];
 }
 
 /** Returns the kind of failure of this node's own lookup. */

@@ -21,6 +21,7 @@ import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import type { Compiled, Plan, Task } from './compile.ts';
 import { localPath } from './local-files.ts';
+import { firstLines } from '../../../core/text/list.ts';
 
 const PROBLEMS_SHOWN_MAX = 10;
 
@@ -97,10 +98,8 @@ export async function downloadChanges(delivery: Delivery): Promise<boolean> {
     await saver.settled();
     await rm(staging, { recursive: true, force: true });
   }
-  for (const problem of problems.slice(0, PROBLEMS_SHOWN_MAX))
+  for (const problem of firstLines(problems, PROBLEMS_SHOWN_MAX, { noun: 'problems' }))
     line(io.stderr, `skein: ${oneLine(problem)}`);
-  if (problems.length > PROBLEMS_SHOWN_MAX)
-    line(io.stderr, `skein: … and ${problems.length - PROBLEMS_SHOWN_MAX} more problems`);
   if (setAside.length > 0) {
     const count = formatCount(setAside.length, 'file');
     const where = new Set(setAside).size === 1 ? `${setAside[0]}/` : `${aside}/, by item number`;
