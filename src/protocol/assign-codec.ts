@@ -14,7 +14,7 @@ import type { ItemSource } from '../core/cell/state/foreach.ts';
 import type { FilesRef, Json } from '../core/cell/spec/types.ts';
 import type { Fence, NodeId, RunNumber } from '../core/lib/ids.ts';
 import { flat, type Reader } from './reader.ts';
-import { filesRefFields, readFilesRef } from './spec-codec.ts';
+import { filesRefFields, readFilesRef, readValues } from './spec-codec.ts';
 
 /**
  * One claim assigned to a worker, with all the information that is not in the run's specification.
@@ -140,11 +140,7 @@ export function readAssign(r: Reader): AssignItem {
     generation: r.int(),
     attempt: r.int(),
     inputsHash: r.string(),
-    needs: r.list((values) => {
-      const entries: Array<[string, Json]> = [];
-      while (values.remaining > 0) entries.push([values.string(), values.json()]);
-      return Object.fromEntries(entries);
-    }),
+    needs: r.list(readValues),
     inputs: r.list((files) => {
       const refs: FilesRef[] = [];
       while (files.remaining > 0) refs.push(readFilesRef(files.sub()));

@@ -354,7 +354,7 @@ function readName(reader: Reader): Cid {
   return read.cid;
 }
 
-function readValues(reader: Reader): Record<string, Json> {
+export function readValues(reader: Reader): Record<string, Json> {
   const entries: Array<[string, Json]> = [];
   while (reader.remaining > 0) entries.push([reader.string(), reader.json()]);
   return Object.fromEntries(entries);

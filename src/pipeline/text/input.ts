@@ -195,12 +195,7 @@ class YamlReader {
       const { value } = node;
       const loss = findDroppedText(node, this.#text, this.#key === 'run');
       if (loss !== undefined) this.#problems.add(loss.span, loss.message, loss.detail);
-      if (
-        value === null ||
-        typeof value === 'string' ||
-        typeof value === 'number' ||
-        typeof value === 'boolean'
-      ) {
+      if (isScalarValue(value)) {
         return {
           kind: 'scalar',
           span,
@@ -335,12 +330,7 @@ class ValueReader {
   readonly #seen = new Map<object, InputNode>();
 
   read(value: unknown, depth: number): InputNode {
-    if (
-      value === null ||
-      typeof value === 'string' ||
-      typeof value === 'number' ||
-      typeof value === 'boolean'
-    ) {
+    if (isScalarValue(value)) {
       return { kind: 'scalar', span: NOWHERE, value, source: String(value) };
     }
     if (typeof value !== 'object')
@@ -387,4 +377,9 @@ function isPlainPrototype(prototype: unknown): boolean {
 
 function other(what: string): InputOther {
   return { kind: 'other', span: NOWHERE, what };
+}
+
+function isScalarValue(value: unknown): value is string | number | boolean | null {
+  const type = typeof value;
+  return value === null || type === 'string' || type === 'number' || type === 'boolean';
 }

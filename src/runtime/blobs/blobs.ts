@@ -319,16 +319,7 @@ export class Blobs implements LocalBlobs {
   #whenSynced(cid: Cid, size: number, done: FetchDone): void {
     this.#store.sync(cid, (error) => {
       if (error === undefined) done(undefined, size);
-      else
-        done(
-          new SkeinError(
-            'BLOB_STORE_FAILED',
-            `${cid} could not be synced: ${error.message}`,
-            { cid },
-            { cause: error },
-          ),
-          0,
-        );
+      else done(storeFailed(cid, 'synced', error), 0);
     });
   }
 
@@ -342,16 +333,7 @@ export class Blobs implements LocalBlobs {
     };
     this.#intact(cid, (intact, error) => {
       if (over) return;
-      if (error !== undefined)
-        done(
-          new SkeinError(
-            'BLOB_STORE_FAILED',
-            `${cid} could not be read: ${error.message}`,
-            { cid },
-            { cause: error },
-          ),
-          0,
-        );
+      if (error !== undefined) done(storeFailed(cid, 'read', error), 0);
       else if (intact) done(undefined, blob.size);
       // The blob was corrupt, but may have been stored again in the meantime, so start over.
       else giveUp = this.#fetch(cid, done, urgency, holders);
@@ -655,4 +637,9 @@ export class Blobs implements LocalBlobs {
     this.#here.set(blob.cid, { ...blob, usedAt });
     this.#store.touch(blob.cid);
   }
+}
+
+function storeFailed(cid: Cid, action: 'read' | 'synced', cause: Error): SkeinError {
+  const message = `${cid} could not be ${action}: ${cause.message}`;
+  return new SkeinError('BLOB_STORE_FAILED', message, { cid }, { cause });
 }

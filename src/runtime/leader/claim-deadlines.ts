@@ -5,7 +5,7 @@
  * timestamps can jump. Deadlines are kept in a heap, so only the due ones are examined.
  */
 import { Heap } from '../../core/lib/collections/heap.ts';
-import type { Fence, RunNumber } from '../../core/lib/ids.ts';
+import type { Fence } from '../../core/lib/ids.ts';
 import { isForWorkers, liveFences, specOf } from '../../core/cell/state/accessors.ts';
 import { graceMsOf } from '../../core/cell/spec/policy.ts';
 import { moduleAt, type CellState } from '../../core/cell/state/state.ts';
@@ -34,11 +34,11 @@ export class ClaimDeadlines {
     this.#heap = new Heap<Deadline>((a, b) => a.at < b.at);
     for (const session of [...state.sessions.values(), state.workerSession]) {
       for (const [fence, module] of session.claims)
-        this.claimed(state, module.run.number, module.index, fence, now);
+        this.claimed(state, { run: module.run.number, module: module.index, fence }, now);
     }
   }
 
-  claimed(state: CellState, run: RunNumber, module: number, fence: Fence, now: number): void {
+  claimed(state: CellState, { run, module, fence }: RunningClaim, now: number): void {
     const record = moduleAt(state, run, module);
     if (record === undefined) return;
     const spec = specOf(record);

@@ -307,13 +307,7 @@ export class Leader {
       case 'module':
         this.workers.onEvent(event);
         if (event.phase === 'claimed')
-          this.#deadlines.claimed(
-            this.#state,
-            event.run,
-            event.module,
-            event.fence,
-            this.#context.now(),
-          );
+          this.#deadlines.claimed(this.#state, event, this.#context.now());
         else this.#copies.made(event.run, event.module);
         return;
       case 'runAdopted': {
@@ -325,14 +319,7 @@ export class Leader {
         this.#copies.checkpointed(event.run, event.module);
         return;
       case 'hedge':
-        if (event.on)
-          this.#deadlines.claimed(
-            this.#state,
-            event.run,
-            event.module,
-            event.fence,
-            this.#context.now(),
-          );
+        if (event.on) this.#deadlines.claimed(this.#state, event, this.#context.now());
         return;
       case 'runFinal':
         this.sessions.forgetRun(event.run);

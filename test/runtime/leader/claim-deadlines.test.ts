@@ -39,7 +39,7 @@ test('a claim that ended in time is not late', () => {
   const run = cell.submit([module('a', [], { timeoutMs: 1_000 })]);
   const fence = cell.claim(run, 0, session);
   const deadlines = new ClaimDeadlines();
-  deadlines.claimed(cell.state, run, 0, fence, cell.now);
+  deadlines.claimed(cell.state, { run, module: 0, fence }, cell.now);
   cell.apply({ type: 'cancel', run, reason: '' });
   assert.deepEqual(deadlines.due(cell.state, Number.MAX_SAFE_INTEGER), []);
 });
@@ -67,8 +67,9 @@ test('the deadlines of ended claims are dropped long before they are due', () =>
   const [endedFence, fence] = [cell.claim(ended, 0, session), cell.claim(run, 0, session)];
   cell.apply({ type: 'cancel', run: ended, reason: '' });
   const deadlines = new ClaimDeadlines();
-  deadlines.claimed(cell.state, run, 0, fence, 0);
-  for (let i = 0; i < 10_000; i++) deadlines.claimed(cell.state, ended, 0, endedFence, 0);
+  deadlines.claimed(cell.state, { run, module: 0, fence }, 0);
+  for (let i = 0; i < 10_000; i++)
+    deadlines.claimed(cell.state, { run: ended, module: 0, fence: endedFence }, 0);
   assert.ok(deadlines.size < 2000, `${deadlines.size} deadlines`);
   assert.deepEqual(deadlines.due(cell.state, Number.MAX_SAFE_INTEGER), [{ run, module: 0, fence }]);
 });

@@ -6,6 +6,7 @@ import type { NodeJson, StatusJson } from '../../../http/views/cluster.ts';
 import type { ModuleExecutionsJson, RunJson } from '../../../http/views/runs.ts';
 import { timeOf } from '../../output/format.ts';
 import { cleanUp, rounded, type BenchSession } from './session.ts';
+import { isFinalPhase } from '../../../runtime/client/views/phase.ts';
 
 const CHAIN_MODULES = 20;
 const PARALLEL_MODULES = 100;
@@ -94,7 +95,9 @@ async function execute(
   try {
     const { phase, reason } = await settled(session, runId, BENCH_RUN_MS_MAX, signal);
     if (phase !== 'succeeded') {
-      const why = isOver(phase) ? `${phase}: ${reason}` : `took over ${BENCH_RUN_MS_MAX / 1000} s`;
+      const why = isFinalPhase(phase)
+        ? `${phase}: ${reason}`
+        : `took over ${BENCH_RUN_MS_MAX / 1000} s`;
       notes.push(`Modules were not measured, because their run ${why}.`);
       return undefined;
     }
@@ -109,7 +112,7 @@ async function execute(
     return executions;
   } finally {
     await cleanUp(session, `skein runs cancel ${runId}; skein runs rm ${runId}`, async () => {
-      if (!isOver((await settled(session, runId, 0)).phase)) {
+      if (!isFinalPhase((await settled(session, runId, 0)).phase)) {
         await client.call('POST /api/v1/runs/{run}:cancel', {
           run: runId,
           body: {},
@@ -134,10 +137,6 @@ async function settled(
       run: runId,
       query: { consistency: 'strong' },
     });
-    if (isOver(run.phase) || performance.now() >= end || signal?.aborted === true) return run;
+    if (isFinalPhase(run.phase) || performance.now() >= end || signal?.aborted === true) return run;
   }
-}
-
-function isOver(phase: RunJson['phase']): boolean {
-  return phase === 'succeeded' || phase === 'failed' || phase === 'cancelled';
 }

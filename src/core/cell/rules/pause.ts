@@ -11,7 +11,7 @@ import { supports } from '../spec/level.ts';
 import { DRAINED_NODES_MAX, NAME_LENGTH_MAX, REASON_LENGTH_MAX } from '../spec/limits.ts';
 import { clip, editRun } from '../state/mutate.ts';
 import { lowerAllMemory } from '../state/raised-memory.ts';
-import { ok, type Applied, rejected } from '../spec/reply.ts';
+import { ok, type Applied, rejected, rejectedAsFinal } from '../spec/reply.ts';
 import { isRunFinal, type CellState, type Pause, type RunRecord } from '../state/state.ts';
 import { pauseOf, put, putRow, remove, writeOf } from './table-rows.ts';
 import { createRow, deleteRows, emptyTable } from '../tables/table.ts';
@@ -29,11 +29,7 @@ export function runPause(state: CellState, command: CommandOf<'runPause'>): Appl
   const { run: number, on, reason } = command;
   const run = state.runs.get(number);
   if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
-  if (isRunFinal(run.phase))
-    return rejected(
-      'RUN_FINAL',
-      `run ${run.shortId} has already ${run.phase === 'cancelled' ? 'been cancelled' : run.phase}`,
-    );
+  if (isRunFinal(run.phase)) return rejectedAsFinal(run);
   if (!on && run.paused === null) return { reply: ok, events: [] };
   if (supports(state.level, 'mergeFacts'))
     return { reply: ok, events: pauseRequest(state, run, command) };

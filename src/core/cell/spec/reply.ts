@@ -14,7 +14,7 @@ import {
 } from '../../../records/shape.ts';
 import { CLAIMS_PER_BATCH_MAX, type RunId } from '../../lib/ids.ts';
 import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX } from './limits.ts';
-import type { CellEvent } from './events.ts';
+import type { CellEvent, RunPhase } from './events.ts';
 
 /** The maximum length of an error message sent to another node. */
 const MESSAGE_LENGTH_MAX = 4096;
@@ -68,4 +68,10 @@ export function refuse(code: ErrorCode, message: string): Reply {
 /** Returns the result of a command that is refused and changes nothing. */
 export function rejected(code: ErrorCode, message: string): Applied {
   return { reply: refuse(code, message), events: [] };
+}
+
+/** Rejects a command because its run has finished. */
+export function rejectedAsFinal(run: { shortId: string; phase: RunPhase }): Applied {
+  const end = run.phase === 'cancelled' ? 'been cancelled' : run.phase;
+  return rejected('RUN_FINAL', `run ${run.shortId} has already ${end}`);
 }

@@ -1,7 +1,7 @@
 /** The commands that cancel or remove a run. */
 import type { CommandOf } from '../../spec/commands.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../../spec/limits.ts';
-import { type Applied, ok, rejected } from '../../spec/reply.ts';
+import { type Applied, ok, rejected, rejectedAsFinal } from '../../spec/reply.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { recordCancel } from '../../state/requests/facts.ts';
 import { type CellState, isRunFinal } from '../../state/state.ts';
@@ -13,11 +13,7 @@ export const runRules = { cancel, remove, retire: retireRuns };
 function cancel(state: CellState, { run: number, reason }: CommandOf<'cancel'>): Applied {
   const run = state.runs.get(number);
   if (run === undefined) return rejected('RUN_NOT_FOUND', `run ${number} does not exist`);
-  if (isRunFinal(run.phase))
-    return rejected(
-      'RUN_FINAL',
-      `run ${run.shortId} has already ${run.phase === 'cancelled' ? 'been cancelled' : run.phase}`,
-    );
+  if (isRunFinal(run.phase)) return rejectedAsFinal(run);
   const events: CellEvent[] = [];
   cancelRun(state, run, reason, events, true, 'user');
   recordCancel(state, run);
