@@ -10,7 +10,7 @@
  */
 import type { LogIndex, MemberId, NodeId } from '../lib/ids.ts';
 import { isJoint, sameMembers } from './config.ts';
-import { REMOVED_MAX, STANDBYS_MAX } from './limits.ts';
+import { REMOVED_MAX, STANDBYS_MAX, SPARE_STANDBYS } from './limits.ts';
 import { majorityOf } from './quorum.ts';
 import type { Config, FollowerProgress } from './types.ts';
 
@@ -41,11 +41,6 @@ export interface AutopilotOptions {
   readonly voterDeadMs: number;
   /** A member that has been unreachable for this long is evicted permanently. */
   readonly memberForgottenMs: number;
-  /**
-   * Number of standbys to keep in addition to those awaiting promotion.
-   * @default 2
-   */
-  readonly spareStandbys?: number;
 }
 
 export interface AutopilotInput {
@@ -359,10 +354,10 @@ function nextVoters(view: View): VoterChoice {
  * voters, then other members. Roaming members get only the places that remain.
  */
 function chooseStandbys(view: View, voters: readonly MemberId[]): MemberId[] {
-  const { config, members, options } = view.input;
+  const { config, members } = view.input;
   const live = countLive(view);
-  const spare = options.spareStandbys ?? 2;
-  const wanted = Math.min(Math.max(0, targetVoters(live) - voters.length) + spare, STANDBYS_MAX);
+  const missing = Math.max(0, targetVoters(live) - voters.length);
+  const wanted = Math.min(missing + SPARE_STANDBYS, STANDBYS_MAX);
   const free = (id: MemberId): boolean => !voters.includes(id);
   // A standby keeps its role while it is only briefly unreachable, just as a voter does.
   const present = config.standbys.filter(

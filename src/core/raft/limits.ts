@@ -52,6 +52,8 @@ export const BROKEN_LINKS_MAX = 64;
  * 1 to 5 voters.
  */
 export const STANDBYS_MAX = 6;
+/** Number of standbys to keep in addition to those awaiting promotion. */
+export const SPARE_STANDBYS = 2;
 /** Maximum number of evicted member IDs. Each one takes space in every configuration entry. */
 export const REMOVED_MAX = 1024;
 /**
