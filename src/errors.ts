@@ -130,6 +130,11 @@ export class SkeinError extends Error {
   }
 }
 
+/** Rejects the value of an option or an environment variable, which `option` names. */
+export function optionError(option: string, message: string): SkeinError {
+  return new SkeinError('OPTION_INVALID', message, { option });
+}
+
 export function isSkeinError(error: unknown, code?: ErrorCode): error is SkeinError {
   return error instanceof SkeinError && (code === undefined || error.code === code);
 }

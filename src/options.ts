@@ -3,7 +3,7 @@
  * the configuration file, then defaults. It validates each value, and finally their combinations.
  */
 import { isIP } from 'node:net';
-import { SkeinError } from './errors.ts';
+import { optionError } from './errors.ts';
 import { CACHE_QUOTA_BYTES } from './runtime/caches/limits.ts';
 import { BLOB_QUOTA, BLOB_RETENTION_MS, type BlobQuota } from './runtime/blobs/quota.ts';
 import type { Takeover, Timing } from './runtime/init.ts';
@@ -356,9 +356,7 @@ export function resolveOptions(
   const hookPort = one<number | undefined>('hook-port', parsePort, undefined);
   const hookHost = one<string | undefined>('hook-host', parseHost, undefined);
   if (hookHost !== undefined && hookPort === undefined)
-    throw new SkeinError('OPTION_INVALID', '--hook-host needs --hook-port', {
-      option: 'hook-host',
-    });
+    throw optionError('hook-host', '--hook-host needs --hook-port');
   const exitWhenIdleMs = one<number | undefined>('exit-when-idle', parseTimeout, undefined);
   const options: NodeOptions = {
     bootstrap: [...new Set(many('bootstrap', parseAddress))],
@@ -410,17 +408,12 @@ export function resolveOptions(
 /** Rejects combinations of options that contradict each other. */
 function checkCombinations(options: NodeOptions, flags: FlagValues): void {
   if (options.key !== '' && flags['key-file'] !== undefined) {
-    throw new SkeinError(
-      'OPTION_INVALID',
-      '--key-file and SKEIN_KEY are both set; use only one of them',
-      { option: 'key-file' },
-    );
+    throw optionError('key-file', '--key-file and SKEIN_KEY are both set; use only one of them');
   }
   if (options.httpToken !== '' && flags['http-token-file'] !== undefined) {
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'http-token-file',
       '--http-token-file and SKEIN_HTTP_TOKEN are both set; use only one of them',
-      { option: 'http-token-file' },
     );
   }
   if (
@@ -429,38 +422,33 @@ function checkCombinations(options: NodeOptions, flags: FlagValues): void {
     options.p2pPort.port !== 0 &&
     options.p2pPort.port === options.httpPort.port
   ) {
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'http-port',
       `--p2p-port and --http-port are both ${options.p2pPort.port}; they must differ`,
-      { option: 'http-port' },
     );
   }
   for (const all of ['0.0.0.0', '::']) {
     const within = options.p2pHost.find((host) => host !== all && isIP(host) === isIP(all));
     if (options.p2pHost.includes(all) && within !== undefined)
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw optionError(
+        'p2p-host',
         `--p2p-host ${all} already includes ${within}; remove one of them`,
-        { option: 'p2p-host' },
       );
   }
   if (options.exitWhenIdleMs !== undefined && (options.onIdle ?? options.wakeOnLan) !== undefined)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'exit-when-idle',
       '--exit-when-idle cannot be combined with --on-idle or --wake-on-lan, because the node leaves permanently',
-      { option: 'exit-when-idle' },
     );
   if (options.roaming === true && options.takeover === 'always')
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'roaming',
       '--roaming cannot be combined with --takeover always, because a roaming node never takes over',
-      { option: 'roaming' },
     );
   if ((!options.vote || options.exitWhenIdleMs !== undefined) && options.slots === 0) {
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'slots',
       `${options.vote ? '--exit-when-idle' : '--no-vote'} with --slots 0 leaves the node nothing to do: it would neither store the Raft log nor run modules`,
-      { option: 'slots' },
     );
   }
 }
@@ -527,10 +515,9 @@ function givenMany(
         }));
   const given = direct.length > 0 ? direct : givenInFile(file, flag);
   if (given.length > OPTION_VALUES_MAX)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      flag,
       `--${flag} is given ${given.length} times, but the limit is ${OPTION_VALUES_MAX}`,
-      { option: flag },
     );
   return given;
 }
@@ -565,9 +552,7 @@ function parseHost(text: string, origin: string): string {
 function parseToken(text: string | undefined): string {
   if (text === undefined || text === '') return '';
   if (!isHttpToken(text)) {
-    throw new SkeinError('OPTION_INVALID', `SKEIN_HTTP_TOKEN must be ${HTTP_TOKEN_FORM}`, {
-      option: 'SKEIN_HTTP_TOKEN',
-    });
+    throw optionError('SKEIN_HTTP_TOKEN', `SKEIN_HTTP_TOKEN must be ${HTTP_TOKEN_FORM}`);
   }
   return text;
 }

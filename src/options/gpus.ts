@@ -1,5 +1,5 @@
 /** Parses the values of `--gpu`. */
-import { SkeinError } from '../errors.ts';
+import { SkeinError, optionError } from '../errors.ts';
 import { invalid, parseBytes } from './values.ts';
 
 /** One declared device. What it leaves out is taken from the detected device, if there is one. */
@@ -58,7 +58,7 @@ export function parseGpus(texts: readonly string[]): readonly DeclaredGpu[] | 'a
 }
 
 export function gpuOptionError(problem: string): SkeinError {
-  return new SkeinError('OPTION_INVALID', `--gpu ${problem}`, { option: 'gpu' });
+  return optionError('gpu', `--gpu ${problem}`);
 }
 
 function isKeyword(name: string): boolean {

@@ -1,6 +1,6 @@
 /** Validates the names and types of the options that a program passes to `createNode`. */
 import { inspect } from 'node:util';
-import { SkeinError } from '../errors.ts';
+import { optionError } from '../errors.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
 
 type Kind = readonly [form: string, fits: (value: unknown) => boolean];
@@ -108,19 +108,16 @@ export function checkLibraryOptions<T extends object>(options: T): T {
   for (const [name, value] of given) {
     if (!Object.hasOwn(kinds, name)) {
       const meant = suggest(name, Object.keys(kinds));
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw optionError(
+        name,
         `createNode has no option ${JSON.stringify(name)}${meant === undefined ? '' : ` (did you mean ${meant}?)`}`,
-        { option: name },
       );
     }
     const [form, fits] = kinds[name as keyof typeof kinds];
     if (fits(value)) continue;
     const found = typeof value === 'object' ? JSON.stringify(value) : inspect(value);
     const shown = secrets.has(name) ? '' : `is ${found.slice(0, 80)}, but `;
-    throw new SkeinError('OPTION_INVALID', `createNode: ${name} ${shown}must be ${form}`, {
-      option: name,
-    });
+    throw optionError(name, `createNode: ${name} ${shown}must be ${form}`);
   }
   return Object.fromEntries(given) as T;
 }

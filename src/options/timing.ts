@@ -3,7 +3,7 @@
  * and a worker must fence itself before its session expires), so users choose a profile, and
  * `timeouts.ts` limits how they can adjust it.
  */
-import { SkeinError } from '../errors.ts';
+import { optionError } from '../errors.ts';
 import type { Timing } from '../runtime/init.ts';
 
 export type ProfileName = 'default' | 'wired' | 'wifi' | 'test';
@@ -89,25 +89,19 @@ export const timingProfiles: Readonly<Record<ProfileName, Timing>> = {
 export function checkTiming(timing: Timing): void {
   const below = (low: TimingField, high: TimingField, why: string): void => {
     if (timing[low] < timing[high]) return;
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      low,
       `${low} = ${timing[low]} must be less than ${high} = ${timing[high]}: ${why}`,
-      { option: low },
     );
   };
   for (const [name, value] of Object.entries(timing) as [keyof Timing, number][]) {
     if (!Number.isFinite(value) || value <= 0)
-      throw new SkeinError(
-        'OPTION_INVALID',
-        `${name} = ${value} must be a positive number of milliseconds`,
-        { option: name },
-      );
+      throw optionError(name, `${name} = ${value} must be a positive number of milliseconds`);
   }
   if (timing.heartbeatMs * 3 > timing.electionMs) {
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'heartbeatMs',
       `heartbeatMs = ${timing.heartbeatMs} must be at most a third of electionMs = ${timing.electionMs}: one lost heartbeat would cause an election`,
-      { option: 'heartbeatMs' },
     );
   }
   below(

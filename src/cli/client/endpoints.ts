@@ -1,7 +1,7 @@
 /** Finds the nodes that the command line can connect to, in order of preference. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { SkeinError } from '../../errors.ts';
+import { optionError } from '../../errors.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import { localSocketOf } from '../../io/data-dir/local-socket.ts';
 import { httpTokenFor } from './http-token.ts';
@@ -99,10 +99,9 @@ function urlEndpoint(text: string, origin: string, env: CliIo['env']): Endpoint 
     (url.protocol !== 'http:' && url.protocol !== 'https:') ||
     url.search !== ''
   ) {
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      origin,
       `${origin} is ${JSON.stringify(text.slice(0, 200))}, but must be a URL such as http://127.0.0.1:8080`,
-      { option: origin },
     );
   }
   return { shown: url.href, url, token: httpTokenFor(url, env) };

@@ -7,7 +7,7 @@ import { isIP, type Server as NetServer, type Socket } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import type { PortOption } from '../../options.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, optionError } from '../../errors.ts';
 import { HTTP_URLS_MAX } from '../../records/capabilities.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import { Connections } from './connections.ts';
@@ -152,10 +152,9 @@ async function bindTcp(server: Server, host: string, wanted: PortOption): Promis
       );
     }
   }
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw optionError(
+    'http-port',
     `No free port from ${wanted.port} to ${wanted.port + tries - 1} for HTTP`,
-    { option: 'http-port' },
   );
 }
 

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { join, resolve } from 'node:path';
-import { SkeinError, isSkeinError } from '../../errors.ts';
+import { SkeinError, isSkeinError, optionError } from '../../errors.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { Observer } from '../../ports/observer.ts';
 import { createSecretFile } from '../../io/key/secret-file.ts';
@@ -29,15 +29,15 @@ export function loadNodeCertificate(
   if (tlsCert === '' && tlsKey === '')
     return tlsSelfSigned ? loadSelfSigned(options, dataDir, observer) : undefined;
   if (tlsSelfSigned)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      'tls-self-signed',
       '--tls-self-signed cannot be combined with --tls-cert or --tls-key; use only one certificate',
-      { option: 'tls-self-signed' },
     );
   if (tlsCert === '' || tlsKey === '')
-    throw new SkeinError('OPTION_INVALID', '--tls-cert and --tls-key must be set together', {
-      option: tlsCert === '' ? 'tls-cert' : 'tls-key',
-    });
+    throw optionError(
+      tlsCert === '' ? 'tls-cert' : 'tls-key',
+      '--tls-cert and --tls-key must be set together',
+    );
   return new CertificateFiles({ cert: resolve(tlsCert), key: resolve(tlsKey) }, observer);
 }
 

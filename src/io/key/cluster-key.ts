@@ -8,7 +8,7 @@ import { hkdfSync, randomBytes } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { errorMessage, SkeinError } from '../../errors.ts';
+import { errorMessage, SkeinError, optionError } from '../../errors.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
 
 export const CLUSTER_KEY_BYTES = 32;
@@ -111,10 +111,9 @@ export function parseKey(text: string, origin: string): Uint8Array {
   const trimmed = text.trim();
   const problem = keyProblem(trimmed);
   if (problem !== undefined) {
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw optionError(
+      origin,
       `${origin} is not a cluster key: ${problem}; copy the whole line that the first node printed`,
-      { option: origin },
     );
   }
   return new Uint8Array(Buffer.from(trimmed, 'base64url'));
