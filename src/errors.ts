@@ -135,6 +135,11 @@ export function optionError(option: string, message: string): SkeinError {
   return new SkeinError('OPTION_INVALID', message, { option });
 }
 
+/** Rejects a command line. `hint` replaces the general hint, and '' shows none. */
+export function usageError(message: string, hint = ''): SkeinError {
+  return new SkeinError('OPTION_INVALID', message, { hint });
+}
+
 export function isSkeinError(error: unknown, code?: ErrorCode): error is SkeinError {
   return error instanceof SkeinError && (code === undefined || error.code === code);
 }

@@ -1,6 +1,6 @@
 /** Parses the command line and runs the command. Without a command, it starts a node. */
 import { CommanderError, type Command } from 'commander';
-import { SkeinError } from '../errors.ts';
+import { usageError } from '../errors.ts';
 import { programName } from '../io/program-name.ts';
 import { VERSION } from '../version.ts';
 import { commandGroups } from './command-groups.ts';
@@ -152,12 +152,9 @@ function refuseKeys(argv: readonly string[]): void {
     .slice(0, end === -1 ? argv.length : end)
     .find((word) => /^--(?:skein-|cluster-|swarm-)?(?:key|psk)(?:=|$)|^SKEIN_KEY=/i.test(word));
   if (flag === undefined) return;
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `The cluster key is not accepted on the command line (${flag.split('=')[0]}), because all users of this host could read it`,
-    {
-      hint: `Set it in the environment (SKEIN_KEY=… ${programName()}), or use --key-file FILE.`,
-    },
+    `Set it in the environment (SKEIN_KEY=… ${programName()}), or use --key-file FILE.`,
   );
 }
 
@@ -175,11 +172,12 @@ function commanderExit(io: CliIo, error: CommanderError): ExitCode {
       .trim();
     printError(
       io,
-      new SkeinError('OPTION_INVALID', `${message}${meant === '' ? '' : ` ${meant}`}`, {
-        hint: message.startsWith("too many arguments for 'run'")
+      usageError(
+        `${message}${meant === '' ? '' : ` ${meant}`}`,
+        message.startsWith("too many arguments for 'run'")
           ? 'Pass parameters as `-p name=value`, and quote values that contain spaces.'
           : 'Run `skein --help` or `skein COMMAND --help` to list the commands and options.',
-      }),
+      ),
     );
   }
   return exitCodes.usage;

@@ -7,7 +7,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Document, LineCounter } from 'yaml';
-import { SkeinError } from '../errors.ts';
+import { SkeinError, usageError } from '../errors.ts';
 import { decodeText } from '../pipeline/text/decode-text.ts';
 import { suggest } from '../pipeline/text/suggest.ts';
 import type { ConfigEntry, ConfigFile } from './config-values.ts';
@@ -44,9 +44,10 @@ export function loadConfig(env: Environment, flag?: string): ConfigFile {
   const path = configPath(env, flag);
   const text = readConfigText(path);
   if (text === undefined && (flag ?? env['SKEIN_CONFIG'] ?? '') !== '')
-    throw new SkeinError('OPTION_INVALID', `The configuration file ${path} does not exist`, {
-      hint: 'Correct --config or SKEIN_CONFIG, or create the file with `skein config set`.',
-    });
+    throw usageError(
+      `The configuration file ${path} does not exist`,
+      'Correct --config or SKEIN_CONFIG, or create the file with `skein config set`.',
+    );
   return parseConfig(text ?? '', path, env);
 }
 
@@ -174,7 +175,8 @@ export function configKey(name: string, place = ''): OptionDefinition {
 }
 
 function configError(place: string, problem: string): SkeinError {
-  return new SkeinError('OPTION_INVALID', place === '' ? problem : `${place}: ${problem}`, {
-    hint: 'The keys are the flags of `skein up --help`, without the leading dashes. See docs/operations/configuration.md.',
-  });
+  return usageError(
+    place === '' ? problem : `${place}: ${problem}`,
+    'The keys are the flags of `skein up --help`, without the leading dashes. See docs/operations/configuration.md.',
+  );
 }

@@ -1,7 +1,7 @@
 /** Follows a run until it finishes, for `skein run` and `skein runs watch`. */
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { unreachable } from '../../core/lib/assert.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { printedIncomplete } from './available.ts';
@@ -75,10 +75,9 @@ export function checkLogs({
   readonly output: Format;
 }): void {
   if (logs && detach)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw usageError(
       '--logs cannot be used with --detach, which exits before the run prints anything',
-      { hint: 'Follow the output later with `skein logs -f RUN`.' },
+      'Follow the output later with `skein logs -f RUN`.',
     );
   if (logs && !isHumanReadable(output) && output !== 'jsonl')
     throw new SkeinError(

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { isSkeinError, usageError } from '../../errors.ts';
 import { SourceFile } from '../../io/blobs/source-file.ts';
 import type { BlobListJson, BlobStoredJson, BlobSweepJson } from '../../http/views/blobs.ts';
 import type { Client } from '../client/client.ts';
@@ -45,9 +45,10 @@ const get = defineCommand({
   async run({ io, client, flags }, cid) {
     const { out } = flags;
     if (out === undefined && io.stdout.isTTY) {
-      throw new SkeinError('OPTION_INVALID', 'Refusing to write a blob to a terminal', {
-        hint: 'Use --out FILE, redirect stdout, or force it with --out -.',
-      });
+      throw usageError(
+        'Refusing to write a blob to a terminal',
+        'Use --out FILE, redirect stdout, or force it with --out -.',
+      );
     }
     const file = out === undefined || out === '-' ? undefined : path.resolve(io.cwd, out);
     if (file !== undefined) await checkDestination(file);

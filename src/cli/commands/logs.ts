@@ -1,6 +1,6 @@
 /** `skein logs` and `skein module logs`: print or follow the output of modules. */
 import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import { LOG_TAIL_LINES_MAX } from '../../http/limits.ts';
 import type { RunJson } from '../../http/views/runs.ts';
@@ -91,7 +91,7 @@ export const logsCommand = defineCommand({
 function checkUsage(run: string | undefined, module: string | undefined, flags: LogsFlags): void {
   const { grep, since, name, service, ignoreCase, fixedStrings, limit } = flags;
   const refuse = (message: string, example: string): never => {
-    throw new SkeinError('OPTION_INVALID', message, { hint: `Run: skein logs ${example}` });
+    throw usageError(message, `Run: skein logs ${example}`);
   };
   if (grep === undefined && (since ?? ignoreCase ?? fixedStrings ?? limit) !== undefined)
     refuse('--since, --limit, -i and -F require --grep', 'RUN --grep PATTERN');

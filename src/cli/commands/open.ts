@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { cacheRoot } from '../../io/paths.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import { line, type CliIo } from '../io.ts';
 import { defineCommand } from '../command.ts';
 import { connectionOptions } from '../options.ts';
@@ -60,9 +60,10 @@ export const openCommand = defineCommand({
       new Promise<[]>((resolve) => child.once('spawn', () => resolve([]))),
     ]);
     if (failed === undefined) return;
-    throw new SkeinError('OPTION_INVALID', `Cannot start a browser: ${failed.message}`, {
-      hint: 'Run `skein open --print` to get a link instead.',
-    });
+    throw usageError(
+      `Cannot start a browser: ${failed.message}`,
+      'Run `skein open --print` to get a link instead.',
+    );
   },
 });
 

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { formatCount } from '../../core/text/count.ts';
-import { isSkeinError, SkeinError, tryOr } from '../../errors.ts';
+import { isSkeinError, SkeinError, tryOr, usageError } from '../../errors.ts';
 import type { ImportedFile } from '../../import/import-definition.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line, type CliIo } from '../io.ts';
@@ -66,12 +66,9 @@ async function importFile(
   if (out !== undefined && file !== '-') refuseOriginal(io, out, resolve(io.cwd, file));
   if (!isRecorded(text)) {
     if (scale !== undefined || burn !== undefined)
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         '--scale and --burn apply only to recorded workflows',
-        {
-          hint: `Omit these options: ${shown} is not in WfFormat.`,
-        },
+        `Omit these options: ${shown} is not in WfFormat.`,
       );
     return importWritten(io, { text, shown, file, out, force, strict });
   }
@@ -152,9 +149,10 @@ async function importWritten(
 function refuseOriginal(io: CliIo, target: string, original: string): void {
   const path = resolve(io.cwd, target);
   if (existsSync(path) && existsSync(original) && realpathSync(path) === realpathSync(original))
-    throw new SkeinError('OPTION_INVALID', `--out would overwrite the workflow ${target}`, {
-      hint: 'Write the pipeline to a new file in the root of the project.',
-    });
+    throw usageError(
+      `--out would overwrite the workflow ${target}`,
+      'Write the pipeline to a new file in the root of the project.',
+    );
 }
 
 /** Writes the pipelines, unless one would replace another, or an existing file without `force`. */
@@ -167,10 +165,9 @@ async function writeAll(
   for (const [{ file }, target] of targets) {
     const path = resolve(io.cwd, target);
     if (paths.has(path))
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `${paths.get(path)} and ${file} would both be written to ${target}`,
-        { hint: 'Choose another name for --out, or rename one of the workflows.' },
+        'Choose another name for --out, or rename one of the workflows.',
       );
     if (!force && existsSync(path)) throw fileExists(target);
     paths.set(path, file);
@@ -243,9 +240,10 @@ async function writeOut(path: string, out: string, yaml: string, force: boolean)
 }
 
 function fileExists(out: string): SkeinError {
-  return new SkeinError('OPTION_INVALID', `--out ${out}: the file exists`, {
-    hint: 'Choose another file, or overwrite it with --force.',
-  });
+  return usageError(
+    `--out ${out}: the file exists`,
+    'Choose another file, or overwrite it with --force.',
+  );
 }
 
 function positive(value: string): number {

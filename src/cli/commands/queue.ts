@@ -4,7 +4,7 @@ import { shortSpan } from '../../core/text/duration.ts';
 import { commaList } from '../../core/text/list.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
 import type { QueueJson } from '../../http/views/queue.ts';
-import { SkeinError } from '../../errors.ts';
+import { usageError } from '../../errors.ts';
 import { placementPolicies } from '../../core/cell/spec/policy.ts';
 import { oneLine, painter, pausedText, timeOf } from '../output/format.ts';
 import { hasColour, line } from '../io.ts';
@@ -79,12 +79,9 @@ const placement = defineCommand({
   async run({ client, write, print }, given) {
     const policy = placementPolicies.find((one) => one === given);
     if (given !== undefined && policy === undefined)
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `there is no placement policy ${JSON.stringify(given)}`,
-        {
-          hint: `Use one of ${placementPolicies.join(', ')}.`,
-        },
+        `Use one of ${placementPolicies.join(', ')}.`,
       );
     const answer =
       policy === undefined

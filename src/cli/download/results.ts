@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { BlobFolder, RunSpec } from '../../core/cell/spec/types.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
 import type { Client } from '../client/client.ts';
@@ -38,10 +38,9 @@ export async function outputDirectory(
 ): Promise<string | undefined> {
   if (out === undefined) return undefined;
   if (detach === true)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw usageError(
       '--out cannot be used with --detach, which exits before the artifacts exist',
-      { hint: 'Download them later with `skein runs download RUN --final --out DIR`.' },
+      'Download them later with `skein runs download RUN --final --out DIR`.',
     );
   const folder = path.resolve(io.cwd, out);
   await ensureDirectory(folder);

@@ -2,7 +2,7 @@
  * Rejects the commands and flags with which other systems start a master or a worker, and names the
  * equivalent. Skein has no such roles: every node runs the same program.
  */
-import { SkeinError } from '../../errors.ts';
+import { usageError } from '../../errors.ts';
 
 const JOIN =
   'Join the cluster with `skein --bootstrap HOST:9000`, where HOST is any running node. `skein invite` on that node prints the complete command, with the cluster key.';
@@ -40,20 +40,21 @@ const flags: ReadonlyMap<string, readonly [reason: string, hint: string]> = new 
 export function refuseRoleWords(argv: readonly string[]): void {
   const [first = '', second = ''] = argv;
   if (first === 'orchestrator' || first === 'master')
-    throw refusal(
+    throw usageError(
       `there is no command '${first}', because any node can lead the cluster`,
       /^\d{1,5}$/.test(second) ? START.replace('PORT', second) : START,
     );
   // `skein worker list` and its siblings manage HTTP workers.
   if (first === 'agent' || (first === 'worker' && startsWorker(argv.slice(1))))
-    throw refusal(
+    throw usageError(
       `\`skein ${first}\` does not start a worker, because every node runs modules`,
       `${JOIN} \`skein worker --help\` describes HTTP workers.`,
     );
   if (first !== 'up' && !first.startsWith('-')) return;
   for (const name of argv.map(flagName)) {
     const [reason, hint] = flags.get(name) ?? [];
-    if (hint !== undefined) throw refusal(`there is no option '${name}', because ${reason}`, hint);
+    if (hint !== undefined)
+      throw usageError(`there is no option '${name}', because ${reason}`, hint);
   }
 }
 
@@ -63,8 +64,4 @@ function startsWorker([word]: readonly string[]): boolean {
 
 function flagName(word: string): string {
   return word.split('=', 1)[0]!;
-}
-
-function refusal(message: string, hint: string): SkeinError {
-  return new SkeinError('OPTION_INVALID', message, { hint });
 }

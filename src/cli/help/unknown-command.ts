@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import { suggest } from '../../pipeline/text/suggest.ts';
 import type { DocumentedCommand } from './documented-command.ts';
 import { fullName } from './help-page.ts';
@@ -63,12 +63,9 @@ function findUnknownWord(
 function refuseMistakenFile(command: DocumentedCommand, word: string): void {
   const meant = similarSibling(command)?.subcommand(word);
   if (meant === undefined) return;
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `there is no file or directory '${word}' (did you mean \`${fullName(meant)}\`?)`,
-    {
-      hint: `\`${fullName(command)}\` takes a file. Run \`${fullName(meant)} --help\` for the other command.`,
-    },
+    `\`${fullName(command)}\` takes a file. Run \`${fullName(meant)} --help\` for the other command.`,
   );
 }
 
@@ -93,9 +90,8 @@ function similarSibling(command: DocumentedCommand): DocumentedCommand | undefin
 }
 
 function unknownCommand(group: DocumentedCommand, word: string, meant?: string): SkeinError {
-  return new SkeinError(
-    'OPTION_INVALID',
+  return usageError(
     `unknown command '${word}'${meant === undefined ? '' : ` (did you mean ${meant}?)`}`,
-    { hint: `Run \`${fullName(group)} --help\` to list the commands.` },
+    `Run \`${fullName(group)} --help\` to list the commands.`,
   );
 }

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { hintOf } from '../../error-hints.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
 import { programPath } from '../../programs.ts';
 import type { Client } from '../client/client.ts';
 import type { EndpointFlags } from '../client/endpoints.ts';
@@ -76,19 +76,17 @@ function suggestingLocal(error: unknown): unknown {
 export async function prepareLocalRun(io: CliIo, client: Client, spec: RunSpec): Promise<void> {
   const waiting = spec.modules.find(({ wait }) => wait !== undefined && wait.kind !== 'duration');
   if (waiting !== undefined)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw usageError(
       `--local cannot run module ${waiting.name}, which waits for an ${waiting.wait!.kind}: no other command can reach the private node`,
-      { hint: 'Start a node with `skein`, or select other modules with --only.' },
+      'Start a node with `skein`, or select other modules with --only.',
     );
   const remote = spec.modules.find(
     ({ action, condition }) => action.type === 'worker' && condition?.under !== 0,
   );
   if (remote !== undefined)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw usageError(
       `--local cannot run module ${remote.name}, because no HTTP worker can reach the private node`,
-      { hint: 'Start a node with `skein`, or select other modules with --only.' },
+      'Start a node with `skein`, or select other modules with --only.',
     );
   // The private node inherits the variables that the key `secrets` names.
   const names = spec.modules.flatMap(({ secrets = [], variableSecrets = [] }) =>

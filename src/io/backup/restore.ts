@@ -23,7 +23,7 @@ import { LEVEL } from '../../core/cell/spec/level.ts';
 import { succeed } from '../../core/cell/successor.ts';
 import { fileTriggers } from '../../core/cell/triggers/watchers.ts';
 import { memberId, type CellId } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
+import { usageError } from '../../errors.ts';
 import { restoreImage } from '../../runtime/member/snapshot-image.ts';
 import { keyIdsInUse } from '../../runtime/secrets/sealed-rows.ts';
 import { DirectoryBlobStore } from '../blobs/directory-store.ts';
@@ -98,10 +98,9 @@ function refuseContents(dataDir: string): void {
       !/^(?:node|lock-\w+)\.host$/.test(entry.name),
   );
   if (found !== undefined)
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw usageError(
       `The data directory ${dataDir} is not empty: it contains ${found.name}`,
-      { hint: 'Nothing was changed. Move the directory away, or choose another with --data-dir.' },
+      'Nothing was changed. Move the directory away, or choose another with --data-dir.',
     );
 }
 

@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import { HTTP_TOKEN_FORM, isHttpToken } from '../../options/values.ts';
 import { isClusterToken } from './cluster-token.ts';
 import { createSecretFile, secretFileWarnings } from './secret-file.ts';
@@ -44,10 +44,9 @@ export function loadHttpToken(init: HttpTokenInit): HttpToken {
   if (!isClusterToken(token.text)) return token;
   // The CLI reads its token from the same variable. As the node's own token, it would gain the role
   // `admin` and could not be revoked.
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `${token.path || 'SKEIN_HTTP_TOKEN'} contains a token from \`skein token create\`, which cannot be a node's own token`,
-    { hint: 'Start the node without it. Every node accepts the tokens of its cluster.' },
+    'Start the node without it. Every node accepts the tokens of its cluster.',
   );
 }
 

@@ -7,7 +7,7 @@ import { ITEM_NAME_LENGTH_MAX } from '../../core/cell/spec/limits.ts';
 import type { Json, ModuleSpec, Requires } from '../../core/cell/spec/types.ts';
 import { distinct } from '../../core/cell/state/item-names.ts';
 import { legacyValueName, valueNames } from '../../core/cell/state/names/value-names.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { withStepTemplates } from '../../records/steps.ts';
 import { itemIndexPrefix } from '../../records/stored-services.ts';
@@ -100,9 +100,10 @@ function placesOf(module: string, list: List, names: readonly string[]): number[
     const number = /^\[(\d+)\]$/.exec(name.slice(module.length))?.[1];
     const place = number === undefined ? placeOf(name) : Number(number);
     if (titles[place] !== undefined) return place;
-    throw new SkeinError('OPTION_INVALID', `--only: ${quote(module)} has no item ${quote(name)}`, {
-      hint: titles.length === 0 ? 'its list is empty' : availableNamesHint('items', titles),
-    });
+    throw usageError(
+      `--only: ${quote(module)} has no item ${quote(name)}`,
+      titles.length === 0 ? 'its list is empty' : availableNamesHint('items', titles),
+    );
   });
   return [...new Set(places)].sort((a, b) => a - b);
 }
@@ -229,22 +230,18 @@ function withPrefix(
 }
 
 function twoMeanings(module: string): SkeinError {
-  return new SkeinError(
-    'OPTION_INVALID',
+  return usageError(
     `--only: ${quote(module)} reads \`item.index\`, but only some of the selected items have a field named \`index\``,
-    { hint: 'select the items with and without that field in separate runs' },
+    'select the items with and without that field in separate runs',
   );
 }
 
 function notKnown(module: string, name: string, source: ForeachSource): SkeinError {
   const isParam = source.type === 'param';
-  return new SkeinError(
-    'OPTION_INVALID',
+  return usageError(
     `--only: ${quote(name)} is an item of ${isParam ? 'a file parameter' : "another module's output, which is not known yet"}`,
-    {
-      hint: isParam
-        ? `pass only that file: \`--only ${module} -p ${source.param}=FILE\``
-        : `\`--only ${module}\` runs all items; to rerun one item of a finished run, use \`skein runs rerun RUN --module ITEM\``,
-    },
+    isParam
+      ? `pass only that file: \`--only ${module} -p ${source.param}=FILE\``
+      : `\`--only ${module}\` runs all items; to rerun one item of a finished run, use \`skein runs rerun RUN --module ITEM\``,
   );
 }

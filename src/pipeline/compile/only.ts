@@ -1,6 +1,6 @@
 /** Selects modules and their dependencies, as in `skein run FILE --only MODULE`. */
 import { commaList } from '../../core/text/list.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import { compileCondition } from '../expressions/condition.ts';
 import type { Pipeline, PipelineModule } from '../model.ts';
 import { isFileType } from '../params/given-files.ts';
@@ -182,10 +182,10 @@ function unknown(name: string, known: readonly string[]): SkeinError {
       .filter((each) => each.startsWith(start))
       .map((each) => (name.includes(')/') ? each : each.slice(0, each.indexOf(')') + 1))),
   );
-  return new SkeinError('OPTION_INVALID', `--only: the pipeline has no module ${quote(name)}`, {
-    hint:
-      copies.size > 0
-        ? availableNamesHint('modules', [...copies])
-        : (didYouMean(suggest(name, known)) ?? availableNamesHint('modules', known)),
-  });
+  return usageError(
+    `--only: the pipeline has no module ${quote(name)}`,
+    copies.size > 0
+      ? availableNamesHint('modules', [...copies])
+      : (didYouMean(suggest(name, known)) ?? availableNamesHint('modules', known)),
+  );
 }

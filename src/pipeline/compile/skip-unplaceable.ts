@@ -8,7 +8,7 @@ import type {
   RunSpec,
 } from '../../core/cell/spec/types.ts';
 import { countingNeeds, FAILURE, SKIPPED, SUCCESS } from '../../core/cell/state/conditions.ts';
-import { SkeinError } from '../../errors.ts';
+import { SkeinError, usageError } from '../../errors.ts';
 import { UNPLACEABLE_MAX, UNPLACEABLE_TEXT_LENGTH_MAX } from '../../records/limits.ts';
 import { functionsOf, parseCondition, referencesOf } from '../expressions/syntax.ts';
 import { dependentsOf, reachable } from './dependents.ts';
@@ -124,10 +124,9 @@ function runsAfterFailure(
 export function assertSomethingRuns({ modules, unplaceable }: RunSpec): void {
   const [first] = unplaceable ?? [];
   if (first === undefined || modules.some(({ condition }) => condition?.under !== 0)) return;
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `--skip-unplaceable would skip every module; for example, ${first.name} needs ${first.lacks}`,
-    { hint: 'Add a node that meets the requirements, or change `requires`.' },
+    'Add a node that meets the requirements, or change `requires`.',
   );
 }
 

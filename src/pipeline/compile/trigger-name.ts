@@ -1,5 +1,5 @@
 /** The names of triggers appear in URLs, so they allow fewer characters than those of pipelines. */
-import { SkeinError } from '../../errors.ts';
+import { usageError } from '../../errors.ts';
 
 export const TRIGGER_NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;
 export const TRIGGER_NAME_FORM =
@@ -14,9 +14,8 @@ export function checkTriggerName(name: string): void {
       .match(/[a-z0-9]+/g)
       ?.join('-')
       .slice(0, 63) ?? 'nightly';
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `${JSON.stringify(name)} cannot be the name of a trigger: it must be ${TRIGGER_NAME_FORM}`,
-    { hint: `Choose a name, for example with --name ${similar}.` },
+    `Choose a name, for example with --name ${similar}.`,
   );
 }

@@ -7,7 +7,7 @@ import {
 } from '../../../core/cell/spec/limits.ts';
 import { sourceParam } from '../../../core/cell/spec/source.ts';
 import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
 import { compileRun } from '../../../pipeline/compile/compile.ts';
 import { withOverrides } from '../../../pipeline/compile/policy.ts';
 import { checkUnchanged, FilesProblem } from '../../../pipeline/files/find-files.ts';
@@ -112,10 +112,9 @@ function batchesOf(invocation: Invocation, items: readonly Item[] | undefined): 
   const batch = (name: string, kind: ModuleKind, own: readonly Item[]): Batch => {
     const script = scriptOf(invocation, kind);
     if (Buffer.byteLength(script) > COMMAND_LENGTH_MAX)
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `The command and its environment variables are longer than ${COMMAND_LENGTH_MAX} bytes`,
-        { hint: 'Put them into a script, and send it with --in.' },
+        'Put them into a script, and send it with --in.',
       );
     return { name, kind, script, items: own };
   };
@@ -154,9 +153,10 @@ function asOptionError(error: unknown): never {
       .replace(/^module `\w+`: (?:`requires`: )?/, '')
       .replaceAll(/`(?:requires\.)?(cpu|memory|gpu|label|container|sandbox|timeout)s?`/g, '--$1'),
   );
-  throw new SkeinError('OPTION_INVALID', [...new Set(messages)].join('; '), {
-    hint: 'Run `skein exec --help` to list the options.',
-  });
+  throw usageError(
+    [...new Set(messages)].join('; '),
+    'Run `skein exec --help` to list the options.',
+  );
 }
 
 export interface Compiled {
@@ -213,7 +213,7 @@ async function upload(local: LocalFiles, place: BlobPlace): Promise<Map<string, 
   } catch (error) {
     if (isSkeinError(error)) throw error;
     const subject = error instanceof FilesProblem ? 'An input' : 'An input cannot be read:';
-    throw new SkeinError('OPTION_INVALID', `${subject} ${(error as Error).message}`, { hint: '' });
+    throw usageError(`${subject} ${(error as Error).message}`);
   }
 }
 

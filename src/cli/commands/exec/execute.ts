@@ -2,7 +2,7 @@
 import { fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { Readable } from 'node:stream';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
 import type { Client } from '../../client/client.ts';
 import { newRequestKey } from '../../client/request-key.ts';
 import { withAdvice, writer } from '../../client/write.ts';
@@ -75,15 +75,18 @@ export async function execute(
 function checkWords(words: readonly string[], { shell, literal }: ExecFlags): void {
   // Node.js has already replaced the bytes that are not UTF-8.
   if (words.some((word) => word.includes('\ufffd')))
-    throw refusal('An argument is not UTF-8 text', 'Put it into a file, and send that with --in.');
+    throw usageError(
+      'An argument is not UTF-8 text',
+      'Put it into a file, and send that with --in.',
+    );
   if (shell !== true && /^(?:-|$)/.test(words[0]!))
-    throw refusal(
+    throw usageError(
       `${JSON.stringify(words[0])} is not the name of a program`,
       'Options of `skein exec` go before `--`.',
     );
   const foreign = literal === true ? null : FOREIGN_PLACEHOLDER.exec(words.join(' '));
   if (foreign !== null)
-    throw refusal(
+    throw usageError(
       `${foreign[0]} is not a placeholder of \`skein exec\`, which has only {} and {.}`,
       'With --shell, write "$(basename {})" or "$(dirname {})". To pass the text as it is, add --literal.',
     );
@@ -95,14 +98,14 @@ function environmentOf(io: CliIo, { env = [], secret = [] }: ExecFlags): Map<str
     const [name = ''] = given.split('=', 1);
     const value = name === given ? io.env[name] : given.slice(name.length + 1);
     if (!VARIABLE_NAME.test(name))
-      throw refusal(`--env ${JSON.stringify(name)} is not the name of an environment variable`);
+      throw usageError(`--env ${JSON.stringify(name)} is not the name of an environment variable`);
     if (value === undefined)
-      throw refusal(`--env ${name} has no value, and ${name} is not set here`);
+      throw usageError(`--env ${name} has no value, and ${name} is not set here`);
     variables.set(name, value);
   }
   // The message must not quote the option, which may be the secret's value by mistake.
   if (!secret.every((name) => VARIABLE_NAME.test(name)))
-    throw refusal('--secret takes only the name of a secret');
+    throw usageError('--secret takes only the name of a secret');
   return variables;
 }
 
@@ -111,14 +114,14 @@ function checkStdin(io: CliIo, flags: ExecFlags, hasItems: boolean): void {
   const literal = 'To pass {} to the command as it is, add --literal.';
   const hint = `Pipe them in, as in \`ls *.wav | skein exec -- flac {}\`. ${literal}`;
   if (hasItems && flags.stdin === true)
-    throw refusal('Standard input cannot hold both the items for {} and --stdin', literal);
+    throw usageError('Standard input cannot hold both the items for {} and --stdin', literal);
   if (hasItems && isTTY === true)
-    throw refusal('The items for {} come from standard input, which is a terminal', hint);
+    throw usageError('The items for {} come from standard input, which is a terminal', hint);
   if (flags.stdin === true || fd === undefined) return;
   const stats = fstatSync(fd);
   // Scripts and CI jobs have /dev/null. Taking it for an empty list would skip their command.
   if (hasItems && stats.isCharacterDevice())
-    throw refusal('The items for {} come from standard input, but nothing is piped to it', hint);
+    throw usageError('The items for {} come from standard input, but nothing is piped to it', hint);
   if (hasItems) return;
   if (stats.isFIFO() || (stats.isFile() && stats.size > 0))
     line(io.stderr, 'skein: standard input is not sent to the command; to send it, add --stdin');
@@ -210,8 +213,4 @@ async function run(
       line(io.stderr, `skein: run ${shortId} is still in the cluster: skein runs view ${shortId}`);
     throw error;
   }
-}
-
-function refusal(message: string, hint = ''): SkeinError {
-  return new SkeinError('OPTION_INVALID', message, { hint });
 }

@@ -5,7 +5,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { BlobFolder } from '../../../core/cell/spec/types.ts';
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import { inParallel } from '../../../io/in-parallel.ts';
 import { FilesProblem, findFiles, type FoundFile } from '../../../pipeline/files/find-files.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
@@ -47,7 +47,7 @@ export async function findLocalFiles(
   const folders = new Map<string, BlobFolder>();
   for (const input of inputs) {
     const there = await stat(input).catch((error: Error) => {
-      throw refusal(`--in ${path.relative(cwd, input)} cannot be read: ${error.message}`);
+      throw usageError(`--in ${path.relative(cwd, input)} cannot be read: ${error.message}`);
     });
     const base = there.isDirectory() ? input : path.dirname(input);
     const found = await find('--in', input);
@@ -72,7 +72,7 @@ export async function findLocalFiles(
   let root = cwd;
   for (const used of [...inputs, ...outputs, ...directories, ...itemFiles])
     while (!isWithin(root, used)) {
-      if (root === path.dirname(root)) throw refusal(`${used} is on another drive than ${cwd}`);
+      if (root === path.dirname(root)) throw usageError(`${used} is on another drive than ${cwd}`);
       root = path.dirname(root);
     }
   return {
@@ -99,12 +99,12 @@ function resolveOption(cwd: string, option: string, given: string): string {
   const resolved = path.resolve(cwd, given);
   // The command would look for such a path on its node, where the file is somewhere else.
   if (path.isAbsolute(given))
-    throw refusal(
+    throw usageError(
       `${option} ${given} is an absolute path, which would not be the same on the node`,
       `Write ${path.relative(cwd, resolved) || '.'}, here and in the command.`,
     );
   if (given === '' || given.includes('${{') || (option === '--out' && hasPlaceholder(given)))
-    throw refusal(
+    throw usageError(
       `${option} ${JSON.stringify(given)} must be a path without placeholders`,
       "Use a pattern such as --out '*.flac', or omit --out to download every new file.",
     );
@@ -128,26 +128,22 @@ async function itemOf(cwd: string, text: string, inputs: readonly string[]): Pro
     return { argument, file: { ...file!, path: local } };
   }
   if (there.isDirectory() && inputs.some((input) => isWithin(input, local))) return { argument };
-  throw refusal(
+  throw usageError(
     `The item ${JSON.stringify(text)} is ${there.isDirectory() ? 'a directory' : 'a special file'}, and only regular files are sent`,
     'List only files (`find . -type f`), send the directory with --in, or pass the items as text with --values.',
   );
 }
 
 function unlessDenied(error: NodeJS.ErrnoException): undefined {
-  if (error.code === 'EACCES') throw refusal(`An item cannot be read: ${error.message}`);
+  if (error.code === 'EACCES') throw usageError(`An item cannot be read: ${error.message}`);
 }
 
 function find(subject: string, local: string): ReturnType<typeof findFiles> {
   return findFiles([local], local, 'files').catch((error: unknown) => {
-    throw error instanceof FilesProblem ? refusal(`${subject} ${error.message}`) : error;
+    throw error instanceof FilesProblem ? usageError(`${subject} ${error.message}`) : error;
   });
 }
 
 function withSlashes(relative: string): string {
   return relative.split(path.sep).join('/');
-}
-
-function refusal(message: string, hint = ''): SkeinError {
-  return new SkeinError('OPTION_INVALID', message, { hint });
 }

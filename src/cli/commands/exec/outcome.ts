@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { isWithin } from '../../../pipeline/files/links.ts';
 import { waitForBlobQuietly } from '../../download/download.ts';
@@ -38,9 +38,7 @@ export async function writeStdout({ io, client, ended, signal }: Delivery): Prom
       if (isSkeinError(error) || signal.aborted) throw error;
       // A closed pipe is not an error, as in `skein exec … | head`.
       if (error.code !== 'EPIPE')
-        throw new SkeinError('OPTION_INVALID', `Cannot write standard output: ${error.message}`, {
-          hint: '',
-        });
+        throw usageError(`Cannot write standard output: ${error.message}`);
     });
 }
 

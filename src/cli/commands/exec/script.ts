@@ -5,7 +5,7 @@
  */
 import path from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import { unexpandedExpressions } from '../../../pipeline/expressions/shell-scan.ts';
 import { interpreterPattern } from '../../../pipeline/shell/interpreters.ts';
 import { EXEC_FAILED } from '../../exit-codes.ts';
@@ -144,10 +144,9 @@ function withVariables(script: string): string {
       const value = `\${${variableOf(piece)}+"$${variableOf(piece)}"}`;
       if (cause === undefined) return value;
       if (cause === 'single-quotes') return `'${value}'`;
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `The script has ${piece} in a place where the shell does not expand variables`,
-        { hint: 'Move it out of the quoted text, or use --literal to keep it as it is.' },
+        'Move it out of the quoted text, or use --literal to keep it as it is.',
       );
     })
     .join('');

@@ -1,5 +1,5 @@
 /** Follows the run of `skein exec` and shows its output. It prints nothing else while all is well. */
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import type { RunEventJson } from '../../../http/views/events.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
@@ -50,7 +50,7 @@ export async function watchRun(
     if (idleChecks === 0 || !isCheckDue(idleChecks)) return;
     const { text, key, isUnfit } = await stallReason(client, runId, signal);
     if (isLocal && isUnfit === true && idleChecks > 1)
-      over.abort(new SkeinError('OPTION_INVALID', `This host cannot run ${text}`, { hint: '' }));
+      over.abort(usageError(`This host cannot run ${text}`));
     else if (key !== shownKey) line(io.stderr, `skein: waiting: ${text}`);
     shownKey = key;
   };

@@ -4,7 +4,7 @@
  */
 import { StringDecoder } from 'node:string_decoder';
 import { collapseOverwrites, withoutColours } from '../../../core/lib/terminal-text.ts';
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import { MATCH_PATTERN_LENGTH_MAX } from '../../../pipeline/limits.ts';
 import { GREP_LINE_LENGTH_MAX } from '../../limits.ts';
 
@@ -22,10 +22,9 @@ export type Find = (line: string) => number;
  */
 export async function compileSearch(pattern: string, flags: PatternFlags): Promise<Find> {
   if (pattern.length > MATCH_PATTERN_LENGTH_MAX || pattern.includes('\n'))
-    throw new SkeinError(
-      'OPTION_INVALID',
+    throw usageError(
       `--grep must be one line of at most ${MATCH_PATTERN_LENGTH_MAX} characters`,
-      { hint: 'Separate alternatives with |' },
+      'Separate alternatives with |',
     );
   const { RE2JS } = (await import('../../../pipeline/expressions/patterns.ts')).re2();
   try {
@@ -42,9 +41,7 @@ export async function compileSearch(pattern: string, flags: PatternFlags): Promi
     };
   } catch (error) {
     const why = (error as Error).message.replace('error parsing regexp: ', '');
-    throw new SkeinError('OPTION_INVALID', `--grep is not an RE2 pattern: ${why}`, {
-      hint: 'Add -F to search for plain text.',
-    });
+    throw usageError(`--grep is not an RE2 pattern: ${why}`, 'Add -F to search for plain text.');
   }
 }
 

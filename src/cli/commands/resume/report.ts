@@ -1,6 +1,6 @@
 /** Explains what a resumed run reuses, and refuses to repeat side effects without being asked. */
 import { commaList } from '../../../core/text/list.ts';
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import {
   isKept,
   type CheckpointVerdict,
@@ -37,10 +37,9 @@ export function checkEffects(
   );
   if (repeated === undefined) return;
   const { name, change, dependsOn } = repeated;
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `--resume: ${name} is effectful and succeeded in run ${run}, but ${change === '' ? `its dependency ${dependsOn} may run again` : change}`,
-    { hint: 'Name the module in `--rerun` to repeat it, or in `--reuse` to keep its result.' },
+    'Name the module in `--rerun` to repeat it, or in `--reuse` to keep its result.',
   );
 }
 

@@ -4,7 +4,7 @@ import { digestsOfFiles, filesOfParam } from '../../../core/cell/spec/files.ts';
 import type { BlobFile, Json, ModuleSpec, RunSpec } from '../../../core/cell/spec/types.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { own } from '../../../core/lib/own.ts';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { paramsForRerun } from '../../../pipeline/compile/origin.ts';
 import { literal } from '../../../pipeline/expressions/renaming.ts';
@@ -236,10 +236,9 @@ export class Resumption {
 
   #check({ name, modules }: RunSpec): void {
     if (name !== this.#spec.name)
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `--resume: run ${this.#view.shortId} belongs to the pipeline ${this.#spec.name}, not ${name}`,
-        { hint: 'Find the run with `skein runs list`.' },
+        'Find the run with `skein runs list`.',
       );
     const { rerun, reuse } = this.#overrides;
     const names = new Set(modules.map((module) => module.name));
@@ -267,10 +266,9 @@ export class Resumption {
       if (!effectful || !names.has(name) || this.#overrides.rerun.has(name)) continue;
       if ((successes.get(name)?.size ?? 0) >= expected) continue;
       const [first] = resumes!.run.split('-');
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `--resume: ${name} is effectful and succeeded in run ${first}, but run ${this.#view.shortId} does not have that result`,
-        { hint: `Use \`--resume ${first}\`, or name the module in \`--rerun\` to repeat it.` },
+        `Use \`--resume ${first}\`, or name the module in \`--rerun\` to repeat it.`,
       );
     }
   }

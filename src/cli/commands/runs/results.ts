@@ -1,5 +1,5 @@
 /** `skein runs results`: the values of a sweep as a table. */
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, usageError } from '../../../errors.ts';
 import { listedName } from '../../client/module-name.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { line } from '../../io.ts';
@@ -43,10 +43,9 @@ export const results = defineCommand({
         : rowsOfModule(all.rows, await listedName(client, all.runId, module));
     const columns = columnsOf(chosen, all.itemKeys);
     if (columns.length > RESULT_COLUMNS_MAX && (output === 'table' || output === 'csv'))
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `The results have ${columns.length} columns, and the limit is ${RESULT_COLUMNS_MAX}`,
-        { hint: 'Name one module, or use `-o json`.' },
+        'Name one module, or use `-o json`.',
       );
     const rows = ordered(
       chosen,
@@ -86,9 +85,8 @@ function columnNamed(columns: readonly ResultColumn[], name: string): ResultColu
   const found = columns.find(({ head }) => head === name);
   if (found !== undefined) return found;
   const known = columns.slice(0, RESULT_COLUMNS_MAX).map(({ head }) => head);
-  throw new SkeinError(
-    'OPTION_INVALID',
+  throw usageError(
     `--sort: there is no column ${name}; the columns are ${known.join(', ')}`,
-    { hint: 'Column names are case-sensitive.' },
+    'Column names are case-sensitive.',
   );
 }

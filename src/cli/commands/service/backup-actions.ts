@@ -5,7 +5,7 @@ import { dirname, resolve } from 'node:path';
 import { formatCount } from '../../../core/text/count.ts';
 import { shellQuoteFile } from '../../../core/text/shell-quote.ts';
 import { shortSize } from '../../../core/text/size.ts';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError, usageError } from '../../../errors.ts';
 import type { BackupSummary } from '../../../io/backup/format.ts';
 import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
 import type { Restored } from '../../../io/backup/restore.ts';
@@ -34,9 +34,10 @@ interface RestoreFlags {
 export async function backup(io: CliIo, name: string, flags: BackupFlags): Promise<ExitCode> {
   const file = resolve(io.cwd, name);
   if (flags.force !== true && (await pathExists(file)))
-    throw new SkeinError('OPTION_INVALID', `${file} already exists`, {
-      hint: 'Choose another name, or replace the file with --force.',
-    });
+    throw usageError(
+      `${file} already exists`,
+      'Choose another name, or replace the file with --force.',
+    );
   const abort = new AbortController();
   const { signal } = abort;
   const offs = (['SIGINT', 'SIGTERM'] as const).map((one) => io.onSignal(one, () => abort.abort()));
@@ -99,9 +100,7 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   const isRehearsal = flags.rehearse === true;
   // A node that is started later on the default directory is meant to be a real one.
   if (isRehearsal && flags.dataDir === undefined)
-    throw new SkeinError('OPTION_INVALID', 'A rehearsal needs a data directory of its own', {
-      hint: 'Add --data-dir DIR.',
-    });
+    throw usageError('A rehearsal needs a data directory of its own', 'Add --data-dir DIR.');
   const restored = await restoreBackup(read(file), dataDir, io.env, io.now(), isRehearsal).catch(
     (error: unknown) => {
       throw fileError(error, `Cannot restore into ${dataDir}`);

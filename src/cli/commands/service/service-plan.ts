@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os';
 import { delimiter, isAbsolute, resolve } from 'node:path';
 import { isSea } from 'node:sea';
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, usageError } from '../../../errors.ts';
 import { firstDataDir, isDataRootShared } from '../../../io/data-dir/host-dirs.ts';
 import { isOnSharedFileSystem } from '../../../io/data-dir/lock-host.ts';
 import type { ServiceDefinition } from '../../../io/service/definition.ts';
@@ -135,20 +135,14 @@ function optionsOf(env: Environment, cwd: string): Record<string, string> {
     const text = env[name];
     if (text === undefined || text === '') continue;
     if (flag === '')
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `${name} is set, but a service cannot keep it secret: other users can read its settings`,
-        {
-          hint: `Write the value to a file that only you can read, and set ${name}_FILE to that file instead.`,
-        },
+        `Write the value to a file that only you can read, and set ${name}_FILE to that file instead.`,
       );
     if (flag === 'fence' || flag === 'notify-stalled')
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         `${name} is set, but it may contain a password, and other users can read a service's settings`,
-        {
-          hint: `Save it with \`skein config set ${flag} ${definition.value}\`, and unset ${name}.`,
-        },
+        `Save it with \`skein config set ${flag} ${definition.value}\`, and unset ${name}.`,
       );
     options[name] = isPathOption(definition) ? resolve(cwd, text) : text;
   }
@@ -161,7 +155,8 @@ async function homeOf(user: string, env: Environment): Promise<string> {
     : '';
   const home = entry.split(':')[5];
   if (home !== undefined) return home;
-  throw new SkeinError('OPTION_INVALID', `There is no user ${JSON.stringify(user)} on this host`, {
-    hint: 'Create the user first, for example with: useradd --system --create-home skein',
-  });
+  throw usageError(
+    `There is no user ${JSON.stringify(user)} on this host`,
+    'Create the user first, for example with: useradd --system --create-home skein',
+  );
 }

@@ -1,5 +1,5 @@
 /** `skein stop`: stops a node on this host. */
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import { knownDataDirs } from '../../../io/data-dir/known-dirs.ts';
 import { line } from '../../io.ts';
 import { dataDirOf, isRunning, stopNode } from './local-node.ts';
@@ -35,9 +35,10 @@ export const stopCommand = defineCommand({
       return;
     }
     if (running.length > 1)
-      throw new SkeinError('OPTION_INVALID', `Several nodes are running: ${running.join(', ')}`, {
-        hint: 'Choose one with --data-dir DIR.',
-      });
+      throw usageError(
+        `Several nodes are running: ${running.join(', ')}`,
+        'Choose one with --data-dir DIR.',
+      );
     if (flags.now !== true)
       line(io.stderr, 'Draining the node. To requeue its modules immediately: skein stop --now');
     await stopNode(io, dataDir, flags.now === true);

@@ -1,6 +1,6 @@
 /** `skein config`: shows and changes the configuration file. */
 import { resolve } from 'node:path';
-import { isSkeinError, SkeinError } from '../../../errors.ts';
+import { isSkeinError, usageError } from '../../../errors.ts';
 import { resolveOptions } from '../../../options.ts';
 import { editedConfig, writeConfig } from '../../../options/config-edit.ts';
 import {
@@ -84,14 +84,11 @@ const set = defineCommand({
   run({ io }, key, given) {
     const option = configKey(key);
     if (given.includes('') || (given.length > 1 && option.repeatable !== true))
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         given.includes('')
           ? `The value of ${key} is empty`
           : `${key} takes one value, but ${given.length} were given`,
-        {
-          hint: `Quote a value that contains spaces. \`skein config unset ${key}\` removes the key.`,
-        },
+        `Quote a value that contains spaces. \`skein config unset ${key}\` removes the key.`,
       );
     const values = isPathOption(option)
       ? given.map((text) => resolve(io.cwd, expandPath(text, key, io.env)))

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { singleQuote } from '../../../core/text/shell-quote.ts';
-import { SkeinError } from '../../../errors.ts';
+import { usageError } from '../../../errors.ts';
 import { programName } from '../../../io/program-name.ts';
 import { line } from '../../io.ts';
 import { templates, type TemplateName } from '../../../pipeline/templates.ts';
@@ -37,12 +37,11 @@ export const initCommand = defineCommand({
       writeFileSync(file, templates[name].text, { flag: 'wx' });
     } catch (error) {
       const { code, syscall, message } = error as NodeJS.ErrnoException;
-      throw new SkeinError(
-        'OPTION_INVALID',
+      throw usageError(
         code === 'EEXIST' && syscall === 'open'
           ? `${shown} already exists, and was not changed`
           : `Cannot write ${shown}: ${message}`,
-        { hint: `Choose another directory: \`${programName()} init ${name} --dir DIR\`.` },
+        `Choose another directory: \`${programName()} init ${name} --dir DIR\`.`,
       );
     }
     line(io.stdout, `Wrote ${shown}. ${templates[name].summary}.`);

@@ -3,7 +3,7 @@
  * then the key, the settings and a checksum in base64url. Errors never contain the word.
  */
 import { createHash } from 'node:crypto';
-import { SkeinError } from '../../../errors.ts';
+import { SkeinError, usageError } from '../../../errors.ts';
 import { CLUSTER_KEY_BYTES, formatKey, parseKey } from '../../../io/key/cluster-key.ts';
 
 export interface Invitation {
@@ -65,7 +65,8 @@ function checksum(body: Uint8Array): Buffer {
 }
 
 function invalid(message: string): SkeinError {
-  return new SkeinError('OPTION_INVALID', message, {
-    hint: 'Run `skein invite` on a host of the cluster, and copy the whole line that it prints.',
-  });
+  return usageError(
+    message,
+    'Run `skein invite` on a host of the cluster, and copy the whole line that it prints.',
+  );
 }
