@@ -25,53 +25,43 @@ export const modulePhases = [
   'cancelled',
 ] as const;
 
+/** Says which run has changed, and when. */
+interface RunChange {
+  readonly run: RunNumber;
+  readonly runId: RunId;
+  readonly at: number;
+}
+
 /**
  * A change caused by a log entry, for the planner, watchers and workers. The log alone determines
  * the events and their order.
  */
 export type CellEvent =
-  | {
-      readonly type: 'runSubmitted';
-      readonly run: RunNumber;
-      readonly runId: RunId;
-      readonly at: number;
-    }
-  | {
-      readonly type: 'runFinal';
-      readonly run: RunNumber;
-      readonly runId: RunId;
-      readonly phase: RunPhase;
-      readonly at: number;
-    }
-  | {
+  | (RunChange & { readonly type: 'runSubmitted' })
+  | (RunChange & { readonly type: 'runFinal'; readonly phase: RunPhase })
+  | (RunChange & {
       readonly type: 'module';
-      readonly run: RunNumber;
-      readonly runId: RunId;
       readonly module: number;
       readonly phase: ModulePhase;
       readonly fence: Fence;
       readonly session: SessionId;
       readonly attempt: number;
-      readonly at: number;
       /**
        * Why the module is in this phase, such as a retry or a lost node, or ''. Pass it through
        * `shownNote` for display.
        */
       readonly note: string;
-    }
+    })
   /**
    * A `foreach` module has expanded into `count` items, starting at position `first`. The items are
    * ready, and no separate `module` events announce that.
    */
-  | {
+  | (RunChange & {
       readonly type: 'expanded';
-      readonly run: RunNumber;
-      readonly runId: RunId;
       readonly module: number;
       readonly first: number;
       readonly count: number;
-      readonly at: number;
-    }
+    })
   /** A claim has ended without a result, and its worker must stop the execution. */
   | {
       readonly type: 'claimEnded';
@@ -100,21 +90,10 @@ export type CellEvent =
       readonly blobs: readonly { readonly cid: Cid; readonly tree: boolean }[];
     }
   | { readonly type: 'nodeDrain'; readonly node: NodeId; readonly on: boolean }
-  | {
-      readonly type: 'runPaused';
-      readonly run: RunNumber;
-      readonly runId: RunId;
-      readonly on: boolean;
-      readonly at: number;
-    }
+  | (RunChange & { readonly type: 'runPaused'; readonly on: boolean })
   | { readonly type: 'queuePaused'; readonly on: boolean; readonly at: number }
   /** A run is no longer waiting for other runs of its concurrency group. */
-  | {
-      readonly type: 'runTurn';
-      readonly run: RunNumber;
-      readonly runId: RunId;
-      readonly at: number;
-    }
+  | (RunChange & { readonly type: 'runTurn' })
   /** A merge has added or changed a run. The run may be in any phase. */
   | { readonly type: 'runAdopted'; readonly run: RunNumber }
   /**
@@ -126,17 +105,14 @@ export type CellEvent =
    * If `on`, a hedge was claimed with this fence. Otherwise the execution with this fence has
    * ended, and the module's other execution continues.
    */
-  | {
+  | (RunChange & {
       readonly type: 'hedge';
-      readonly run: RunNumber;
-      readonly runId: RunId;
       readonly module: number;
       readonly on: boolean;
       readonly fence: Fence;
       readonly session: SessionId;
-      readonly at: number;
       readonly note: string;
-    }
+    })
   /** A checkpoint of a module was recorded. */
   | { readonly type: 'checkpointed'; readonly run: RunNumber; readonly module: number }
   /**
