@@ -7,22 +7,7 @@ import { quote } from '../pipeline/text/problems.ts';
 import { JsonFields } from './json-fields.ts';
 import { SCALE_MAX, SCALE_MIN, WORKFLOW_FILE_BYTES_MAX } from './limits.ts';
 import { readWfFormat, type RecordedWorkflow } from './wf-format.ts';
-import { writePipeline } from './write-pipeline.ts';
-
-export interface ImportOptions {
-  /** The file name to show in messages. */
-  readonly file: string;
-  /**
-   * The factor by which recorded run times are multiplied.
-   * @default 1
-   */
-  readonly scale?: number;
-  /**
-   * Whether modules keep their cores busy instead of sleeping.
-   * @default false
-   */
-  readonly burn?: boolean;
-}
+import { writePipeline, type ImportOptions } from './write-pipeline.ts';
 
 export interface Imported {
   readonly workflow: RecordedWorkflow;

@@ -9,13 +9,19 @@ import { yamlWord } from './draft.ts';
 import { moduleNames } from './module-names.ts';
 import type { RecordedTask, RecordedWorkflow } from './wf-format.ts';
 
-export interface WriteOptions {
-  /** The factor by which recorded run times are multiplied. */
-  readonly scale: number;
-  /** Whether modules keep the recorded number of cores busy instead of sleeping. */
-  readonly burn: boolean;
-  /** The name of the workflow file, for the header comment. */
+export interface ImportOptions {
+  /** The file name to show in messages and in the header comment. */
   readonly file: string;
+  /**
+   * The factor by which recorded run times are multiplied.
+   * @default 1
+   */
+  readonly scale?: number;
+  /**
+   * Whether modules keep the recorded number of cores busy instead of sleeping.
+   * @default false
+   */
+  readonly burn?: boolean;
 }
 
 /**
@@ -24,7 +30,10 @@ export interface WriteOptions {
  */
 const SLEEP_STEP_SECONDS = 1e-6;
 
-export function writePipeline(workflow: RecordedWorkflow, options: WriteOptions): string {
+export function writePipeline(
+  workflow: RecordedWorkflow,
+  options: Required<ImportOptions>,
+): string {
   const { name, schemaVersion, engine, makespanSeconds, tasks } = workflow;
   const names = moduleNames(tasks.map(({ id }) => id));
   const origin = [
@@ -53,7 +62,7 @@ function moduleLines(
   { runtimeSeconds, cores, memoryBytes }: RecordedTask,
   name: string,
   needs: readonly string[],
-  { scale, burn }: WriteOptions,
+  { scale, burn }: Required<ImportOptions>,
 ): string[] {
   const seconds = (runtimeSeconds ?? 0) * scale;
   const lines = [

@@ -3,7 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { RunSpec } from '../../src/core/cell/spec/types.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
-import { importWorkflow, type ImportOptions } from '../../src/import/import-recorded.ts';
+import { importWorkflow } from '../../src/import/import-recorded.ts';
+import type { ImportOptions } from '../../src/import/write-pipeline.ts';
 import { load, repository } from '../pipeline/helpers.ts';
 
 const folder = path.join(repository, '../shared/fixtures');

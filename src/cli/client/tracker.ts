@@ -9,19 +9,16 @@ import type { ModuleJson, RunJson } from '../../http/views/runs.ts';
 import { timeOf, titleOf } from '../output/format.ts';
 
 type Phase = ModuleJson['phase'];
+type Reported = Pick<
+  ModuleJson,
+  'name' | 'phase' | 'node' | 'attempt' | 'fence' | 'durationMs' | 'note'
+>;
 
-export interface TrackedModule {
-  readonly name: string;
+export interface TrackedModule extends Readonly<Reported> {
   /** The display name, such as `test (linux, 3.10)`. */
   readonly title: string;
-  readonly phase: Phase;
-  readonly node: string;
-  readonly attempt: number;
-  readonly fence: number;
   /** When the module was claimed, in Unix milliseconds, or 0 if it never was. */
   readonly startedAt: number;
-  readonly durationMs: number;
-  readonly note: string;
   /** Whether the module waits for an approval, an event or a duration, as `note` describes. */
   readonly isWaitOpen?: boolean;
   /** The sequence number of the latest event for this module. */

@@ -15,11 +15,9 @@ import { dataRoot } from '../../io/paths.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { oneLine } from '../output/format.ts';
 import { line, type CliIo } from '../io.ts';
-import { printData, type Format } from '../output/output.ts';
-
-interface CheckFlags {
-  readonly output: Format;
-}
+import { printData } from '../output/output.ts';
+import type { FlagsOf } from '../flags.ts';
+import type { outputOption } from '../options.ts';
 
 interface RecoverFlags {
   readonly yes?: boolean;
@@ -35,7 +33,7 @@ interface Place {
 export async function check(
   io: CliIo,
   dir: string | undefined,
-  { output }: CheckFlags,
+  { output }: FlagsOf<typeof outputOption>,
 ): Promise<ExitCode> {
   const place = placeOf(io, dir);
   const node = await nodeOf(place.dataDir);

@@ -3,6 +3,7 @@ import { hintOf, unknownOutcomeHint } from '../../error-hints.ts';
 import { SkeinError, errorCodes, isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { z } from 'zod';
 import { PROBLEMS_MAX } from '../limits.ts';
+import type { ProblemJson } from '../views/common.ts';
 
 interface ProblemPlace {
   /**
@@ -13,23 +14,9 @@ interface ProblemPlace {
   readonly message: string;
 }
 
-export interface Problem {
-  readonly type: string;
-  readonly title: string;
-  readonly status: number;
-  readonly detail: string;
+export interface Problem extends Readonly<ProblemJson> {
   /** The Skein error code. It is absent for internal errors (status 500). */
   readonly code?: ErrorCode;
-  readonly hint?: string;
-  readonly problems?: readonly unknown[];
-  /** With FILES_NEEDED, what the client must add to its request. */
-  readonly needs?: unknown;
-  /**
-   * True if the request was rejected only because the node is busy, so the client should retry it.
-   */
-  readonly retryable?: boolean;
-  /** True if this attempt was certainly not recorded, although its code leaves that open. */
-  readonly unrecorded?: boolean;
 }
 
 const statuses: { readonly [code in ErrorCode]?: number } = {

@@ -43,7 +43,9 @@ export const problemSchema = z
     status: z.int(),
     detail: z.string(),
     code: z.string().optional(),
+    /** True if the request was rejected only because the node is busy, so the client should retry it. */
     retryable: z.boolean().optional(),
+    /** True if this attempt was certainly not recorded, although its code leaves that open. */
     unrecorded: z.boolean().optional(),
     hint: z.string().optional(),
     problems: z.array(z.unknown()).optional(),

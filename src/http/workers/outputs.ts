@@ -10,15 +10,9 @@ import type { ResolvedOutput } from '../../executor/shared/computed-outputs.ts';
 import { globsOf, namedPath } from '../../executor/workdir/find-outputs.ts';
 import { inParallel } from '../../io/in-parallel.ts';
 import type { HttpWorkersApi } from '../../runtime/http-workers/api.ts';
+import type { UploadedJson } from './schemas.ts';
 
-interface Upload {
-  readonly path: string;
-  readonly cid: string;
-  readonly executable: boolean;
-  readonly receipt?: string;
-}
-
-interface StoredFile extends Upload {
+interface StoredFile extends UploadedJson {
   readonly cid: Cid;
   readonly size: number;
 }
@@ -45,7 +39,7 @@ export function checkOutputPath(outputs: readonly ResolvedOutput[], path: string
 export function checkReceipts(
   api: HttpWorkersApi,
   claim: string,
-  uploads: readonly Upload[],
+  uploads: readonly UploadedJson[],
 ): void {
   const forged = uploads.find(({ cid, receipt = '' }) => !api.isReceipt(claim, cid, receipt));
   if (forged !== undefined)
@@ -65,7 +59,7 @@ export function checkReceipts(
  */
 export async function storeOutputs(
   outputs: readonly ResolvedOutput[],
-  uploads: readonly Upload[],
+  uploads: readonly UploadedJson[],
   blobs: NodeBlobs,
   isWhole: boolean,
 ): Promise<Record<string, FilesRef>> {
@@ -91,7 +85,7 @@ export async function storeOutputs(
   return Object.fromEntries(refs);
 }
 
-async function fetched(upload: Upload, blobs: NodeBlobs): Promise<StoredFile> {
+async function fetched(upload: UploadedJson, blobs: NodeBlobs): Promise<StoredFile> {
   try {
     const { cid, size } = await blobs.fetch(upload.cid, { durable: true });
     return { ...upload, cid, size };

@@ -6,7 +6,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { NodeId } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
-import type { NodeApi } from '../../runtime/api.ts';
+import type { NodeApi, NodeView } from '../../runtime/api.ts';
 import { CLUSTER_KEY_BYTES, fingerprintOf, formatKey } from './cluster-key.ts';
 import type { Rotation } from './keyring.ts';
 import { whereRetired } from './retired-keys.ts';
@@ -36,11 +36,7 @@ export interface KeyRotatorInit extends RotationMemberInit {
   readonly demandCell?: () => Promise<unknown>;
 }
 
-interface Target {
-  readonly nodeId: NodeId;
-  readonly name: string;
-  readonly addresses: readonly string[];
-}
+type Target = Pick<NodeView, 'nodeId' | 'name' | 'addresses'>;
 
 interface Reply extends Target {
   readonly answer: RotationAnswer | 'unreachable' | 'outdated';

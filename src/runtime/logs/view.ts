@@ -6,7 +6,7 @@ import { logOf } from '../../core/cell/state/execution-log.ts';
 import { moduleName, specOf } from '../../core/cell/state/accessors.ts';
 import type { EarlierExecution, LogRef } from '../../core/cell/spec/types.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../core/cell/state/state.ts';
-import type { Fence, NodeId, RunId } from '../../core/lib/ids.ts';
+import type { Fence, RunId } from '../../core/lib/ids.ts';
 import { scriptOf } from '../../records/actions.ts';
 import { decodeServices } from '../../records/stored-services.ts';
 import type { ModulePhaseShown } from '../api.ts';
@@ -24,10 +24,7 @@ export interface ModuleLogs {
   readonly executions: readonly ExecutionLog[];
 }
 
-export interface ExecutionLog {
-  readonly fence: Fence;
-  readonly attempt: number;
-  readonly nodeId: NodeId;
+export interface ExecutionLog extends Pick<EarlierExecution, 'fence' | 'attempt' | 'nodeId'> {
   readonly node: string;
   /** `lost` means that the execution and its output were lost with its node. */
   readonly state: 'running' | 'ended' | 'lost';

@@ -10,6 +10,7 @@ import { useLoaded } from '../../api/use-query.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { Empty } from '../../ui/layout.tsx';
 import { lazy } from '../../ui/lazy.tsx';
+import type { ModuleJson } from '../../../http/views/runs.ts';
 
 const MarkdownPart = lazy(() => import('./markdown.tsx'));
 
@@ -17,11 +18,7 @@ const TEXT_BYTES_MAX = 256_000;
 const SVG_BYTES_MAX = 4_000_000;
 const IMAGE_BYTES_MAX = 50_000_000;
 
-export interface ArtifactFile {
-  readonly cid: string;
-  readonly name: string;
-  readonly size: number;
-}
+export type ArtifactFile = Pick<ModuleJson['files'][string], 'cid' | 'name' | 'size'>;
 
 export function contentUrl({ cid, name }: ArtifactFile): string {
   return apiUrl('blobs/{cid}/content', { cid, name: name.slice(name.lastIndexOf('/') + 1) });
