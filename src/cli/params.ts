@@ -55,24 +55,15 @@ async function readParamsFile(
   file: string,
   { cwd, stdin }: Pick<CliIo, 'cwd' | 'stdin'>,
 ): Promise<Record<string, Json>> {
+  const { readParamsText, unusable } = await import('../pipeline/text/params-text.ts');
   const bytes =
     file === '-'
       ? await readAll(stdin)
       : await readFile(resolve(cwd, file)).catch((cause: Error) =>
-          refuse(file, cause.message, cause),
+          Promise.reject(unusable(file, cause.message, cause)),
         );
   if (bytes.byteLength > PARAMS_FILE_BYTES_MAX)
-    refuse(file, `it is larger than ${PARAMS_FILE_BYTES_MAX} bytes`);
+    throw unusable(file, `it is larger than ${PARAMS_FILE_BYTES_MAX} bytes`);
   const text = textOf(bytes, file, 'PARAM_INVALID');
-  const { readParamsText } = await import('../pipeline/text/params-text.ts');
   return readParamsText(text, file);
-}
-
-function refuse(file: string, why: string, cause?: unknown): never {
-  throw new SkeinError(
-    'PARAM_INVALID',
-    `The parameters file ${file} cannot be used: ${why}`,
-    { file },
-    { cause },
-  );
 }

@@ -1,13 +1,13 @@
 /** The JSON forms of jobs in the job queue API. Unknown request fields are ignored, as its clients expect. */
 import * as z from 'zod';
 import type { Json } from '../../core/cell/spec/types.ts';
-import { tryOr } from '../../errors.ts';
 import { JOB_PARAMETERS_LENGTH_MAX } from '../../records/automation/trigger-limits.ts';
 import { isRecord } from '../../records/json.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
 import type { RunSummary } from '../../runtime/api.ts';
 import type { Claim, ClaimSummary } from '../../runtime/http-workers/api.ts';
 import { count, timeText, values } from '../views/common.ts';
+import { parsedOrNull } from '../../runtime/http-workers/views.ts';
 
 /**
  * The type of work and the module name of every job. Agents take only this type, because they would
@@ -58,7 +58,7 @@ export type JobJson = z.infer<typeof jobSchema>;
 
 export function presentJob(run: RunSummary, job: NonNullable<RunSummary['job']>): JobJson {
   const { modules, startedAt, finishedAt } = run;
-  const parameters = objectOf(parsed(job.parameters));
+  const parameters = objectOf(parsedOrNull(job.parameters));
   // A job whose agent went silent waits again, although its run has started.
   const isWaiting = finishedAt === 0 && modules.ready + modules.waiting === modules.total;
   return {
@@ -105,9 +105,4 @@ export function parseJobId(id: string): { readonly run: string; readonly module:
 
 export function objectOf(value: Json | undefined): Record<string, Json> {
   return isRecord(value) ? value : {};
-}
-
-/** A run that was submitted as a compiled spec may hold any text, which must not break the list. */
-function parsed(text: string): Json {
-  return tryOr(() => JSON.parse(text) as Json, null);
 }

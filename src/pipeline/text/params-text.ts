@@ -34,7 +34,7 @@ function hintFor(text: string): string {
     : `\n  write ${quote(`${name}: ${value.trim()}`)}, with a colon and a space`;
 }
 
-function unusable(file: string, why: string, cause?: unknown): SkeinError {
+export function unusable(file: string, why: string, cause?: unknown): SkeinError {
   return new SkeinError(
     'PARAM_INVALID',
     `The parameters file ${file} cannot be used: ${why}`,

@@ -67,10 +67,7 @@ export class MergeAttempts {
    * because a new cell needs a moment to raise its protocol level.
    */
   tooOld(isTarget: boolean): void {
-    const merge = this.#merge;
-    if (merge.report().forMs < MERGE_RETRY_MS) return;
-    merge.blocked(
-      'upgrade-needed',
+    this.#needsUpgrade(
       `nodes of the merge ${isTarget ? 'target' : 'source'} run a version of Skein that cannot merge; upgrade them`,
     );
   }
@@ -80,12 +77,13 @@ export class MergeAttempts {
    * of this cell's state.
    */
   targetIsOlder(): void {
-    const merge = this.#merge;
-    if (merge.report().forMs < MERGE_RETRY_MS) return;
-    merge.blocked(
-      'upgrade-needed',
+    this.#needsUpgrade(
       'the merge target still uses the log format of an older version of Skein; the merge starts a few seconds after its last node is upgraded',
     );
+  }
+
+  #needsUpgrade(why: string): void {
+    if (this.#merge.report().forMs >= MERGE_RETRY_MS) this.#merge.blocked('upgrade-needed', why);
   }
 
   /**

@@ -28,7 +28,8 @@ export function workerView(
   };
 }
 
-function parsedOrNull(text: string): Json {
+/** A run that was submitted as a compiled spec may hold any text, which must not break a list. */
+export function parsedOrNull(text: string): Json {
   return tryOr(() => JSON.parse(text) as Json, null);
 }
 

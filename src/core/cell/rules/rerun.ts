@@ -28,13 +28,14 @@ import {
   type RunRecord,
   type Writable,
 } from '../state/state.ts';
-import type { ModulePhase, ModuleSpec, RunSpec } from '../spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { withGuardedEffects } from './rerun/effects.ts';
 import { withRepeats } from './rerun/repeats.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { hasNoteCode } from '../state/note-codes.ts';
+import { initPhase } from '../state/mutate.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -197,9 +198,9 @@ function* takeOver(
     (module as Writable<ModuleRecord>).checkpoint = oldOf(before, module)?.checkpoint ?? null;
     const looked = module.item === -1 && needsEvaluation(specOf(module));
     if (module.item === -1 && run.expansions.has(module.index)) {
-      setPhase(run, module, 'expanded');
+      initPhase(module, 'expanded');
       (module as Writable<ModuleRecord>).startedAt = run.submittedAt;
-    } else setPhase(run, module, looked ? 'waiting' : restPhase(module));
+    } else initPhase(module, looked ? 'waiting' : restPhase(module));
     if (slice.spent(1)) yield undefined;
   }
 }
@@ -263,7 +264,7 @@ function takeItems(
     const source = before.modules[old.first + item]!;
     if (isAnswered && source.phase === 'skipped' && hasNoteCode(source, 'conditionFalse')) {
       const module = run.modules[expansion.first + item]!;
-      setPhase(run, module, 'skipped');
+      initPhase(module, 'skipped');
       Object.assign(module, {
         finishedAt: run.submittedAt,
         note: source.note,
@@ -286,7 +287,7 @@ function take(
   source: ModuleRecord,
 ): void {
   const { outcome } = source;
-  setPhase(run, module, 'succeeded');
+  initPhase(module, 'succeeded');
   Object.assign(module, {
     // The items of a `foreach` module are memoised by its outcome, so two runs must not share one.
     outcome: outcome !== null && run.expansions.has(module.index) ? { ...outcome } : outcome,
@@ -305,10 +306,4 @@ function take(
   const { childStart, childList, modules } = run;
   for (let c = childStart[module.index]!; c < childStart[module.index + 1]!; c++)
     (modules[childList[c]!] as Writable<ModuleRecord>).waitingOn--;
-}
-
-function setPhase({ counts }: RunRecord, module: ModuleRecord, phase: ModulePhase): void {
-  counts[phaseOrdinal[module.phase]]!--;
-  counts[phaseOrdinal[phase]]!++;
-  (module as Writable<ModuleRecord>).phase = phase;
 }

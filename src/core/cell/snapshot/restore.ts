@@ -31,7 +31,7 @@ import {
   SNAPSHOT_FORMAT_MIN,
   ALL_STATUSES_MASK,
 } from '../spec/limits.ts';
-import { indexWorkerClaim, tailsOf } from '../state/mutate.ts';
+import { indexWorkerClaim, tailsOf, initPhase } from '../state/mutate.ts';
 import { readMergeFields } from './merge-fields.ts';
 import { readBeginning, readMemory, readOutcome, readPackRef } from '../spec/outcome-encoding.ts';
 import { requestEntry } from '../state/requests.ts';
@@ -66,7 +66,7 @@ import {
 import { runPhases, modulePhases } from '../spec/events.ts';
 import { addAuditEntry, readAuditEntries } from '../state/audit.ts';
 import { readTables } from '../tables/snapshot.ts';
-import type { Capabilities, EarlierExecution, ModulePhase } from '../spec/types.ts';
+import type { Capabilities, EarlierExecution } from '../spec/types.ts';
 import { readWrites } from '../state/writes.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { isWorkerHolder } from '../../lib/worker-ids.ts';
@@ -176,7 +176,7 @@ function giveUpLost(state: CellState, module: ModuleRecord): void {
   if (module.session === 0 || state.sessions.has(module.session)) return;
   writable.session = 0;
   writable.hedge = null;
-  setPhase(module, 'ready');
+  initPhase(module, 'ready');
 }
 
 function* each(list: readonly EncodedValue[], what: string): Generator<EncodedReader> {
@@ -385,7 +385,8 @@ export function readForeignRun(
     giveUpLost(source, module);
   }
   for (const module of run.modules)
-    if (module.phase === 'ready' || module.phase === 'waiting') setPhase(module, restPhase(module));
+    if (module.phase === 'ready' || module.phase === 'waiting')
+      initPhase(module, restPhase(module));
   // `rerunOf` is a run number of the source cell, which has no meaning in this cell.
   return Object.assign(run, { rerunOf: 0, rerunOfId: '' });
 }
@@ -532,9 +533,10 @@ function readModule(
   plain: EncodedValue,
   nodes: readonly NodeId[],
 ): void {
-  if (typeof plain === 'number') return setPhase(module, pick(modulePhases, plain, 'module phase'));
+  if (typeof plain === 'number')
+    return initPhase(module, pick(modulePhases, plain, 'module phase'));
   const reader = new EncodedReader(plain, 'module');
-  setPhase(module, pick(modulePhases, reader.count(), 'module phase'));
+  initPhase(module, pick(modulePhases, reader.count(), 'module phase'));
   const writable = module as Writable<ModuleRecord>;
   writable.generation = reader.count();
   writable.attempt = reader.count();
@@ -636,13 +638,6 @@ function readHedge(reader: EncodedReader): HedgeClaim {
   };
   reader.end();
   return hedge;
-}
-
-function setPhase(module: ModuleRecord, phase: ModulePhase): void {
-  const { counts } = module.run;
-  counts[phaseOrdinal[module.phase]]!--;
-  counts[phaseOrdinal[phase]]!++;
-  (module as Writable<ModuleRecord>).phase = phase;
 }
 
 /**

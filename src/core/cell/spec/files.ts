@@ -377,28 +377,22 @@ export function encodeDigests(digests: Outcome['digests']): EncodedValue {
 
 /** @throws SkeinError LOG_DAMAGED */
 export function readDigests(plain: readonly EncodedValue[] | null): Outcome['digests'] {
-  if (plain === null) return undefined;
-  return Object.fromEntries(
-    plain.map((item) =>
-      read(item, 'digests of an output', (reader): [string, Uint8Array] => [
-        reader.text(),
-        reader.bytes(),
-      ]),
-    ),
-  );
+  return readByOutput(plain, 'digests of an output', (reader) => reader.bytes());
 }
 
 /** @throws SkeinError LOG_DAMAGED */
 export function readOutcomeFiles(plain: readonly EncodedValue[] | null): Outcome['files'] {
+  return readByOutput(plain, 'files of an output', readRef);
+}
+
+function readByOutput<T>(
+  plain: readonly EncodedValue[] | null,
+  what: string,
+  readValue: (reader: EncodedReader) => T,
+): Record<string, T> | undefined {
   if (plain === null) return undefined;
-  return Object.fromEntries(
-    plain.map((item) =>
-      read(item, 'files of an output', (reader): [string, FilesRef] => [
-        reader.text(),
-        readRef(reader),
-      ]),
-    ),
-  );
+  const readEntry = (reader: EncodedReader): [string, T] => [reader.text(), readValue(reader)];
+  return Object.fromEntries(plain.map((item) => read(item, what, readEntry)));
 }
 
 export function encodeFilesRef(ref: FilesRef): EncodedValue[] {

@@ -381,3 +381,11 @@ export function indexWorkerClaim(state: CellState, module: ModuleRecord, isHeld:
   if (held.size === 0) state.claimsByWorker.delete(holder);
   else state.claimsByWorker.set(holder, held);
 }
+
+/** Sets a phase while a run is being built. It updates only the run's counts, and no index. */
+export function initPhase(module: ModuleRecord, phase: ModulePhase): void {
+  const { counts } = module.run;
+  counts[phaseOrdinal[module.phase]]!--;
+  counts[phaseOrdinal[phase]]!++;
+  (module as Writable<ModuleRecord>).phase = phase;
+}
