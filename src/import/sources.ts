@@ -127,10 +127,6 @@ function moved(node: InputNode, by: number): InputNode {
     return { ...each, span };
   };
   // Copy each node only once, so that nodes shared through YAML aliases stay shared.
-  const walk = (each: InputNode): InputNode => {
-    const known = seen.get(each) ?? make(each);
-    seen.set(each, known);
-    return known;
-  };
+  const walk = (each: InputNode): InputNode => getOrCreate(seen, each, () => make(each));
   return walk(node);
 }

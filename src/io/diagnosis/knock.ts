@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { connect, isIP } from 'node:net';
 import type { HostPort } from '../libp2p/addresses.ts';
 import { resolveName } from '../libp2p/discovery/resolve-name.ts';
+import { tryOr } from '../../errors.ts';
 
 export type KnockFailure =
   /** The DNS name has no address. */
@@ -86,12 +87,8 @@ function knockAt({ host, port }: HostPort): Promise<KnockFailure | undefined> {
 /** Returns whether the host has responded to ARP, which firewalls do not filter. Linux only. */
 function isNeighbour(host: string): boolean {
   const complete = 0x2;
-  try {
-    return readFileSync('/proc/net/arp', 'utf8')
-      .split('\n')
-      .map((row) => row.split(/\s+/))
-      .some(([address, , flags]) => address === host && (Number(flags) & complete) !== 0);
-  } catch {
-    return false;
-  }
+  return tryOr(() => readFileSync('/proc/net/arp', 'utf8'), '')
+    .split('\n')
+    .map((row) => row.split(/\s+/))
+    .some(([address, , flags]) => address === host && (Number(flags) & complete) !== 0);
 }

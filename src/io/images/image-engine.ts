@@ -3,6 +3,7 @@ import { ImageError, type EngineDone, type ImageEngine } from '../../ports/image
 import type { DirectoryBlobStore } from '../blobs/directory-store.ts';
 import { findEngine, forgetEngine, knownEngine } from '../containers/engine.ts';
 import { EngineImages } from './engine-images.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 
 /** Errors that may not recur. An engine that was restarting already answers again when it is probed. */
 const TRANSIENT =
@@ -14,9 +15,7 @@ export function realImageEngine(store: DirectoryBlobStore, signal: AbortSignal):
   const current = async (): Promise<EngineImages> => {
     const engine = await findEngine();
     if (engine === undefined) throw engineDown();
-    const images = byClient.get(engine.path) ?? new EngineImages(engine, store, signal);
-    byClient.set(engine.path, images);
-    return images;
+    return getOrCreate(byClient, engine.path, () => new EngineImages(engine, store, signal));
   };
   const call = <T>(done: EngineDone<T>, work: (images: EngineImages) => Promise<T>): void =>
     void current().then(work).catch(classified).then(done);

@@ -3,6 +3,7 @@ import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:cr
 import type { Sealer } from '../../ports/sealer.ts';
 import { fingerprintOf } from './cluster-key.ts';
 import type { Keyring } from './keyring.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 
 const CIPHER = 'aes-256-gcm';
 /** Stored ciphertexts depend on this text. */
@@ -56,9 +57,7 @@ export class KeyringSealer implements Sealer {
   }
 
   #idOf(key: string): string {
-    const id = this.#fingerprints.get(key) ?? fingerprintOf(key);
-    this.#fingerprints.set(key, id);
-    return id;
+    return getOrCreate(this.#fingerprints, key, () => fingerprintOf(key));
   }
 }
 

@@ -52,6 +52,7 @@ import {
   withoutItems,
 } from './results.ts';
 import { rewrittenModule } from './rewrite-module.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 
 /**
  * The maximum length of a generated expression. It is below the expression library's limit, to
@@ -319,9 +320,7 @@ class Assembly {
   #endsOf(need: string): readonly string[] {
     const copies = this.#parts.get(need) ?? [];
     if (copies.length === 0) return [need];
-    const ends = this.#ends.get(need) ?? copies.flatMap(finalModulesOf);
-    this.#ends.set(need, ends);
-    return ends;
+    return getOrCreate(this.#ends, need, () => copies.flatMap(finalModulesOf));
   }
 
   /**
