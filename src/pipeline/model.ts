@@ -11,8 +11,6 @@ import type { ValuesOf } from './fields/registry.ts';
 import type { KnownParams, Params } from './params/spec.ts';
 import type { Span } from './text/problems.ts';
 
-export type { ParamSpec } from './params/spec.ts';
-
 export interface PipelineModule extends ValuesOf<typeof moduleFields> {}
 
 export interface Pipeline extends ValuesOf<typeof pipelineFields> {

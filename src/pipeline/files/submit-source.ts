@@ -14,8 +14,6 @@ import { putTree, type SourceProgress } from './submit-files.ts';
 import { selectionsOf } from '../fields/module/source.ts';
 import { selectedTree } from './source-selection.ts';
 
-export type { SourceProgress };
-
 /**
  * Finds the local files that the pipeline's `source` selects. Returns undefined if no module uses
  * source files.

@@ -22,8 +22,6 @@ import { BlobServer } from './transfer/server.ts';
 import { Verifier, type VerifyDone } from './verifier.ts';
 import { FetchQueue, type FetchDone, type Memory, type Urgency } from './transfer/fetch-queue.ts';
 
-export type { FetchDone, Urgency };
-
 const TICK_MS = 250;
 /** How many blobs have their last-use time updated per tick after a wall clock change. */
 const TOUCHED_AT_ONCE = 500;

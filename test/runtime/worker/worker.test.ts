@@ -20,7 +20,8 @@ import type { AssignItem, LeaderHint, WorkMessage } from '../../../src/protocol/
 import { SkeinError } from '../../../src/errors.ts';
 import { encodeSpec } from '../../../src/protocol/spec-codec.ts';
 import type { Caches } from '../../../src/runtime/caches/caches.ts';
-import type { Blobs, FetchDone } from '../../../src/runtime/blobs/blobs.ts';
+import type { Blobs } from '../../../src/runtime/blobs/blobs.ts';
+import type { FetchDone } from '../../../src/runtime/blobs/transfer/fetch-queue.ts';
 import type { CopyRequest } from '../../../src/runtime/blobs/copy-requests.ts';
 import type { ClaimImages } from '../../../src/runtime/pins/claim-images.ts';
 import { InputGate } from '../../../src/runtime/worker/input-gate.ts';
