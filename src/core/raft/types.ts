@@ -171,6 +171,17 @@ export type RaftInput = { readonly now: number } &
     | { readonly type: 'resume' }
   );
 
+/**
+ * A change to the log, applied in this order: reset to `snapshot`, store `hard`, drop the entries
+ * after `truncateAfter`, append `entries`.
+ */
+export interface LogBatch {
+  readonly hard?: HardState;
+  readonly snapshot?: SnapshotMeta;
+  readonly truncateAfter?: LogIndex;
+  readonly entries: readonly Entry[];
+}
+
 export interface Outgoing {
   readonly to: MemberId;
   readonly message: RaftMessage;
@@ -183,15 +194,11 @@ export type RaftEffect =
    * send `messages` and report back with `persisted`. Sequence numbers are consecutive. An effect
    * may contain only messages, which then wait for all earlier writes.
    */
-  | {
+  | (LogBatch & {
       readonly type: 'persist';
       readonly sequence: number;
-      readonly hard?: HardState;
-      readonly snapshot?: SnapshotMeta;
-      readonly truncateAfter?: LogIndex;
-      readonly entries: readonly Entry[];
       readonly messages: readonly Outgoing[];
-    }
+    })
   /** Send a message immediately, without waiting for a sync. */
   | { readonly type: 'send'; readonly to: MemberId; readonly message: RaftMessage }
   /** The commit index advanced to `index`. Read the entries with `raft.entry(i)`. */

@@ -4,20 +4,9 @@
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
-import type { Entry, HardState, SnapshotMeta } from '../../core/raft/types.ts';
+import type { Entry, HardState, LogBatch } from '../../core/raft/types.ts';
 import { entryLength } from '../../protocol/entry-codec.ts';
 import { FRAME_ENTRIES_BYTES, type FramePayload, type LogPosition } from './frame.ts';
-
-/**
- * A change to the log, applied in this order: reset to `snapshot`, store `hard`, drop the entries
- * after `truncateAfter`, append `entries`.
- */
-export interface LogBatch {
-  readonly hard?: HardState;
-  readonly snapshot?: SnapshotMeta;
-  readonly truncateAfter?: LogIndex;
-  readonly entries: readonly Entry[];
-}
 
 export interface PendingFrame {
   hard: HardState | undefined;

@@ -10,20 +10,14 @@
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
-import type { HardState, SnapshotMeta } from '../../core/raft/types.ts';
+import type { HardState, SnapshotMeta, LogBatch } from '../../core/raft/types.ts';
 import type { SkeinError } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { run, wait, type Flow } from '../flow.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { FrameEncoder, type FramePayload, type LogPosition } from './frame.ts';
-import {
-  endAfter,
-  FrameQueue,
-  hasContent,
-  type LogBatch,
-  type PendingFrame,
-} from './frame-queue.ts';
+import { endAfter, FrameQueue, hasContent, type PendingFrame } from './frame-queue.ts';
 import { segmentFile, TEMPORARY_SUFFIX } from './names.ts';
 import type { Recovered, Repair, SegmentState } from './recover.ts';
 import type { LogReserve } from './reserve.ts';

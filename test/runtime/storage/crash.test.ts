@@ -6,8 +6,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Prng } from '../../../sim/kernel/prng.ts';
-import type { Entry, HardState, SnapshotMeta } from '../../../src/core/raft/types.ts';
-import type { LogBatch } from '../../../src/runtime/storage/frame-queue.ts';
+import type { Entry, HardState, SnapshotMeta, LogBatch } from '../../../src/core/raft/types.ts';
 import type { Recovered } from '../../../src/runtime/storage/recover.ts';
 import { command, LogNode, meta, noVote, plain, stateAt, vote } from './support.ts';
 

@@ -9,9 +9,14 @@ import {
 import { Kernel, Process } from '../../../sim/kernel/kernel.ts';
 import { Prng } from '../../../sim/kernel/prng.ts';
 import type { MemberId } from '../../../src/core/lib/ids.ts';
-import type { Config, Entry, HardState, SnapshotMeta } from '../../../src/core/raft/types.ts';
+import type {
+  Config,
+  Entry,
+  HardState,
+  SnapshotMeta,
+  LogBatch,
+} from '../../../src/core/raft/types.ts';
 import type { SkeinError } from '../../../src/errors.ts';
-import type { LogBatch } from '../../../src/runtime/storage/frame-queue.ts';
 import { DiskGuard } from '../../../src/runtime/storage/disk-guard.ts';
 import { LogStore } from '../../../src/runtime/storage/log-store.ts';
 import { recoverLog, type Recovered } from '../../../src/runtime/storage/recover.ts';
