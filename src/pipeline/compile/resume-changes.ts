@@ -17,6 +17,7 @@ import { isOwnTool } from '../../core/cell/spec/builtin-tools.ts';
 export interface ModuleChanges {
   /** Why an earlier success does not stand for the module any more, or ''. */
   readonly change: string;
+  /** Whether the module's source files differ from those that its results were made with. */
   readonly hasNewSource: boolean;
   /**
    * What else would be a cache miss, and does not keep a resume from reusing the success. Changed

@@ -6,7 +6,7 @@ import { declaredParams } from '../../core/cell/spec/source.ts';
 import type { ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
 import { jsonText } from '../../core/lib/json-text.ts';
 import type { ResumedModule, Resumes } from '../../records/run.ts';
-import { compareModules, type IgnoredPart } from './resume-changes.ts';
+import { compareModules, type IgnoredPart, type ModuleChanges } from './resume-changes.ts';
 import { indexesOfItems, indexOfItem } from '../../core/cell/spec/foreach-spec.ts';
 import { usesImages } from '../../core/cell/images/pins.ts';
 import { typeOfParam } from '../../core/cell/spec/python/number-types.ts';
@@ -107,7 +107,7 @@ export interface Overrides {
 }
 
 /** What happens to a module that succeeded, wholly or in part, in the earlier run. */
-export interface Verdict {
+export interface Verdict extends ModuleChanges {
   readonly name: string;
   readonly isEffectful: boolean;
   /** Why the module runs again, or '' if it does not. */
@@ -118,13 +118,10 @@ export interface Verdict {
   readonly items?: { readonly reused: number; readonly total?: number };
   /** A dependency that may run again, so that the reuse depends on its outputs. */
   readonly dependsOn?: string;
-  /** Whether the module's source files differ from those that its results were made with. */
-  readonly hasNewSource: boolean;
   /** Whether some items run again only because they may read their position, which has changed. */
   readonly hasMovedItems: boolean;
   /** See `ModuleChanges.ignored`. It includes what earlier resumes ignored. */
   readonly ignored: readonly IgnoredPart[];
-  readonly unchecked: readonly string[];
 }
 
 export function planResume(now: ComparedRun, then: EarlierRun, overrides: Overrides): Verdict[] {

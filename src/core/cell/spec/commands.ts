@@ -87,11 +87,8 @@ export interface ClaimItem {
 }
 
 /** The result of an execution, as proposed to the log. */
-export interface ResultItem {
-  readonly run: RunNumber;
-  readonly module: number;
+export interface ResultItem extends RunningClaim {
   readonly generation: number;
-  readonly fence: Fence;
   /**
    * The hash of the inputs that the execution used, so that a result for outdated inputs can be
    * rejected.

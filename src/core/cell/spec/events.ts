@@ -1,5 +1,6 @@
 /** The phases of runs and modules, and the events that applying a command emits. */
 import type { CellId, Cid, Fence, NodeId, RunId, RunNumber, SessionId } from '../../lib/ids.ts';
+import type { RunningClaim } from './commands.ts';
 
 export type RunPhase = (typeof runPhases)[number];
 export const runPhases = [
@@ -63,14 +64,11 @@ export type CellEvent =
       readonly count: number;
     })
   /** A claim has ended without a result, and its worker must stop the execution. */
-  | {
+  | (RunningClaim & {
       readonly type: 'claimEnded';
-      readonly run: RunNumber;
-      readonly module: number;
-      readonly fence: Fence;
       readonly session: SessionId;
       readonly why: 'cancelled' | 'superseded' | 'timeout' | 'released';
-    }
+    })
   | { readonly type: 'sessionOpened'; readonly session: SessionId; readonly node: NodeId }
   | {
       readonly type: 'sessionClosed';
@@ -119,11 +117,6 @@ export type CellEvent =
    * A claim has released its resources, because its execution has finished and is only waiting
    * for its files to be replicated.
    */
-  | {
-      readonly type: 'awaitingCopies';
-      readonly run: RunNumber;
-      readonly module: number;
-      readonly fence: Fence;
-    }
+  | (RunningClaim & { readonly type: 'awaitingCopies' })
   /** This cell has closed, and its nodes join the merge target `senior`. */
   | { readonly type: 'closed'; readonly senior: CellId };
