@@ -2,10 +2,9 @@
  * Reads the CPU and memory limits of this process's cgroup (v1 or v2) and of all its ancestors.
  * Node.js sees only the innermost group, so it misses a limit on a systemd slice.
  */
-import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { posix } from 'node:path';
-import { tryOr } from '../errors.ts';
+import { readText } from './read-text.ts';
 
 /** Returns the content of a file, or '' if it cannot be read. */
 type ReadText = (file: string) => string;
@@ -20,17 +19,13 @@ export interface MemoryLimit {
   readonly usedWithoutCache: () => number;
 }
 
-function textOf(file: string): string {
-  return tryOr(() => readFileSync(file, 'utf8'), '');
-}
-
 /** Returns the number of whole cores that this process may use, which is at least 1. */
 export function usableCores(): number {
   return Math.max(1, Math.min(availableParallelism(), Math.floor(cgroupCores())));
 }
 
 /** Returns the lowest CPU quota in cores, or Infinity if there is none. */
-export function cgroupCores(read: ReadText = textOf): number {
+export function cgroupCores(read: ReadText = readText): number {
   const quotas = groupDirectories('cpu', read).map((directory) => {
     const [quota, period] = read(`${directory}/cpu.max`).split(' ');
     const cores =
@@ -47,7 +42,7 @@ export function cgroupCores(read: ReadText = textOf): number {
  * Returns the lowest memory limit. `memory.high` counts, because processes are throttled above it.
  * The soft limit of v1 does not, because it applies only when the host runs short of memory.
  */
-export function cgroupMemory(read: ReadText = textOf): MemoryLimit | undefined {
+export function cgroupMemory(read: ReadText = readText): MemoryLimit | undefined {
   let lowest: MemoryLimit | undefined;
   for (const directory of groupDirectories('memory', read))
     for (const file of ['memory.max', 'memory.high', 'memory.limit_in_bytes']) {

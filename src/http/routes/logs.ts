@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { isSkeinError } from '../../errors.ts';
 import type { LogEvent, LogOptions, LogPosition } from '../../runtime/api.ts';
-import { isFinalPhase } from '../../runtime/client/views/phase.ts';
+import { isRunFinal } from '../../core/cell/state/state.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { addEventStream, type EventStream } from '../streams/event-stream.ts';
 import { outlineOf } from './log-outline.ts';
@@ -129,7 +129,7 @@ export const logOperations = [
         })(),
       );
       // A queued run may have no event for hours, and clients give up without heartbeats.
-      const mayWait = follow === 'true' && !isFinalPhase(phase);
+      const mayWait = follow === 'true' && !isRunFinal(phase);
       return stream(reply, streams, mayWait ? events : await begun(events));
     },
   }),

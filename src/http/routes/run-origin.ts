@@ -6,7 +6,7 @@ import { paramsForRerun, textOf } from '../../pipeline/compile/origin.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import type { NodeBlobs } from '../../io/blobs/node-blobs.ts';
 import { keptParams } from '../../pipeline/params/given.ts';
-import { isFinalPhase } from '../../runtime/client/views/phase.ts';
+import { isRunFinal } from '../../core/cell/state/state.ts';
 
 /** Returns the pipeline file of a run, or undefined if a program created the run. */
 export async function textOfRun(
@@ -49,7 +49,7 @@ export async function rerunSubmission(
   { keepFailed = false, noCache = false }: Pick<RunSpec, 'keepFailed' | 'noCache'> = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { runId, shortId, phase } = await api.summary(run);
-  if (!isFinalPhase(phase))
+  if (!isRunFinal(phase))
     throw new SkeinError(
       'RUN_LIVE',
       `run ${shortId} has not finished yet; only finished runs can be rerun`,

@@ -4,7 +4,7 @@
  */
 import { StringDecoder } from 'node:string_decoder';
 import type { LogEvent, LogOptions, ModuleView, NodeApi, RunEvent } from '../../runtime/api.ts';
-import { isFinalPhase } from '../../runtime/client/views/phase.ts';
+import { isRunFinal } from '../../core/cell/state/state.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
 
 /** A log event together with its module. */
@@ -40,7 +40,7 @@ export async function* runLog(
   const { runId, phase, moduleList } = await api.run(run, { partial: true });
   const servicesIn = (event: LogEvent): readonly string[] =>
     withServices && event.type === 'execution' ? (event.services ?? []) : [];
-  if (!follow || isFinalPhase(phase)) {
+  if (!follow || isRunFinal(phase)) {
     for (const module of printing(moduleList)) {
       const services = new Set<string>();
       for await (const event of api.log(runId, module, options)) {

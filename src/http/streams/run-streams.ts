@@ -6,7 +6,7 @@
 import type { FastifyReply } from 'fastify';
 import { isSkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
-import { isFinalPhase } from '../../runtime/client/views/phase.ts';
+import { isRunFinal } from '../../core/cell/state/state.ts';
 import { addEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
 import { textWithValues } from './event-values.ts';
@@ -132,7 +132,7 @@ export class RunStreams {
       // The leader may report that the run has finished before this node has applied that log
       // entry, so check the local state.
       const local = await this.#api.summary(runId);
-      return isFinalPhase(local.phase);
+      return isRunFinal(local.phase);
     } catch (error) {
       if (isSkeinError(error, 'RUN_NOT_FOUND')) throw error;
       return false;
@@ -188,7 +188,7 @@ class Backlog {
     else {
       const text = this.#texts.take(events);
       const last = events.at(-1)!;
-      this.#waiting.push({ events, text, isEnd: last.type === 'run' && isFinalPhase(last.phase) });
+      this.#waiting.push({ events, text, isEnd: last.type === 'run' && isRunFinal(last.phase) });
       this.#bytes += text.bytes.byteLength;
     }
     if (this.#bytes > SSE_BUFFER_BYTES_MAX || this.#texts.heldBytes > SSE_TOTAL_BYTES_MAX)

@@ -1,10 +1,11 @@
 /** Response schemas for the events, progress and logs of a run. */
 import { stepResults } from '../../core/lib/log-index.ts';
 import * as z from 'zod';
-import type { ClusterEvent, RunEvent } from '../../runtime/api.ts';
+import type { RunEvent } from '../../runtime/api.ts';
 import { count, itemTitle, time, timeText } from './common.ts';
 import { modulePhase, runPhase, waitsFor } from './runs.ts';
 import { clusterChanges } from '../../runtime/api/events.ts';
+import { presenter } from '../../api/view.ts';
 
 export const runEventSchema = z
   .strictObject({
@@ -161,7 +162,4 @@ export function presentEvent(event: RunEvent): RunEventJson {
   return { ...event, at: timeText(event.at) };
 }
 
-export function presentClusterEvent(event: ClusterEvent): ClusterEventJson {
-  const { at, nodes, nodeIds } = event;
-  return { ...event, at: timeText(at), nodes: [...nodes], nodeIds: [...nodeIds] };
-}
+export const presentClusterEvent = presenter(clusterEventSchema);

@@ -15,7 +15,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, realpathSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
-import { tryOr } from '../../errors.ts';
+import { readText } from '../../options/read-text.ts';
 
 export interface LockHost {
   readonly name: string;
@@ -125,8 +125,4 @@ export function hostFileOf(lock: string): string {
 
 function firstLine(file: string): string {
   return readText(file).split('\n')[0] ?? '';
-}
-
-function readText(file: string): string {
-  return tryOr(() => readFileSync(file, 'utf8'), '');
 }

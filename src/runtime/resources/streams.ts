@@ -6,7 +6,7 @@ import { type ClusterClient, type Resource, STRONG } from '../client/cluster-cli
 import type { RunPlace } from '../client/events/run-followers.ts';
 import { oneByOne } from '../client/events/watch.ts';
 import { promised } from '../client/promised.ts';
-import { isFinalPhase } from '../client/views/phase.ts';
+import { isRunFinal } from '../../core/cell/state/state.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 import { readRun } from './run-reads.ts';
 
@@ -68,7 +68,7 @@ export function streamsApi(client: ClusterClient, runtime: NodeRuntime) {
       if (!final) await finished(runtime, found, signal);
       const view = await readRun(client, summary.runId);
       // The leader may have reported the end of the run before the local replica applied it.
-      return isFinalPhase(view.phase) ? view : await readRun(client, summary.runId, STRONG);
+      return isRunFinal(view.phase) ? view : await readRun(client, summary.runId, STRONG);
     },
   } satisfies Resource;
 }
@@ -87,7 +87,7 @@ function finished(
     };
     const aborted = (): void => finish(new Error('aborted'));
     const told = (events: readonly RunEvent[]): void => {
-      if (events.some(({ type, phase }) => type === 'run' && isFinalPhase(phase))) finish();
+      if (events.some(({ type, phase }) => type === 'run' && isRunFinal(phase))) finish();
     };
     ends.push(
       followers.follow(run, 0, told, 'end', () =>

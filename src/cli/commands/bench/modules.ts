@@ -6,7 +6,7 @@ import type { NodeJson, StatusJson } from '../../../http/views/cluster.ts';
 import type { ModuleExecutionsJson, RunJson } from '../../../http/views/runs.ts';
 import { timeOf } from '../../output/format.ts';
 import { cleanUp, rounded, type BenchSession } from './session.ts';
-import { isFinalPhase } from '../../../runtime/client/views/phase.ts';
+import { isRunFinal } from '../../../core/cell/state/state.ts';
 
 const CHAIN_MODULES = 20;
 const PARALLEL_MODULES = 100;
@@ -95,7 +95,7 @@ async function execute(
   try {
     const { phase, reason } = await settled(session, runId, BENCH_RUN_MS_MAX, signal);
     if (phase !== 'succeeded') {
-      const why = isFinalPhase(phase)
+      const why = isRunFinal(phase)
         ? `${phase}: ${reason}`
         : `took over ${BENCH_RUN_MS_MAX / 1000} s`;
       notes.push(`Modules were not measured, because their run ${why}.`);
@@ -112,7 +112,7 @@ async function execute(
     return executions;
   } finally {
     await cleanUp(session, `skein runs cancel ${runId}; skein runs rm ${runId}`, async () => {
-      if (!isFinalPhase((await settled(session, runId, 0)).phase)) {
+      if (!isRunFinal((await settled(session, runId, 0)).phase)) {
         await client.call('POST /api/v1/runs/{run}:cancel', {
           run: runId,
           body: {},
@@ -137,6 +137,6 @@ async function settled(
       run: runId,
       query: { consistency: 'strong' },
     });
-    if (isFinalPhase(run.phase) || performance.now() >= end || signal?.aborted === true) return run;
+    if (isRunFinal(run.phase) || performance.now() >= end || signal?.aborted === true) return run;
   }
 }

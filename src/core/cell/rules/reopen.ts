@@ -15,7 +15,6 @@ import { dropClaim, editModule, editRun, keepPast, setPhase } from '../state/mut
 import { raiseMemory } from '../state/raised-memory.ts';
 import { newRun } from '../state/run-record.ts';
 import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../state/state.ts';
-import { dropSource } from '../state/stored-specs.ts';
 import { nextWave, restPhase } from '../state/waves.ts';
 import { forgetResult } from './cache.ts';
 import { claimEnded } from './claim-ended.ts';
@@ -29,6 +28,7 @@ import {
 } from './foreign-results.ts';
 import { needsFiles } from './reuse.ts';
 import { valuesBytes } from './summary.ts';
+import { unlistFinished } from './retention.ts';
 
 /** Returns the full spec of a run, unless it has finished and its stored spec is gone or invalid. */
 export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | undefined {
@@ -37,14 +37,6 @@ export function fullSpecOf({ hooks }: CellState, run: RunRecord): RunSpec | unde
   const spec = runToCompletion((slice) => hooks.decodeSubmit(source, slice));
   const isValid = spec?.modules.length === run.spec.modules.length && !specProblem(spec);
   return isValid ? spec : undefined;
-}
-
-/** Stops counting a run as finished. */
-export function unlistFinished(state: CellState, run: RunRecord): void {
-  dropSource(state, run);
-  state.finished.delete(run.number);
-  state.finishedModules -= run.modules.length;
-  state.finishedBytes -= run.valuesBytes + run.tailsLength;
 }
 
 /** Stops the executions of a module whose result is no longer wanted. */

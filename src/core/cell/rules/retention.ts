@@ -120,12 +120,17 @@ function isConclusive({ phase, cancelCode, modules }: RunRecord): boolean {
  */
 export function dropRecord(state: CellState, run: RunRecord): void {
   forgetResultsOf(state, run);
-  dropSource(state, run);
-  state.finished.delete(run.number);
+  unlistFinished(state, run);
   state.runs.delete(run.number);
   state.held.delete(run.number);
   unindexRun(state, run);
   forgetOrigin(state, run.number, run.requestKey);
+}
+
+/** Stops counting a run as finished. */
+export function unlistFinished(state: CellState, run: RunRecord): void {
+  dropSource(state, run);
+  state.finished.delete(run.number);
   state.finishedModules -= run.modules.length;
   state.finishedBytes -= run.valuesBytes + run.tailsLength;
 }

@@ -120,11 +120,6 @@ export function submittedFiles(
   return found;
 }
 
-/** Returns the blob of a bundle, or undefined if the bundle is stored inline in the log. */
-export function bundleBlob(bundles: RunSpec['bundles'], name: string): FilesRef | undefined {
-  return filesOfParam(bundles, name);
-}
-
 /** Returns the bundles of a run that are stored as blobs. */
 export function bundleBlobs(bundles: RunSpec['bundles']): ReadonlyMap<string, FilesRef> {
   return submittedFiles(bundles);

@@ -4,7 +4,7 @@
  * bounded, acyclic and unchanged by encoding.
  */
 import type { ErrorCode } from '../../../errors.ts';
-import { bundleBlob, inputsProblem } from './files.ts';
+import { filesOfParam, inputsProblem } from './files.ts';
 import { foreachProblem, itemNameProblem } from './foreach-spec.ts';
 import { isOwnKey } from './policy.ts';
 import { jsonProblem, jsonText } from '../../lib/json-text.ts';
@@ -93,7 +93,8 @@ class SpecCheck extends TextCheck {
         this.text(bundle, SPEC_TEXT_LENGTH_MAX, `bundle ${name}`);
         continue;
       }
-      const blob = bundleBlob(bundles, name);
+      // A bundle that is stored inline in the log has no blob.
+      const blob = filesOfParam(bundles, name);
       if (blob === undefined || blob.kind !== 'file' || blob.count !== 1 || blob.cid !== name)
         throw new Problem(
           'PIPELINE_INVALID',

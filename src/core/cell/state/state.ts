@@ -666,7 +666,8 @@ export function isFinal(phase: ModulePhase): boolean {
   return phaseOrdinal[phase] >= phaseOrdinal.succeeded;
 }
 
-export function isRunFinal(phase: RunPhase): boolean {
+/** Whether a run in this phase has finished. The phase of a run's event may be that of a module. */
+export function isRunFinal(phase: RunPhase | ModulePhase | 'cached'): boolean {
   return phase === 'succeeded' || phase === 'failed' || phase === 'cancelled';
 }
 

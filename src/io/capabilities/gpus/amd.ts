@@ -2,11 +2,11 @@
  * Detects AMD GPUs from the topology that the kernel's compute driver publishes. ROCm numbers its
  * devices from the same files, whereas `rocm-smi` and `amd-smi` can list them in another order.
  */
-import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryOr } from '../../../errors.ts';
 import type { GpuDevice } from '../../../records/gpus.ts';
 import type { OnProbeError } from '../probe-error.ts';
+import { readText } from '../../../options/read-text.ts';
 
 const TOPOLOGY = 'sys/class/kfd/kfd/topology/nodes';
 /** The values of `heap_type` for a device's own memory, public and private. */
@@ -76,10 +76,6 @@ function numberedDirectories(parent: string): string[] {
   } catch {
     return [];
   }
-}
-
-function readText(path: string): string {
-  return tryOr(() => readFileSync(path, 'utf8'), '');
 }
 
 function canOpen(path: string): boolean {
