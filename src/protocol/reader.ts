@@ -188,8 +188,13 @@ export class Reader {
     const reader = this.sub();
     if (reader.remaining > countMax * 2)
       throw this.#fail(`a record of at most ${countMax} entries`);
+    return reader.entries(value);
+  }
+
+  /** Reads all remaining fields as pairs of a key and a value. */
+  entries<T>(value: (reader: Reader) => T): Record<string, T> {
     const entries: Array<[string, T]> = [];
-    while (reader.remaining > 0) entries.push([reader.string(), value(reader)]);
+    while (this.remaining > 0) entries.push([this.string(), value(this)]);
     return Object.fromEntries(entries);
   }
 

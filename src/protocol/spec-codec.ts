@@ -245,7 +245,7 @@ export function readOutcome(reader: Reader): Outcome {
     error: reader.maybe(readError),
   };
   if (reader.remaining === 0) return outcome;
-  const files = reader.maybe(readFilesRefs);
+  const files = reader.maybe((refs) => refs.entries((ref) => readFilesRef(ref.sub())));
   const log = reader.remaining === 0 ? null : reader.maybe(readLogRef);
   const digests =
     reader.remaining === 0
@@ -294,12 +294,6 @@ function readBeginning(reader: Reader): Beginning {
   const beginning = { filesMs: reader.number(), beganMs: reader.number() };
   reader.end();
   return beginning;
-}
-
-function readFilesRefs(reader: Reader): Record<string, FilesRef> {
-  const entries: Array<[string, FilesRef]> = [];
-  while (reader.remaining > 0) entries.push([reader.string(), readFilesRef(reader.sub())]);
-  return Object.fromEntries(entries);
 }
 
 /** @param servicesMax The number of service logs that may follow. They have none themselves. */
@@ -355,9 +349,7 @@ function readName(reader: Reader): Cid {
 }
 
 export function readValues(reader: Reader): Record<string, Json> {
-  const entries: Array<[string, Json]> = [];
-  while (reader.remaining > 0) entries.push([reader.string(), reader.json()]);
-  return Object.fromEntries(entries);
+  return reader.entries((value) => value.json());
 }
 
 function readError(reader: Reader): ModuleError {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isSkeinError } from '../../errors.ts';
+import { isSkeinError, tryOr } from '../../errors.ts';
 import { scanMdns } from '../../io/diagnosis/mdns-scan.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { CLUSTER_KEY_BYTES, formatKey, loadClusterKey } from '../../io/key/cluster-key.ts';
@@ -105,11 +105,7 @@ function readOptions({ env }: CliIo): [Check, NodeOptions] {
 }
 
 function withoutFile(env: CliIo['env']): NodeOptions {
-  try {
-    return resolveOptions({}, env);
-  } catch {
-    return defaultOptions();
-  }
+  return tryOr(() => resolveOptions({}, env), defaultOptions());
 }
 
 /** Finds the node on this host. SKEIN_API is ignored, because the checks concern this host. */
