@@ -45,57 +45,57 @@ export interface SnapshotMeta {
   readonly config: Config;
 }
 
-export type RaftMessage = { readonly term: Term } &
-  /** `term` is the term that the sender would campaign in. */
-  (
-    | {
-        readonly type: 'preVote';
-        readonly lastIndex: LogIndex;
-        readonly lastTerm: Term;
-        readonly lostLeader: boolean;
-      }
-    /** `term` is the responder's own term, and `requestTerm` echoes the term of the request. */
-    | { readonly type: 'preVoteReply'; readonly requestTerm: Term; readonly granted: boolean }
-    | {
-        readonly type: 'vote';
-        readonly lastIndex: LogIndex;
-        readonly lastTerm: Term;
-        readonly transfer: boolean;
-      }
-    | { readonly type: 'voteReply'; readonly granted: boolean }
-    /**
-     * Replicates entries, or serves as a heartbeat if `entries` is empty. The reply echoes `sentAt`
-     * (the leader's clock) and `round` (a counter that the leader increments for every Append).
-     */
-    | {
-        readonly type: 'append';
-        readonly prevIndex: LogIndex;
-        readonly prevTerm: Term;
-        readonly entries: readonly Entry[];
-        readonly commit: LogIndex;
-        readonly sentAt: number;
-        readonly round: number;
-      }
-    /**
-     * If `ok`, `index` is prevIndex plus the number of entries in the acknowledged Append (rule 10 in
-     * docs/internals/raft.md). Otherwise `index` is a hint for where the logs may still match, and
-     * `hintTerm` is the term at that index. `sentAt` and `round` are 0 in replies to a snapshot or to
-     * an Append of an earlier term.
-     */
-    | {
-        readonly type: 'appendReply';
-        readonly ok: boolean;
-        readonly index: LogIndex;
-        readonly hintTerm: Term;
-        readonly sentAt: number;
-        readonly round: number;
-      }
-    /**
-     * Asks the recipient to start an election immediately, but only if its log has the entry at
-     * `lastIndex` with `lastTerm`. That entry may still be in transit.
-     */
-    | { readonly type: 'timeoutNow'; readonly lastIndex: LogIndex; readonly lastTerm: Term }
-  );
+export type RaftMessage = { readonly term: Term } & (
+  | {
+      /** `term` is the term that the sender would campaign in. */
+
+      readonly type: 'preVote';
+      readonly lastIndex: LogIndex;
+      readonly lastTerm: Term;
+      readonly lostLeader: boolean;
+    }
+  /** `term` is the responder's own term, and `requestTerm` echoes the term of the request. */
+  | { readonly type: 'preVoteReply'; readonly requestTerm: Term; readonly granted: boolean }
+  | {
+      readonly type: 'vote';
+      readonly lastIndex: LogIndex;
+      readonly lastTerm: Term;
+      readonly transfer: boolean;
+    }
+  | { readonly type: 'voteReply'; readonly granted: boolean }
+  /**
+   * Replicates entries, or serves as a heartbeat if `entries` is empty. The reply echoes `sentAt`
+   * (the leader's clock) and `round` (a counter that the leader increments for every Append).
+   */
+  | {
+      readonly type: 'append';
+      readonly prevIndex: LogIndex;
+      readonly prevTerm: Term;
+      readonly entries: readonly Entry[];
+      readonly commit: LogIndex;
+      readonly sentAt: number;
+      readonly round: number;
+    }
+  /**
+   * If `ok`, `index` is prevIndex plus the number of entries in the acknowledged Append (rule 10 in
+   * docs/internals/raft.md). Otherwise `index` is a hint for where the logs may still match, and
+   * `hintTerm` is the term at that index. `sentAt` and `round` are 0 in replies to a snapshot or to
+   * an Append of an earlier term.
+   */
+  | {
+      readonly type: 'appendReply';
+      readonly ok: boolean;
+      readonly index: LogIndex;
+      readonly hintTerm: Term;
+      readonly sentAt: number;
+      readonly round: number;
+    }
+  /**
+   * Asks the recipient to start an election immediately, but only if its log has the entry at
+   * `lastIndex` with `lastTerm`. That entry may still be in transit.
+   */
+  | { readonly type: 'timeoutNow'; readonly lastIndex: LogIndex; readonly lastTerm: Term }
+);
 
 export interface RaftTiming {
   /**
@@ -123,53 +123,55 @@ export interface RaftTiming {
  */
 export type LinkState = 'up' | 'down' | 'gone';
 
-export type RaftInput = { readonly now: number } &
-  /** With `idle`, a leader whose followers respond sends fewer heartbeats. */
-  (
-    | { readonly type: 'tick'; readonly idle?: boolean }
-    | { readonly type: 'message'; readonly from: MemberId; readonly message: RaftMessage }
-    /** Appends commands on the leader. The result is an `appended` or `refused` effect. */
-    | { readonly type: 'propose'; readonly commands: readonly Uint8Array[] }
-    /**
-     * Starts a membership change on the leader. The core appends the joint entry, and the final entry
-     * once the joint one is committed.
-     */
-    | {
-        readonly type: 'proposeConfig';
-        readonly voters: readonly MemberId[];
-        readonly standbys: readonly MemberId[];
-        readonly removed: readonly MemberId[];
-      }
-    /** Reports that all persist effects up to `sequence` are synced. */
-    | { readonly type: 'persisted'; readonly sequence: number }
-    /**
-     * Requests a linearizable read on the leader. The result is a `readReady` or `readFailed` effect.
-     */
-    | { readonly type: 'readIndex'; readonly id: number }
-    | { readonly type: 'transfer'; readonly target: MemberId }
-    | { readonly type: 'link'; readonly peer: MemberId; readonly state: LinkState }
-    /**
-     * Reports that a snapshot at `meta.index` is synced to disk, so the log before it may be dropped.
-     */
-    | { readonly type: 'compacted'; readonly meta: SnapshotMeta }
-    /**
-     * Reports that a snapshot from a leader has been received and verified, but not installed. The
-     * core either installs it with a `persist` effect or discards it.
-     */
-    | {
-        readonly type: 'snapshotArrived';
-        readonly from: MemberId;
-        readonly term: Term;
-        readonly meta: SnapshotMeta;
-      }
-    /**
-     * Steps down and suspends campaigning until `resume`, for at most two election timeouts. Used
-     * after a system suspend or a disk stall.
-     */
-    | { readonly type: 'stepDown'; readonly reason: string }
-    /** Allows campaigning again after `stepDown`. */
-    | { readonly type: 'resume' }
-  );
+export type RaftInput = { readonly now: number } & (
+  | {
+      /** With `idle`, a leader whose followers respond sends fewer heartbeats. */
+      readonly type: 'tick';
+      readonly idle?: boolean;
+    }
+  | { readonly type: 'message'; readonly from: MemberId; readonly message: RaftMessage }
+  /** Appends commands on the leader. The result is an `appended` or `refused` effect. */
+  | { readonly type: 'propose'; readonly commands: readonly Uint8Array[] }
+  /**
+   * Starts a membership change on the leader. The core appends the joint entry, and the final entry
+   * once the joint one is committed.
+   */
+  | {
+      readonly type: 'proposeConfig';
+      readonly voters: readonly MemberId[];
+      readonly standbys: readonly MemberId[];
+      readonly removed: readonly MemberId[];
+    }
+  /** Reports that all persist effects up to `sequence` are synced. */
+  | { readonly type: 'persisted'; readonly sequence: number }
+  /**
+   * Requests a linearizable read on the leader. The result is a `readReady` or `readFailed` effect.
+   */
+  | { readonly type: 'readIndex'; readonly id: number }
+  | { readonly type: 'transfer'; readonly target: MemberId }
+  | { readonly type: 'link'; readonly peer: MemberId; readonly state: LinkState }
+  /**
+   * Reports that a snapshot at `meta.index` is synced to disk, so the log before it may be dropped.
+   */
+  | { readonly type: 'compacted'; readonly meta: SnapshotMeta }
+  /**
+   * Reports that a snapshot from a leader has been received and verified, but not installed. The
+   * core either installs it with a `persist` effect or discards it.
+   */
+  | {
+      readonly type: 'snapshotArrived';
+      readonly from: MemberId;
+      readonly term: Term;
+      readonly meta: SnapshotMeta;
+    }
+  /**
+   * Steps down and suspends campaigning until `resume`, for at most two election timeouts. Used
+   * after a system suspend or a disk stall.
+   */
+  | { readonly type: 'stepDown'; readonly reason: string }
+  /** Allows campaigning again after `stepDown`. */
+  | { readonly type: 'resume' }
+);
 
 /**
  * A change to the log, applied in this order: reset to `snapshot`, store `hard`, drop the entries

@@ -11,18 +11,21 @@ export type SmallJob = {
   readonly folder: string;
   readonly names: readonly string[];
   readonly lengths: readonly number[];
-} &
-  /**
-   * Writes each file in the temporary directory `through`, and then moves it to `folder`. An
-   * existing file is kept if it has the same size and is sealed (marked as intact and durable).
-   */
-  (
-    | { readonly op: 'write'; readonly through: string; readonly bytes: Uint8Array }
-    | {
-        /** `look` returns the modification time of each file in ms. */
-        readonly op: 'read' | 'look';
-      }
-  );
+} & (
+  | {
+      /**
+       * Writes each file in the temporary directory `through`, and then moves it to `folder`. An
+       * existing file is kept if it has the same size and is sealed (marked as intact and durable).
+       */
+      readonly op: 'write';
+      readonly through: string;
+      readonly bytes: Uint8Array;
+    }
+  | {
+      /** `look` returns the modification time of each file in ms. */
+      readonly op: 'read' | 'look';
+    }
+);
 
 /**
  * The result for one file. `present` means that a write was skipped because an intact copy already
