@@ -20,14 +20,10 @@ function said(script: string): string {
   }).trim();
 }
 
-test(
-  'detects nohup and scripts that ignore SIGHUP, and otherwise exits with the terminal [full]',
-  { skip },
-  () => {
-    assert.equal(said('RUN; true'), 'false');
-    // Without a terminal, nohup shows only in the variable `_`, which bash exports.
-    if (!lacks('bash')) assert.equal(said('nohup RUN 2> /dev/null; true'), 'true');
-    assert.equal(said('RUN 0> /dev/null; true'), 'true', 'what nohup gives in place of a terminal');
-    assert.equal(said("trap '' HUP; RUN; true"), 'true');
-  },
-);
+test('detects nohup and scripts that ignore SIGHUP [full]', { skip }, () => {
+  assert.equal(said('RUN; true'), 'false');
+  // Without a terminal, nohup shows only in the variable `_`, which bash exports.
+  if (!lacks('bash')) assert.equal(said('nohup RUN 2> /dev/null; true'), 'true');
+  assert.equal(said('RUN 0> /dev/null; true'), 'true', 'what nohup gives in place of a terminal');
+  assert.equal(said("trap '' HUP; RUN; true"), 'true');
+});

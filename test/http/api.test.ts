@@ -618,7 +618,7 @@ function anyModule(): fc.Arbitrary<object> {
     .map(([name, value, own]) => ({ ...good, name: own, [name]: value }));
 }
 
-test('any text and any bytes as a body are answered, never with 500', async () => {
+test('returns 400 for arbitrary text or binary bodies', async () => {
   const { request } = testServer();
   await fc.assert(
     fc.asyncProperty(

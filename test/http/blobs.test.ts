@@ -133,7 +133,7 @@ test('an interrupted upload can be queried and resumed', async () => {
   );
 });
 
-test('a file may be larger than any other body', async () => {
+test('file uploads are exempt from the body size limit', async () => {
   const { request } = testServer({ bodyBytesMax: 1000 });
   const put = await request({
     method: 'POST',

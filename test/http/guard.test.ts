@@ -115,7 +115,7 @@ test('health paths are guarded against rebinding too, but need no token', async 
   assert.equal((await request({ url: '/readyz?verbose' })).statusCode, 200);
 });
 
-test('with a token set, a request without it is 401', async () => {
+test('returns 401 for a missing or wrong token', async () => {
   const { request } = testServer({ token: 'a-token-of-some-length' });
   for (const authorization of [
     '',

@@ -218,7 +218,7 @@ test('the client sends nothing to a server that it does not trust', async (t) =>
   assert.equal(received, 0);
 });
 
-test('HTTPS to a node without a certificate is explained', async (t) => {
+test('reports that a node without a certificate does not accept HTTPS', async (t) => {
   const { url } = await listen(t, { certificate: undefined });
   await assert.rejects(clientOf([url]).request('GET', STATUS), /does not accept HTTPS/);
 });
@@ -232,7 +232,7 @@ test('fingerprints come from the flag or else the variable, and a malformed one 
     assert.throws(() => pinnedFingerprints([text], env), { code: 'OPTION_INVALID' });
 });
 
-test('renewed files are used, but not before both have been replaced', async (t) => {
+test('reloads a renewed certificate only after its key is also replaced', async (t) => {
   const [{ url, cert, key, pin, notes }, renewed] = [await listen(t), certificateIn(t)];
   copyFileSync(renewed.cert, cert);
   await clientOf([url], pin).request('GET', STATUS);
@@ -280,7 +280,7 @@ test(
   },
 );
 
-test('the deadline for the first request covers silence and the handshake', async (t) => {
+test('the first-request timeout closes idle connections and stalled handshakes', async (t) => {
   const { port } = await listen(t);
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const idle = [await open(t, port, 'tcp'), await open(t, port, 'tcp'), await open(t, port, 'tls')];

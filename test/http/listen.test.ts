@@ -93,7 +93,7 @@ test('tries the next port if the default is busy, but fails if an explicit port 
   );
 });
 
-test('over the unix socket neither Host nor token matter; over TCP they do', async (t) => {
+test('checks the Host header and token over TCP, but not over the Unix socket', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-http-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const socketPath = join(folder, 'node.sock');

@@ -96,7 +96,7 @@ test('a valid token starts a session, and a wrong token does not', async () => {
   assert.equal(await status(own), 401);
 });
 
-test('a session outlasts a restart, but not a change of the token or 12 hours', () => {
+test('a session survives a restart, but expires after 12 hours or a token change', () => {
   const init = { node: 'node', token: 'secret', secret: new Uint8Array(32), now: () => 0 };
   const identity = { name: 'guest', role: 'viewer' } as const;
   const [cookie = ''] = new Sessions(init).begin(identity, 1000).split(';');

@@ -46,7 +46,7 @@ test('the error for a run with too many waits is not retryable', async () => {
   assert.match(body, /at most 256 modules/);
 });
 
-test('a long list is read as quickly from one line as from many', () => {
+test('parses a long single-line list about as fast as a multiline list', () => {
   const [many, one] = [',\n ', ',  '].map((separator) => {
     const text = `[${Array.from({ length: 10_000 }, () => 'x'.repeat(100)).join(separator)}]`;
     const before = process.cpuUsage();

@@ -45,7 +45,7 @@ test('large bodies are queued, and small ones bypass the queue', async (t) => {
   assert.equal(states()[1], 'received');
 });
 
-test('a body that waits too long is read to its end and refused as retryable', async (t) => {
+test('drains a body that times out in the queue, and returns a retryable error', async (t) => {
   const send = uploads(t);
   const [first, second] = [await send(3 * MIB), await send(3 * MIB)];
   t.mock.timers.tick(SUBMISSION_WAIT_MS_MAX);
@@ -67,7 +67,7 @@ test('a stalled upload loses its reservation only when another one waits', async
   assert.deepEqual([stalled.state, next.state], ['retryable', 'received']);
 });
 
-test('broken, oversized and undeclared bodies release what they reserved', async (t) => {
+test('aborted, oversized and unknown-length bodies release reserved capacity', async (t) => {
   const send = uploads(t);
   const broken = await send(MIB, 4 * MIB);
   broken.payload.destroy();

@@ -74,7 +74,7 @@ test("a token cannot act for another token's worker or claim", async () => {
   );
 });
 
-test('a repeated removal succeeds, and spares a new registration and its claim', async () => {
+test('retrying a removal does not affect a re-registered worker', async () => {
   const call = accessCluster('worker-removal', 1).servers[0]!;
   const payload = { workerId: 'one' };
   const register = (): Promise<unknown> =>
@@ -97,7 +97,7 @@ test('a repeated removal succeeds, and spares a new registration and its claim',
   assert.deepEqual([await remove('b'), await remove('c')], [200, 404]);
 });
 
-test('JSON may have the default content type of common clients, and others get a hint [full]', async () => {
+test('worker routes accept JSON sent with common default content types [full]', async () => {
   const call = accessCluster('worker-content-types', 1).servers[0]!;
   const register = (type: string): ReturnType<typeof call> =>
     call(OWNER, 'POST /api/v1/workers', {

@@ -15,7 +15,7 @@ const file = await buffer(
   ]),
 );
 
-test('a backup is read back, however its bytes are split', async () => {
+test('decodes a backup that arrives one byte at a time', async () => {
   const seen: string[] = [];
   const summary = await decodeBackup(Readable.from(Array.from(file, (byte) => Buffer.of(byte))), {
     section: (bytes) => void seen.push(Buffer.from(bytes).toString()),

@@ -9,7 +9,7 @@ clockConformance('real', () => ({
   pass: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
 }));
 
-test('deferred work runs after the present event and before any other one', async () => {
+test('deferred work runs between the current event and the next', async () => {
   const clock = realClock();
   const order: string[] = [];
   await new Promise<void>((resolve) => {

@@ -84,7 +84,7 @@ const ends = (remotePort: number): SocketEnds => ({
 });
 
 test(
-  "matches only the peer's row of a connected socket that has a process",
+  'user lookup matches only connected client sockets owned by a process',
   { skip: elsewhere },
   async (t) => {
     const server = '0100007F:1F90';

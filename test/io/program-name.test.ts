@@ -11,7 +11,7 @@ test('the program name is skein when installed, and the launch command in a chec
   assert.equal(programName('/srv/ada/skein/dist/node.js', checkout), 'node dist/node.js');
 });
 
-test('the single executable is named so that a shell finds it', () => {
+test('the single executable shows its bare name only if it is on PATH', () => {
   assert.equal(executableName('skein', '/usr/bin'), 'skein');
   assert.equal(executableName('/usr/local/bin/skein', '/usr/bin:/usr/local/bin/'), 'skein');
   assert.equal(executableName('./skein-x64', ':/usr/bin'), './skein-x64');

@@ -51,7 +51,7 @@ test('each write has its own key, keeps it for a retry, and warns during a parti
   }
 });
 
-test('only an error with an unknown outcome gets the advice to repeat the write', () => {
+test('suggests retrying a write only if the outcome is unknown', () => {
   const hint = (error: SkeinError): unknown =>
     (withAdvice(error, 'Repeat.') as SkeinError).data['hint'];
   assert.equal(

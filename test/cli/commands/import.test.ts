@@ -241,7 +241,7 @@ test('--out never replaces a workflow, and warns about a subdirectory [full]', a
   assert.doesNotMatch(await into('ci.yaml'), /warning/);
 });
 
-test('a possible difference fails --strict, but leaves the pipeline ready to run', async (t) => {
+test('a possible behaviour difference fails an import only with --strict', async (t) => {
   const bed = new TestBed(t);
   for (const job of [
     { script: '[ -z "$http_proxy" ] || echo proxied' },

@@ -108,7 +108,7 @@ test("shows each module's node, the start order and the duration", async (t) => 
   });
 });
 
-test('without an earlier run, uses only the submitted data and reports that', async (t) => {
+test('reports that there is no earlier run to base estimates on', async (t) => {
   const bed = await filmBed(t, false);
   const { stdout } = await bed.run(planned);
   assert.match(

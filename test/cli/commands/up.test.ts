@@ -101,7 +101,7 @@ test('the banner has the best address, and warns if it is a loopback address', a
   assert.match(await banner([], '--log-level', 'debug'), /DEBUG box-NodeAA has started/);
 });
 
-test('not on a terminal: JSON lines, never with a key', async (t) => {
+test('without a terminal, prints JSON lines and omits the key', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit, given } = fakeStart(true);
   const running = bed.start(

@@ -232,7 +232,7 @@ test('does not report already uploaded source files as missing', () => {
   assert.deepEqual(said.join(''), 'source: scanned 0 of 3,011 files (2 KiB)\n');
 });
 
-test('skipped source files are named once, although completion is reported twice', () => {
+test('lists skipped source files once even if completion is reported twice', () => {
   const said: string[] = [];
   const stderr = { write: (text: string) => said.push(text) };
   const meter = new UploadMeter({ stderr, env: {}, now: () => 0 } as unknown as CliIo);

@@ -162,7 +162,7 @@ test('unpacking succeeds even if tar exits before reading all its input', async 
   await assert.doesNotReject(unpackCache(folder, join(folder, 'padded'), t.signal));
 });
 
-test('functions have caches, too [full]', async (t) => {
+test('saves and restores caches for functions [full]', async (t) => {
   const { folder } = caching(t);
   const { run } = bench(t, { files: executorFileStore(testBlobs(join(folder, 'others')).store) });
   const source = `import { existsSync, mkdirSync } from 'node:fs'; import { join } from 'node:path';

@@ -36,7 +36,7 @@ test('no hook applies to an execution without files', () => {
   );
 });
 
-test('beforeStart runs in order and merges variables; once the execution has ended, later hooks do not start', async (t) => {
+test('beforeStart hooks run in order, merge variables and stop when the execution ends', async (t) => {
   const setting = (variables: Record<string, string>): Hook => ({
     beforeStart: async () => variables,
   });

@@ -168,7 +168,7 @@ test(
   },
 );
 
-test('a write through a link to a blob is noticed, and the blob is checked before it is used again [full]', async (t) => {
+test('detects a blob modified through a hard link [full]', async (t) => {
   const one = lab(t);
   const big = await put(one.store, 'big', new Uint8Array(600_000).fill(7));
   const source = join(one.store.path, 'whole', big.cid);
@@ -188,7 +188,7 @@ test('a write through a link to a blob is noticed, and the blob is checked befor
   assert.equal((await one.node.fetch(big.cid, { waitMs: 500 })).whole, !linked);
 });
 
-test('an input that lacks its own modification time is named in a warning', async (t) => {
+test('warns that a hard-linked input has a fixed modification time', async (t) => {
   const one = lab(t);
   const { cid } = await put(one.store, 'big', new Uint8Array(600_000).fill(7));
   const files = [{ path: 'big', source: join(one.store.path, 'whole', cid), executable: false }];

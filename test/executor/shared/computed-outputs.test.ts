@@ -14,7 +14,7 @@ const resolved = (pattern: string, v: string) =>
     evaluateEnv(templates, { params: { v }, needs: {} }),
   )[0]!;
 
-test('a value matches only the file of that name', async (t) => {
+test('glob characters in an interpolated value match literally', async (t) => {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'skein-outputs-')));
   t.after(() => rmSync(root, { recursive: true }));
   const stems = ['a', 'b', 'a1', 'a[1]', 'a[1]*', '*', '**', '?', '{a,b}', 'a,b', '{1..2}', '1'];

@@ -35,7 +35,7 @@ test('however output is split, exactly the bytes of all matches are masked [both
   fc.assert(property, { numRuns: byTier(300, 20_000), seed: 1 });
 });
 
-test('only a possible beginning of a secret is held back', () => {
+test('buffers only output that could be the start of a secret', () => {
   const stream = new SecretMask(secrets).stream();
   const write = (text: string) => Buffer.from(stream.write(Buffer.from(text))).toString();
   assert.deepEqual(['...', 'a p@s', 't\n', 'c\n'].map(write), ['...', 'a ', 'p@st\n', 'c\n']);

@@ -75,7 +75,7 @@ test('a node without leftovers starts no supervisor until one is needed [full]',
   assert.deepEqual(readdirSync(workDir), []);
 });
 
-test('old directories are deleted at the start although no module runs [full]', async (t) => {
+test('deletes old directories at startup even if no module runs [full]', async (t) => {
   for (const old of ['s-0123abcd', 'c-0123456789ab', 'kept/expired']) {
     const { executor, workDir, retirement } = lab(t);
     mkdirSync(join(workDir, 'kept/recent'), { recursive: true });
@@ -163,7 +163,7 @@ test('jobs that arrive around the retirement run exactly once [full]', async (t)
   assert.equal(readFileSync(file, 'utf8'), `${numbers.join('\n')}\n`);
 });
 
-test('a deadline that was set without a job is enforced later [full]', async (t) => {
+test('a fence deadline set while idle applies to later jobs [full]', async (t) => {
   for (const isRetired of [false, true]) {
     const { run, executor, retirement } = lab(t, isRetired ? {} : { supervisorIdleMs: 60_000 });
     await run(command('true'));
@@ -217,35 +217,31 @@ test('a new supervisor receives the source file list, and stays alive while a so
   await retirement();
 });
 
-test(
-  'a supervisor that is broken or of another release is reported [full]',
-  { skip },
-  async (t) => {
-    const workDir = temporaryFolder(t);
-    const program = join(workDir, 'supervisor.js');
-    writeFileSync(program, "process.kill(process.pid, 'SIGABRT')");
-    const errors: string[] = [];
-    const lost = Promise.withResolvers<boolean>();
-    const link = new SupervisorLink({
-      program,
-      workDir,
-      pooledMax: 1,
-      launchersMax: 0,
-      graceMs: 0,
-      idleMs: IDLE_MS,
-      now: () => performance.now(),
-      onLine() {},
-      onLost: (_why, couldWork) => lost.resolve(couldWork),
-      notify: ({ level, message }) => level === 'error' && errors.push(message),
-    });
-    link.hold(true);
-    assert.ok(link.ensure());
-    assert.equal(await lost.promise, false);
-    writeFileSync(program, 'process.exit(8)');
-    assert.equal(link.ensure(), false);
-    assert.match(errors.join('\n'), /\(SIGABRT\)\n.*was updated while this node was running/);
-  },
-);
+test('reports a supervisor crash or version mismatch [full]', { skip }, async (t) => {
+  const workDir = temporaryFolder(t);
+  const program = join(workDir, 'supervisor.js');
+  writeFileSync(program, "process.kill(process.pid, 'SIGABRT')");
+  const errors: string[] = [];
+  const lost = Promise.withResolvers<boolean>();
+  const link = new SupervisorLink({
+    program,
+    workDir,
+    pooledMax: 1,
+    launchersMax: 0,
+    graceMs: 0,
+    idleMs: IDLE_MS,
+    now: () => performance.now(),
+    onLine() {},
+    onLost: (_why, couldWork) => lost.resolve(couldWork),
+    notify: ({ level, message }) => level === 'error' && errors.push(message),
+  });
+  link.hold(true);
+  assert.ok(link.ensure());
+  assert.equal(await lost.promise, false);
+  writeFileSync(program, 'process.exit(8)');
+  assert.equal(link.ensure(), false);
+  assert.match(errors.join('\n'), /\(SIGABRT\)\n.*was updated while this node was running/);
+});
 
 test('retries a failed deletion of a kept directory only once an hour', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import test from 'node:test';
 import { codeOfError, messageOfError } from '../../../src/executor/shared/node-condition.ts';
 
-test('a removed Node.js requeues the module, unlike any other missing program', (t) => {
+test('a missing Node.js binary counts as a node error, not a module error', (t) => {
   const { execPath } = process;
   t.after(() => (process.execPath = execPath));
   const { error } = spawnSync(`${execPath}-removed`);

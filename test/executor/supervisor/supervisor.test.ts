@@ -111,18 +111,14 @@ test(
   },
 );
 
-test(
-  'signals of a terminal and of a service manager do not end the supervisor [full]',
-  { skip },
-  async (t) => {
-    const { run, executor } = bench(t);
-    const running = run(command('sleep 0.5; echo through'));
-    await run(command('true'));
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-      process.kill(executor.supervisorPid ?? 0, signal);
-    assert.equal((await running).tail, 'through\n');
-  },
-);
+test('the supervisor survives SIGINT, SIGTERM and SIGHUP [full]', { skip }, async (t) => {
+  const { run, executor } = bench(t);
+  const running = run(command('sleep 0.5; echo through'));
+  await run(command('true'));
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.kill(executor.supervisorPid ?? 0, signal);
+  assert.equal((await running).tail, 'through\n');
+});
 
 test('reports a working directory that cannot be created instead of crashing', async (t) => {
   const file = join(temporaryFolder(t), 'file');

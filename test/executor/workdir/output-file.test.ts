@@ -42,7 +42,7 @@ test('here-documents keep their lines, also ones that look like entries', () => 
   assert.deepEqual(values('r<<END\nEND\n'), { r: '' });
 });
 
-test('every problem names its line', () => {
+test('syntax errors include the line number', () => {
   assert.match(problem('a=1\nnonsense\n'), /line 2: "nonsense" is neither/);
   assert.match(problem('r<<END\nno end'), /line 1: "r<<END" is not closed by a line "END"/);
   assert.match(problem('r<<\nx\n'), /line 1: "r<<" has no delimiter/);

@@ -141,7 +141,7 @@ test('an archive with a record of several megabytes unpacks completely [full]', 
 const recordPath = '[ "$SKEIN_CACHE_HIT" = true ] || { mkdir made; pwd > made/path; }';
 const checkPath = `${recordPath}; [ "$(cat made/path)" = "$PWD" ]; echo "$SKEIN_CACHE_HIT"`;
 
-test('a cache that contains its absolute path is restored to that path, or replaced once [full]', async (t) => {
+test('restores a path-dependent cache to its original path, or rebuilds it once [full]', async (t) => {
   const project = new Project(t);
   const run = (): Promise<string> => project.run(checkPath, {}, { hit: true });
   assert.deepEqual([await run(), await run()], ['false', 'true']);

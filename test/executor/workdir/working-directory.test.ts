@@ -82,7 +82,7 @@ test('reuses a spare directory only if it is pristine [full]', async (t) => {
   assert.equal(spare.take(join(root, 'last')), false);
 });
 
-test('reuses only abandoned directories, and never their working directory', async (t) => {
+test('reuses an abandoned input directory, but never a working directory', async (t) => {
   const root = temporaryFolder(t);
   for (const isAbandoned of [true, false]) {
     const { path, work, inputs } = makeExecutionDirectory(join(root, `old-${isAbandoned}`), '{}');

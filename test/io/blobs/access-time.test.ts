@@ -18,7 +18,7 @@ function sealedFile(t: test.TestContext): string {
   return file;
 }
 
-test('a sealed file gets the access time and stays sealed', async (t) => {
+test('setting the access time keeps a file sealed', async (t) => {
   const file = sealedFile(t);
   await setAccessTime(file, USED_AT);
   const stats = statSync(file);

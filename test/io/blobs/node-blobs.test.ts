@@ -285,7 +285,7 @@ test('uploading a file again replaces a damaged copy, even for open readers', as
   assert.equal(await node.verify(cid), true);
 });
 
-test('bytes that are already stored are written again only if their file has changed', async (t) => {
+test('storing a blob again rewrites its file only if the file was modified', async (t) => {
   const { store } = testBlobs(folder(t));
   const bytes = randomBytes(10);
   const stored = await importBytes(store, bytes);
@@ -402,7 +402,7 @@ test('a blob counts as missing during verification, and is not sealed if it was 
   assert.equal(await state(), 'broken');
 });
 
-test('a small blob is readable immediately, sealed once synced, and distrusted after an earlier crash', async (t) => {
+test('a small blob is readable immediately, but sealed only after a sync', async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);

@@ -34,7 +34,7 @@ test('starts a sync every 8 MB, one at a time per file', () => {
   assert.deepEqual([last.over, last.failure, begun.length], [true, undefined, 3]);
 });
 
-test('reports an early sync error at the end, but not for the next file with that name', () => {
+test('reports a background sync error once, when the file is complete', () => {
   let fails = true;
   const ahead = new SyncAhead((_name, done) => done(fails ? new Error('EIO') : undefined));
   ahead.written('a', 8 * MIB);

@@ -12,7 +12,7 @@ import { isSealed, UNSYNCED, wholeFile } from '../../../src/io/blobs/layout.ts';
 import { UnsyncedBlobs } from '../../../src/io/blobs/unsynced.ts';
 
 test(
-  'a blob stored again during a sync is synced for the original waiters',
+  'a pending sync completes even if the blob is rewritten meanwhile',
   { timeout: 20_000 },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-unsynced-'));

@@ -47,7 +47,7 @@ async function nameOf({ store }: Lab, bytes: Uint8Array): Promise<string> {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 for (const size of [0, 10, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES + 77]) {
-  test(`uploading ${size} bytes in three parts gives the same file as in one`, async (t) => {
+  test(`a ${size}-byte upload has the correct CID after two interruptions`, async (t) => {
     const one = lab(t);
     const bytes = randomBytes(size);
     let received = 0;
@@ -82,7 +82,7 @@ for (const size of [0, 10, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES, 2 * BLOB_CHUN
   });
 }
 
-test('an upload resumes only at its offset or from the start, and an unknown one starts at 0', async (t) => {
+test('rejects resuming an upload at the wrong offset', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   await assert.rejects(one.sessions.state('upload-1'), (error) =>

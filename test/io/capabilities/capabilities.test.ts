@@ -179,7 +179,7 @@ test(
 );
 
 test(
-  'a probe that ended while the event loop was blocked has not timed out [full]',
+  'a blocked event loop does not make a finished probe time out [full]',
   { skip: process.platform === 'win32' && 'needs sh' },
   async () => {
     const answer = runProbe('sh', ['-c', 'echo 1.2'], 10);

@@ -56,7 +56,7 @@ test('without cgroups or quotas there is no limit', () => {
   }
 });
 
-test('--reserve is deducted from the slots and the memory, but must leave something', () => {
+test('--reserve reduces slots and memory, and cannot reserve all of either', () => {
   const offered = (slots: number, ...reserve: string[]) =>
     offeredResources(slots, resolveOptions({ reserve }, {}).reserve, 8 * GIB);
   assert.deepEqual(offered(4, 'cpu=1,memory=2GiB'), { slots: 3, memory: 6 * GIB });

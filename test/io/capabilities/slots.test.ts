@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { launchersAllowed, slotsAllowed } from '../../../src/io/capabilities/slots.ts';
 
-test('slots beyond the limit of open files or of processes are not offered', () => {
+test('caps slots to fit the open file and process limits', () => {
   assert.deepEqual(slotsAllowed(8, 1024, Infinity), { slots: 8, why: '' });
   const byFiles = slotsAllowed(300, 256, Infinity);
   assert.equal(byFiles.slots, 64);

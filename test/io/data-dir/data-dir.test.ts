@@ -83,7 +83,7 @@ test('creates a named data directory with private permissions and an exclusive l
   await acquire(t, { dataDir });
 });
 
-test('default starts take the first free slot', async (t) => {
+test('uses the first free numbered data directory by default', async (t) => {
   const env = { XDG_DATA_HOME: temporaryFolder(t) };
   const first = await acquire(t, { env });
   const second = await acquire(t, { env });

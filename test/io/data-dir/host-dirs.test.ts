@@ -47,7 +47,7 @@ test('a directory on a local disk survives a new host name and machine ID', asyn
   assert.deepEqual([slot, warnings], [0, []]);
 });
 
-test('a clone gets its own directory, and instructions in case it was only renamed', async (t) => {
+test('a cloned host gets a separate directory and a hint about renamed hosts', async (t) => {
   t.after(removeHome);
   await visit(anser);
   const clone = { ...branta, machine: anser.machine };
@@ -86,7 +86,7 @@ test("rejects another host's default directory, but takes over a custom director
   );
 });
 
-test('a renamed or reinstalled host keeps the directory that its service names', async (t) => {
+test('a renamed or reinstalled host can reuse an explicit data directory', async (t) => {
   t.after(removeHome);
   for (const same of [{ name: anser.name }, { machine: anser.machine }]) {
     await visit(anser, dirOf('0'));
@@ -109,7 +109,7 @@ test('the CLI and the service use the first directory of their own host', async 
   assert.deepEqual(dataDirsOfAllHosts(env), [dirOf('0'), dirOf('1'), elsewhere]);
 });
 
-test("an earlier version's node keeps its directory once another host has seen its lock", async (t) => {
+test("remembers which host locked an older version's data directory", async (t) => {
   t.after(removeHome);
   const earlier = await acquireDataDir({ env, host: anser });
   rmSync(dirOf('0/node.host'));

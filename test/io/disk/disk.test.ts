@@ -122,7 +122,7 @@ test('a write to a file that was deleted meanwhile is not reported as durable', 
   dispose();
 });
 
-test('a file system that reports no inodes at all is not out of inodes', () => {
+test('a file system without inode counts is not reported as full', () => {
   const stats = {
     type: 0,
     bsize: 4096,

@@ -68,19 +68,12 @@ test('--wake-on-lan auto refuses to choose between interfaces', () => {
 
 const skip = process.platform === 'win32' && 'the commands are for a POSIX shell';
 
-test(
-  'a command receives its context, and a failure or timeout is described',
-  { skip },
-  async (t) => {
-    const alive = setInterval(() => undefined, 1000);
-    t.after(() => clearInterval(alive));
-    const run = (command: string, timeoutMs = 60_000): Promise<string> =>
-      new Promise((done) => hookCommand(command, timeoutMs, () => ({ FACT: 'x' }))({ n: 1 }, done));
-    assert.equal(await run('test "$FACT $(cat)" = \'x {"n":1}\''), '');
-    assert.match(
-      await run('echo quota exceeded >&2; sleep 0.1; exit 3'),
-      /code 3: quota exceeded$/,
-    );
-    assert.match(await run('sleep 100', 50), /^timed out/);
-  },
-);
+test('passes context to a hook command, and reports failures and timeouts', { skip }, async (t) => {
+  const alive = setInterval(() => undefined, 1000);
+  t.after(() => clearInterval(alive));
+  const run = (command: string, timeoutMs = 60_000): Promise<string> =>
+    new Promise((done) => hookCommand(command, timeoutMs, () => ({ FACT: 'x' }))({ n: 1 }, done));
+  assert.equal(await run('test "$FACT $(cat)" = \'x {"n":1}\''), '');
+  assert.match(await run('echo quota exceeded >&2; sleep 0.1; exit 3'), /code 3: quota exceeded$/);
+  assert.match(await run('sleep 100', 50), /^timed out/);
+});

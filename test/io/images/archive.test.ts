@@ -83,7 +83,7 @@ for (const [name, files] of Object.entries(layouts))
       assert.equal(await text(image.read(digestOf(content))), content);
   });
 
-test('a saved layer with other content is refused', { skip }, async (t) => {
+test('rejects a modified or truncated layer', { skip }, async (t) => {
   const other = await saved(
     t,
     ociLayout((layer) => `${layer}!`),
@@ -128,7 +128,7 @@ test('scans a streamed archive regardless of chunk boundaries', async () => {
   await assert.rejects(scanTarStream(Readable.from([whole.subarray(0, 1500)])), /truncated/);
 });
 
-test('an archive with a wrong layer ends before its manifest', async () => {
+test('a layer digest mismatch aborts the archive before the manifest is written', async () => {
   let sent = '';
   await assert.rejects(async () => {
     for await (const piece of written('pot')) sent += Buffer.from(piece).toString();

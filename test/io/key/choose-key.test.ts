@@ -62,7 +62,7 @@ test("a standalone node switches to the cluster's key, and keeps it after a rest
 });
 
 for (const source of ['SKEIN_KEY', '--key-file', 'the default file'])
-  test(`a member waits with a new key from ${source}, until it is corrected or accepted`, (t) => {
+  test(`a member waits until a changed key from ${source} is reverted or accepted`, (t) => {
     const { start, dataDir, keyFile } = host(t);
     start({ key: A }).keyring.notePeer();
     start();
@@ -86,7 +86,7 @@ for (const source of ['SKEIN_KEY', '--key-file', 'the default file'])
     assert.deepEqual(outcome(startWith(A)), [A, 'ready']);
   });
 
-test('a restart without the new key neither keeps that key nor ends the wait', (t) => {
+test('a restart discards an unaccepted key, and the node keeps waiting', (t) => {
   const { start, keyFile } = host(t);
   start({ key: A }).keyring.notePeer();
   start({ key: B });
@@ -96,7 +96,7 @@ test('a restart without the new key neither keeps that key nor ends the wait', (
   assert.deepEqual(outcome(start({ key: A })), [A, 'ready']);
 });
 
-test('a new key need not be given again once it is confirmed or accepted', (t) => {
+test('a confirmed or accepted key persists across restarts', (t) => {
   const { start, dataDir } = host(t);
   start({ key: A }).keyring.notePeer();
   start({ key: B });
@@ -106,7 +106,7 @@ test('a new key need not be given again once it is confirmed or accepted', (t) =
   assert.deepEqual(outcome(start()), [C, 'ready']);
 });
 
-test('a mistyped key undoes neither an unfinished nor a finished rotation', (t) => {
+test('a mistyped key does not undo a pending or completed rotation', (t) => {
   const { start } = host(t);
   const { keyring } = start({ key: A });
   keyring.notePeer();
@@ -120,7 +120,7 @@ test('a mistyped key undoes neither an unfinished nor a finished rotation', (t) 
   assert.equal(start({ key: A }).key.text, B);
 });
 
-test('a former member whose log was deleted takes any key', (t) => {
+test('a former member accepts any key after its log is deleted', (t) => {
   const { start, dataDir } = host(t);
   start({ key: A }).keyring.notePeer();
   rmSync(join(dataDir, 'log'), { recursive: true });
@@ -144,7 +144,7 @@ test('a key that was rotated out is ignored', (t) => {
   assert.match(key.warnings.join(), /SKEIN_KEY, which was rotated out/);
 });
 
-test('a start with the key of an unfinished rotation finishes it', (t) => {
+test('starting with the new key completes a pending rotation', (t) => {
   const { start } = host(t);
   const { keyring } = start({ key: A });
   keyring.notePeer();

@@ -149,7 +149,7 @@ test('processes that start at the same moment agree on one key [full]', async (t
   assert.equal(answers.filter(([source]) => source === 'created').length, 1);
 });
 
-test('a node key is made once, is private, and is never replaced', async (t) => {
+test('generates an owner-only node key once and never replaces it', async (t) => {
   const dataDir = folder(t);
   const first = await loadNodeKey(dataDir);
   assert.match(first.nodeId, /^12D3KooW/);

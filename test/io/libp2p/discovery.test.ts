@@ -105,7 +105,7 @@ test('a bootstrap node that comes back is found again', async (t) => {
   await until(() => joiner.isConnected(second.self), 'found again');
 });
 
-test('two nodes on one network find each other by mDNS, those of another cluster name do not', async (t) => {
+test('mDNS connects only nodes with the same cluster name', async (t) => {
   const reason = await multicastProblem();
   if (reason !== undefined) return t.skip(`multicast is not possible here: ${reason}`);
   const clusterName = `mdns-${process.pid}-${Date.now()}`;

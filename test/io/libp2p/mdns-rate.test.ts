@@ -15,7 +15,7 @@ function queryTimes(nodes: readonly QuerySchedule[], count: number): number[] {
   return times;
 }
 
-test('queries back off to one in 16 seconds, and a restart makes them frequent again', () => {
+test('the query interval backs off to 16 seconds and resets on restart', () => {
   const node = new QuerySchedule();
   node.restart(0);
   assert.deepEqual(queryTimes([node], 8), [0, 1, 2, 4, 8, 16, 32, 48]);

@@ -231,7 +231,7 @@ test('the join command prefers a LAN IPv4 address', () => {
   ]);
 });
 
-test('the outcome of a dial is read from the error', () => {
+test('classifies dial errors', () => {
   const refused = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
   const named = (name: string, message: string): Error =>
     Object.assign(new Error(message), { name });

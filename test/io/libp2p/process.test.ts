@@ -21,7 +21,7 @@ async function remote(t: TestContext): Promise<Remote> {
   return { child, ...hello };
 }
 
-test('a peer killed with SIGKILL is down at once, and redial finds its port closed at once [full]', async (t) => {
+test('reports a peer as down after SIGKILL, and the redial is refused [full]', async (t) => {
   const peer = await remote(t);
   const transport = await makeTransport();
   t.after(() => stopAll([transport]));
@@ -65,7 +65,7 @@ test('a suspended peer stays connected, is reported unreachable, and recovers af
   assert.equal(await redialUntilReached(transport, peer.id, peer.bootId), 'connected');
 });
 
-test('a process whose transport stopped ends by itself [full]', async (t) => {
+test('a process exits cleanly after its transport stops [full]', async (t) => {
   const peer = await remote(t);
   const exited = once(peer.child, 'exit');
   peer.child.send('stop');

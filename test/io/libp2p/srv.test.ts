@@ -35,7 +35,7 @@ async function serve(t: TestContext, records: readonly SrvRecord[]): Promise<voi
   dns.setServers([`127.0.0.1:${server.address().port}`]);
 }
 
-test('SRV records give the ports in order of priority, and "." is no target', async (t) => {
+test('sorts SRV records by priority and ignores the "." target', async (t) => {
   const records: SrvRecord[] = [
     [20, 9002, 'localhost'],
     [10, 9001, 'localhost'],

@@ -43,7 +43,7 @@ test('a leader exports each run once, and skips runs from before a restart or fr
   assert.deepEqual(node.sends(), ['own']);
 });
 
-test('a new leader sends only the last runs of the old one, however long the election takes', () => {
+test('a new leader exports only runs that finished shortly before the election', () => {
   const node = new Member();
   node.finish('sent by the old leader', START);
   node.observe('follower', START);

@@ -43,7 +43,7 @@ test('a slowly written file starts one run, when it has stopped growing', async 
   assert.deepEqual(bench.runs, ['scan=abcd']);
 });
 
-test('a file whose size and mtime are final from the start waits for its ctime', async (t) => {
+test("waits for a preallocated file's ctime to stop changing", async (t) => {
   const bench = new WatchBench(t);
   bench.write('copy', '....');
   for (const text of ['a', 'ab', 'abc', 'abcd']) {
@@ -80,7 +80,7 @@ for (const [glob, expected] of [
     assert.equal(bench.runs.toSorted().join(' ').replaceAll('=x', ''), expected);
   });
 
-test('files that arrived while nothing watched have to settle, and run oldest first', async (t) => {
+test('existing files settle before starting runs, oldest first', async (t) => {
   const bench = new WatchBench(t);
   for (const [name, seconds] of Object.entries({ a: 3000, b: 1000, c: 4e9 })) {
     bench.write(name);
@@ -122,7 +122,7 @@ test('new content starts a run even with the same size and modification time', a
   assert.deepEqual([bench.runs, bench.problem], [['a=x', 'a=y'], '']);
 });
 
-test('a restarted node distinguishes new content from a new change time', async (t) => {
+test('after a restart, a new ctime starts a run only if the content changed', async (t) => {
   const bench = new WatchBench(t);
   const directory = `${bench.dataDir}/n1`;
   bench.write('a');
@@ -142,7 +142,7 @@ test('a restarted node distinguishes new content from a new change time', async 
   assert.deepEqual(fs.readdirSync(directory), []);
 });
 
-test('an edit that changes only ctime starts a run if the node has read the file before, and warns otherwise', async (t) => {
+test('a ctime-only edit starts a run, or warns if the node never read the file', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -304,7 +304,7 @@ test('a missing directory is reported until it exists', async (t) => {
   assert.deepEqual([bench.runs, bench.problem], [['a=x'], '']);
 });
 
-test('a run that writes into its directory starts runs only for files that match', async (t) => {
+test('excluded output files in the watched directory start no runs', async (t) => {
   const bench = new WatchBench(t, { glob: ['*.csv', '!*.out.csv'] });
   bench.beforeFire = (path) => bench.write(path.replace(/csv$/, 'out.csv'));
   bench.write('a.csv');

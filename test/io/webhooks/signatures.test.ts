@@ -60,7 +60,7 @@ test('the published examples are valid, and no part of them can be changed', () 
   assert.equal(verdict('github', github, { 'x-gitlab-token': github.secret }).type, 'invalid');
 });
 
-test('Standard Webhooks allows several signatures, and limits the age in both directions', () => {
+test('Standard Webhooks accepts multiple signatures, but not stale or future timestamps', () => {
   const right = standard.headers['webhook-signature'];
   const old = `v1,${'A'.repeat(43)}=`;
   const withList = (list: string) =>
@@ -97,7 +97,7 @@ test('deduplication ignores an unsigned delivery ID', () => {
   assert.notDeepEqual(gitlab('1'), gitlab('2'));
 });
 
-test('Gitea signs the payload of a form, and GitHub signs the form', () => {
+test('only Gitea signatures are verified against the decoded form payload', () => {
   const form = { ...github, body: 'payload=Hello%2C+World%21' };
   const headers = {
     'content-type': 'application/x-www-form-urlencoded',
@@ -110,7 +110,7 @@ test('Gitea signs the payload of a form, and GitHub signs the form', () => {
 
 const skip = spawnSync('openssl', ['version']).status !== 0 && 'openssl is not installed';
 
-test('bytes that are not UTF-8 are verified as openssl signs them [full]', { skip }, () => {
+test('verifies an OpenSSL signature of a non-UTF-8 body [full]', { skip }, () => {
   const body = Buffer.from(Array.from({ length: 256 }, (_, byte) => 255 - byte));
   const secret = 'sécret';
   const hex = execFileSync('openssl', ['dgst', '-sha256', '-binary', '-hmac', secret], {

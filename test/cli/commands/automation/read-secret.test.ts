@@ -21,7 +21,7 @@ async function typed(...chunks: string[]): Promise<string | undefined> {
   }
 }
 
-test('a piped secret loses one final newline, and must be text of a limited size', async () => {
+test('strips one trailing newline from a piped secret, and rejects binary or oversized input', async () => {
   assert.equal(await piped(' a\n', 'b\n\n'), ' a\nb\n');
   assert.equal(await piped('a\r\n'), 'a');
   await assert.rejects(piped(Buffer.from([0xff])), /UTF-8/);

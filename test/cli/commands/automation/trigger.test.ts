@@ -177,7 +177,7 @@ test('skein trigger [full]', async (t) => {
     for (const name of Object.keys(users)) await skein(`trigger rm ${name}`);
   });
 
-  await t.test('a skipped run is refused with its reason, and writes can be repeated', async () => {
+  await t.test('trigger commands explain skipped runs and honour request keys', async () => {
     const slow = 'name: Slow job\non: { overlap: skip }\nmodules: { a: { run: sleep 600 } }';
     write('slow.yaml', slow);
     assert.match(await skein('trigger add slow.yaml', 2), /--name slow-job/);

@@ -53,7 +53,7 @@ test('lines match as a terminal shows them, in linear time, and long ones are sh
   ]);
 });
 
-test('--grep names an item as the other commands do, and by its index in JSON [full]', async (t) => {
+test('--grep labels items by display name in text and by index in JSON [full]', async (t) => {
   const { cli, api } = await setUp(t);
   const { runId } = await api.submit(fakeSpec({ 'render[0]': [] }, 'matrix'));
   const item = { of: 'render', index: 0, name: 'small, en' };

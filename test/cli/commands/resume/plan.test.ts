@@ -82,7 +82,7 @@ test("a checkpoint is kept only if its module's inputs are unchanged", async () 
   assert.equal(await isKept('default: a', 'default: b'), false);
 });
 
-test('items are matched by value, and an earlier item is used once', async () => {
+test('matches items to the earlier run one-to-one by value', async () => {
   assert.deepEqual((await plan('[1, 2, 3]', '[3, 2, 4, 1, 1]'))[1]!.entry?.items, [3, 0, 0, 1, 0]);
 });
 

@@ -32,7 +32,7 @@ async function finished(
   return (...args: string[]) => bed.run(['runs', 'results', 'latest', ...args]);
 }
 
-test('a finished sweep has a column for each key, in the order and spelling of the pipeline', async (t) => {
+test('sweep results have a column for each matrix key, as written in the pipeline', async (t) => {
   const values = [3.1, 3.9, 3.11].map((python, at) => ({ python, depth: at }));
   const written = [{ python: '3.10', depth: 0 }, ...values.slice(1)];
   const matrix = over({ type: 'list', values, written, fields: ['python', 'depth'] });
@@ -61,7 +61,7 @@ test('a finished sweep has a column for each key, in the order and spelling of t
   assert.equal((await results('trian')).code, 2);
 });
 
-test('items that came from an output have their keys too', async (t) => {
+test('results have key columns for items generated from an output', async (t) => {
   const results = await finished(t, [module('plan'), module('try', [0], over(valueOf(0)))], {
     0: { list: '[{"rate":0.1},{"rate":-2}]' },
     2: { note: '=1+1' },
@@ -85,7 +85,7 @@ test('values that an older version dropped are reported', async (t) => {
   assert.match(stderr, /^The values of 15 of 80 rows are missing/);
 });
 
-test('no CSV cell begins a formula, whichever separator the spreadsheet uses', () => {
+test('CSV output escapes spreadsheet formulas for any separator', () => {
   const texts = ['=A1', '+x', '-x', '@x', ' =A1', '\t=A1', 'a;=A1', 'a\n@x', 'a;"=A1', '-1+1'];
   for (const cell of csv([texts]).split(/[,;\t\r\n]/)) assert.doesNotMatch(cell, /^[ "]*[=+\-@]/);
   assert.equal(csv([['-1.5e-3', '+2', 'a-b']]), '-1.5e-3,+2,a-b\r\n');

@@ -85,7 +85,7 @@ function lab(
   return { job, ends, ended };
 }
 
-test('a command is started once, and never after its end', async (t) => {
+test('a running or finished command cannot be started again', async (t) => {
   const { job, ended } = lab(t, 'exit 3');
   job.start('{}');
   assert.throws(() => job.start('{}'), /transition from running to preparing/);
@@ -135,7 +135,7 @@ test('keeps the first stop reason when a command is stopped repeatedly', async (
   assert.equal(ends.length, 1);
 });
 
-test('a command that cannot be started ends once, also when it is cancelled at that moment', async (t) => {
+test('cancelling a command that fails to start reports only one outcome', async (t) => {
   const { job, ends, ended } = lab(t, 'true', { env: { BIG: 'x'.repeat(300_000) } });
   job.start('{}');
   job.cancel('now', 'MODULE_CANCELLED');

@@ -135,7 +135,7 @@ test('describes how a command failed', async (t) => {
   }
 });
 
-test('values too large for the environment reach the command, and its child programs as files', async (t) => {
+test('passes oversized environment values as shell variables and files', async (t) => {
   const { run } = bench(t);
   const one = `${'ä"$(exit 3)\n'.repeat(20_000)}end\n\n`;
   const many = Object.fromEntries(

@@ -103,7 +103,7 @@ test('distinguishes signals from exit codes [full]', { skip }, async (t) => {
   }
 });
 
-test('a real-time signal fails every command of a first burst [full]', { skip }, async (t) => {
+test('detects real-time signals in a burst of commands at startup [full]', { skip }, async (t) => {
   const { run } = bench(t);
   // Without a launcher, a child that holds the output pipe always hides the signal.
   const held = 'sleep 1000 & kill -35 $$';

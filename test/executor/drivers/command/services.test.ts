@@ -130,7 +130,7 @@ test('a command can kill and await its services as jobs [full]', async (t) => {
     assert.equal(...(await inBashAndSkein(t, shared, command, 'stored')), command);
 });
 
-test("a command's own jobs come before its services [full]", async (t) => {
+test("services do not interfere with a command's job control [full]", async (t) => {
   const shared = bench(t);
   for (const command of [
     'sleep 600 & kill -9 %1; wait',
@@ -210,7 +210,7 @@ for (const exitCode of [0, 1])
     assert.equal(error?.message ?? remark, exitCode === 0 ? message : `exit code 1 (${message})`);
   });
 
-test('services outlast the grace period of the command, and are killed after their own [full]', async (t) => {
+test('cancellation stops the command first, then its services [full]', async (t) => {
   const { ended, executor, fence, read, written } = await lab(t, {
     grace: '3s',
     services: { db: waiting('db', 'echo db >> "$D/order"') },
@@ -247,7 +247,7 @@ test('a service that listens only on ::1 becomes ready [full]', { skip: noIpv6 }
   assert.equal((await ended).error, null);
 });
 
-test('a port is not given out while it is reserved or in use', async (t) => {
+test('does not allocate a port that is reserved or in use', async (t) => {
   const server = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   const { port } = server.address() as AddressInfo;

@@ -76,7 +76,7 @@ test('a single program replaces the shell, so its signal is reported', { skip },
 const firstLine = (): number => Number(outcome(bash, ['-c', 'echo $LINENO']).stdout);
 
 test(
-  'the limit of open files is set without another process or line',
+  'setting the open file limit adds no process and preserves line numbers',
   { skip: skip || (process.platform !== 'linux' && 'the limit is restored only on Linux') },
   () => {
     const program = join(folder, 'die');

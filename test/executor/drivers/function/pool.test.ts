@@ -124,7 +124,7 @@ test('requeues a module whose bundle does not fit on disk, and runs it once ther
   assert.ok(again.ok, again.error?.message);
 });
 
-test('a process is used again, for one execution at a time, and never for another bundle [full]', async (t) => {
+test('reuses a process only for sequential calls to the same bundle [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 3 });
   const first = await run(bundled(steps, 'pid'));
   const second = await run(bundled(steps, 'pid', { runId: 'r2-c0ffee' as never }));
@@ -173,7 +173,7 @@ test('idle processes end when the executor stops [full]', async (t) => {
   assert.ok(await until(() => !lives(pid), 1_000));
 });
 
-test('functions that wait get more processes than there are cores [full]', async (t) => {
+test('the pool grows beyond the core count when functions are waiting [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 6 });
   const long = `export const f = async () => { await new Promise((done) => setTimeout(done, 1500)); return process.pid; };`;
   const outcomes = await Promise.all(Array.from({ length: 6 }, () => run(bundled(long, 'f'))));

@@ -111,7 +111,7 @@ test('warm processes are isolated [full]', async (t) => {
     );
 
     await t.test(
-      `an output beside ${language} code replaces the source file`,
+      `collects an output that overwrites a file in the ${language} code directory`,
       options,
       async () => {
         for (const code of language === 'Python' ? [FILES, {}] : [{}]) {
@@ -138,14 +138,18 @@ test('warm processes are isolated [full]', async (t) => {
     );
   }
 
-  await t.test('idle processes do not let a program exceed the limit', { skip }, async () => {
-    const pidOf = async (runName: string) =>
-      outputsOf(await run(python('import os\nf = lambda ctx: os.getpid()', 'f', { runName })))[
-        'value'
-      ];
-    await pidOf('finished');
-    assert.equal(new Set(await Promise.all(['live', 'live', 'live'].map(pidOf))).size, 1);
-  });
+  await t.test(
+    'enforces the process limit when another pipeline has an idle process',
+    { skip },
+    async () => {
+      const pidOf = async (runName: string) =>
+        outputsOf(await run(python('import os\nf = lambda ctx: os.getpid()', 'f', { runName })))[
+          'value'
+        ];
+      await pidOf('finished');
+      assert.equal(new Set(await Promise.all(['live', 'live', 'live'].map(pidOf))).size, 1);
+    },
+  );
 
   await t.test(
     "an executor's process keeps its GPU until another module gets it",

@@ -113,7 +113,7 @@ def f(ctx):
 });
 
 test(
-  "code and workers that belong to one call's directory are not reused [full]",
+  "does not reuse imports or workers tied to an earlier call's directory [full]",
   { skip },
   async (t) => {
     const blobs = blobStore(t);

@@ -172,7 +172,7 @@ test('a step without a name shows its expressions as written [full]', async (t) 
   assert.equal(error?.step, run);
 });
 
-test('the result names an output of a step that was used but not set [full]', async (t) => {
+test('reports references to unset step outputs [full]', async (t) => {
   const { error, remark } = await scene(t).outcomeOf(`
     steps:
       - { id: mk, run: echo id=1 >> $SKEIN_OUTPUT }
@@ -184,7 +184,7 @@ test('the result names an output of a step that was used but not set [full]', as
   assert.deepEqual([error, remark], [null, `${note('idd')}; ${note('x')}`]);
 });
 
-test('a step names a deleted working directory as the reason that it cannot start [full]', async (t) => {
+test('a step fails with a clear error if the working directory was deleted [full]', async (t) => {
   const { error } = await scene(t).outcomeOf(` { steps: [{ run: rmdir $PWD }, { run: 'true' }] }`);
   assert.equal(error?.message, 'the working directory has been deleted');
 });
