@@ -187,7 +187,7 @@ test('truncates a long error instead of having the receiver reject it', () => {
   assert.equal(told.reply.message, message.slice(0, 4096));
 });
 
-test('an encoded command keeps no other memory alive while it is in the log', () => {
+test('an encoded command does not retain a larger buffer', () => {
   for (const command of commands) {
     const { buffer, byteLength } = encodeCommand(command);
     assert.equal(buffer.byteLength, byteLength, command.type);

@@ -53,7 +53,7 @@ test('encoding matches the CBOR library regardless of earlier writes', () => {
   );
 });
 
-test('a repeated name decodes to the same string, and never partially', () => {
+test('decodes a repeated name consistently, and rejects a truncated one', () => {
   const [first, second] = withNames(
     encode(['node-7/8899aabbccddeeff', 'node-7/8899aabbccddeeff']),
   ) as [string, string];

@@ -45,7 +45,7 @@ test('the logs of services are sent, saved in snapshots and retained', () => {
   );
 });
 
-test("a level 4 leader gets a service's failure as exit code 1, and only the module's log", () => {
+test('a level 4 leader receives a service failure as exit code 1, without service logs', () => {
   const error = { code: 'MODULE_EXIT', message: 'service db exited' };
   assert.deepEqual(received(4), { ...outcome, error, exitCode: 1, log: own });
 });

@@ -102,7 +102,7 @@ test('a heap reorders after its top item changes', () => {
   assert.deepEqual([heap.pop()!.at, heap.pop()!.at, heap.pop()!.at], [2, 3, 9]);
 });
 
-test('JSON text does not depend on the order of keys and reads back', () => {
+test('JSON serialisation sorts keys and round-trips', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       if (jsonProblem(value) !== undefined) return;

@@ -96,7 +96,7 @@ test('the pattern cases pass for bash [full]', async (t) => {
   });
 });
 
-test("the search treats groups, directories and symlinks as Node.js's glob does", async (t) => {
+test("file search matches Node.js's glob on groups, directories and symlinks", async (t) => {
   if (Number.parseInt(process.versions.node, 10) !== 24)
     return t.skip('the reference is Node.js 24');
   const root = treeOf(t, [...table.files, '.cfg/in/.k', '${a,b}.x']);

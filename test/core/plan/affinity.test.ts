@@ -73,7 +73,7 @@ test('a module goes to the node of its dependency, also under a new leader', () 
   assert.equal(bed.why, 'build ran there (`affinity`)');
 });
 
-test('a module with affinity follows a result that is only proposed', () => {
+test("affinity applies before the dependency's result is committed", () => {
   const bed = new Bed([module('build'), follower()]);
   const fence = bed.claim(bed.run, 0, bed.sessions.get('c')!);
   bed.plan();
@@ -143,7 +143,7 @@ test('a retry avoids the preferred node after a failure there', () => {
   assert.match(bed.why, /the module failed or was lost on the node where build ran$/);
 });
 
-test('a module with affinity follows a failed dependency, and a cached one to the node that produced the result', () => {
+test('affinity prefers the node that ran the dependency, even if it failed or was cached', () => {
   const cleanup = new Bed([module('build', [], { continueOnError: true }), follower()]);
   cleanup.execute('build', 'b', failed());
   assert.equal(cleanup.placed(), 'b');
@@ -157,7 +157,7 @@ test('a module with affinity follows a failed dependency, and a cached one to th
   assert.equal(bed.placed(), 'c');
 });
 
-test('an item follows the item with the same value, and otherwise any item', () => {
+test('affinity places an item with the upstream item of the same value, or else with any upstream item', () => {
   const bed = new Bed(
     [module('build', [], over(list('x', 'y'))), follower(over(list('y', 'x', 'z')))],
     4,

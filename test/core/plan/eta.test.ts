@@ -124,7 +124,7 @@ test('finished items predict the others', () => {
   );
 });
 
-test('a list that has not been expanded yet counts with all its items', () => {
+test('the estimate includes every item of an unexpanded list', () => {
   const cell = new TestCell();
   cell.open('x', { capabilities: { slots: 2 } });
   const number = cell.submit([

@@ -135,7 +135,7 @@ function check(state: CellState, seen: Set<ReasonCode>): void {
     );
 }
 
-test('explanations agree with the rule for claims after every command of random logs [full]', () => {
+test('explanations match claim eligibility at every step of a random log [full]', () => {
   const seen = new Set<ReasonCode>();
   fc.assert(
     fc.property(steps(100), (list) => {

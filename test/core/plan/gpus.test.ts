@@ -46,7 +46,7 @@ test('a node gets no more GPU modules than it has devices, and other modules are
   assert.deepEqual(cell.next(), ['g2']);
 });
 
-test('proposed claims take devices, and proposed results free them', () => {
+test('proposed claims reserve GPUs, and proposed results release them', () => {
   const cell = new GpuCell([SMALL_GPU]);
   const run = cell.submit(many('g', 2, wants(1)));
   const items = cell.plan();
@@ -107,7 +107,7 @@ test('explain names the GPUs that no node has', () => {
   );
 });
 
-test('the label gpu counts as one device only on a node that hides its devices', () => {
+test('the `gpu` label reserves a GPU only on a node that hides its GPUs', () => {
   for (const [hidesGpus, started] of [
     [false, 3],
     [true, 2],
@@ -118,7 +118,7 @@ test('the label gpu counts as one device only on a node that hides its devices',
   }
 });
 
-test('devices are held for a large request that has waited', () => {
+test('reserves GPUs for a starved multi-GPU module', () => {
   const cell = new GpuCell([SMALL_GPU, SMALL_GPU]);
   const small = cell.submit(many('small', 9, wants(1)));
   cell.next();
@@ -142,7 +142,7 @@ test('devices are held for a large request that has waited', () => {
   assert.deepEqual(cell.next(), ['large']);
 });
 
-test('CPU is held for a module whose devices are idle', () => {
+test('reserves CPU for a starved GPU module while the GPU is idle', () => {
   const cell = new GpuCell([SMALL_GPU], false, 2);
   const plain = cell.submit(many('plain', 9, {}));
   cell.next();

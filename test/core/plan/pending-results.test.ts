@@ -100,7 +100,7 @@ test('plans a module once both dependencies have results, even uncommitted ones'
   assert.deepEqual(cell.names(cell.plan()), ['both']);
 });
 
-test('a failure frees its slot and nothing else; an unknown, older or repeated result frees nothing', () => {
+test('a pending failure frees only its slot, and unknown, stale or duplicate results are ignored', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0]), module('c')]);
   cell.grant(cell.plan());
@@ -357,7 +357,7 @@ const rounds = fc.array(
   { minLength: 1, maxLength: 30 },
 );
 
-test('speculation leaves no residue, and the plan matches one built from committed state [full]', () => {
+test('the plan after speculative claims matches one rebuilt from committed state [full]', () => {
   fc.assert(
     fc.property(
       fc.array(graph, { minLength: 1, maxLength: 3 }),

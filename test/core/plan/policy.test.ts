@@ -51,7 +51,7 @@ test("priority outranks path length, and a module's priority overrides its run's
   ]);
 });
 
-test('runs of one priority have equal shares of the cpu, not equal numbers of modules', () => {
+test('runs of equal priority get equal CPU shares, regardless of module size', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 12 } });
   const wide = submit(cell, many(9, 'wide', { requires: { cpu: 3 }, durationMs: 9_000 }));

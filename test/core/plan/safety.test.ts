@@ -56,7 +56,7 @@ test('does not report a node loss as safe while files may have a single replica'
   assert.match(advice(5, 5, safe), /artifacts and logs survive one failure at a time/);
 });
 
-test('the advice for files with one copy depends on whether a second can be made', () => {
+test('advice for single-replica files depends on whether replication is possible', () => {
   const files = { singleCopyFiles: 1, singleCopyBytes: 2048, checking: false, outOfSpace: false };
   assert.match(said({ voters: 3, files }), /\| Skein copies such files in the background/);
   assert.match(said({ voters: 3, files: { ...files, outOfSpace: true } }), /\| free disk space/);

@@ -39,7 +39,7 @@ function proposeBytes(cell: Cell, count: number, bytes: number): RaftEffect[] {
   });
 }
 
-test('many commands in one proposal make one persist and one Append per follower, which share their entries', () => {
+test('a batched proposal needs only one disk write and one Append per follower', () => {
   const cell = led();
   const effects = proposeBytes(cell, 500, 10);
   assert.equal(ofType(effects, 'persist').length, 1);
@@ -59,7 +59,7 @@ test('splits an oversized batch into several Appends', () => {
   assert.deepEqual(sizes, [APPEND_ENTRIES_MAX, APPEND_ENTRIES_MAX, 1]);
 });
 
-test('a follower that does not answer costs a bounded number of Appends, then only heartbeats, and catches up later', () => {
+test('limits Appends to an unresponsive follower, which catches up when it recovers', () => {
   const cell = led();
   let sent = 0;
   for (let i = 0; i < 3 * INFLIGHT_APPENDS_MAX; i += 1)

@@ -114,7 +114,7 @@ test('at level 5, a list parameter affects the cache key if the module refers to
   }
 });
 
-test('a module that read an empty parameters file depends on a parameter that is added', () => {
+test('adding a parameter is a cache miss for a module that read an empty parameters file', () => {
   const bed = new Bed();
   bed.run([cached('a')]);
   assert.deepEqual(bed.run([cached('a')], { params: { rate: 1 } }), ['a']);
@@ -229,7 +229,7 @@ test('the explanation distinguishes disabled caching, an evicted result and a ne
   assert.deepEqual(bed.explain(66), ['evicted']);
 });
 
-test('at level 5, a module runs if and only if no execution has observed the same inputs [both]', () => {
+test('at level 5, a cached module runs exactly once per distinct set of observed inputs [both]', () => {
   const round = fc.record({
     values: fc.uniqueArray(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 }),
     tool: fc.integer({ min: 0, max: 1 }),

@@ -93,7 +93,7 @@ test("changing a module's inputs is a cache miss, and any other change is a hit"
   }
 });
 
-test('a strict module is given the parameters that its expressions name', () => {
+test('a strict module sees only the parameters used in its expressions', () => {
   const given = (text: string): string => {
     const modules = one({
       ...strict,
@@ -168,7 +168,7 @@ test('a result cached at an earlier level is reused if its key was complete, and
   }
 });
 
-test('a result of an earlier level misses if it was made with more resources', () => {
+test('does not reuse a result cached at an earlier level with a larger resource request', () => {
   const table: readonly [level: number, ModuleSketch, ModuleSketch][] = [
     [4, {}, { requires: { memory: 64 } }],
     [5, {}, { requires: { memory: 64 } }],
@@ -185,7 +185,7 @@ test('a result of an earlier level misses if it was made with more resources', (
     }
 });
 
-test('a result is reused only with the packages that it was made with', () => {
+test('changing the installed packages is a cache miss', () => {
   const bed = new Bed();
   const { cell } = bed;
   const session = cell.open('b', { capabilities: { tools: { uv: '1' } } });
@@ -283,7 +283,7 @@ function resuming({ cell, last }: Bed): Partial<RunSpec> {
   return { resumes: { run: cell.state.runs.get(last)!.runId, modules } };
 }
 
-test('a resume repeats a module that gets a list where it got a single value', () => {
+test('resuming reruns a module whose input changed from a single value to a list', () => {
   const bed = new Bed();
   const run = (first: ModuleSketch, more = {}): string[] =>
     bed.run([module('a', [], first), module('b', [0])], more, () => ({ values: { v: 1 } }));
@@ -293,7 +293,7 @@ test('a resume repeats a module that gets a list where it got a single value', (
   assert.deepEqual(run(over(list(1)), resuming(bed)), ['a[0]']);
 });
 
-test("a resume repeats an item only if it may have read its dependency's failed outcome", () => {
+test("resuming reruns an item that can read its dependency's outcome when that outcome changes", () => {
   const table: readonly [ModuleSketch, unread: number, isRepeated: boolean][] = [
     [{}, 0, false],
     [{ env: { A: '${{ needs.a.outcome }}' } }, 0, true],
@@ -316,7 +316,7 @@ test("a resume repeats an item only if it may have read its dependency's failed 
   }
 });
 
-test('a resume repeats a moved item only if its function read the position', () => {
+test('resuming reruns a reordered item only if it read its index', () => {
   const bed = new Bed();
   const modules = [module('a'), module('b', [0], { ...python, ...over(valueOf(0)) })];
   const run = (items: string[], more = {}): string[] =>
@@ -330,7 +330,7 @@ test('a resume repeats a moved item only if its function read the position', () 
   assert.deepEqual(run(['reads', 'x'], resuming(bed)), ['a', 'b[0]']);
 });
 
-test('later runs do not reuse a result downstream of an outdated module without outputs', () => {
+test('does not reuse a result built on an outdated setup module', () => {
   const bed = new Bed();
   const modules = (bytes: number): ModuleSpec[] => [
     cached('a', [1]),

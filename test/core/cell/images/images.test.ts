@@ -89,7 +89,7 @@ test('limits the number of images pinned per run', () => {
   assert.equal(cell.refusal({ type: 'pin', run, images: [app('2', 'arch0')] }), '');
 });
 
-test('a cached module hits only in the same image, and explains a miss', () => {
+test('changing the image is a cache miss, and the explanation names the image', () => {
   const bed = new Bed();
   const modules = [inApp('a', [], { cache: true })];
   let run = 0;

@@ -67,7 +67,7 @@ function threeParts(level = featureLevels.tables): {
   return { late, merged, twinId };
 }
 
-test('a side that still has a duplicate run ends it on learning of its removal', () => {
+test('a merge cancels a duplicate run that the other side has removed', () => {
   const { late, merged, twinId } = threeParts();
   handOver(merged.state, late);
   assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
@@ -123,7 +123,7 @@ test("one run survives when each side has cancelled the other's duplicate", () =
   }
 });
 
-test('cells that disagree keep one run even if the request key points to a failed one', () => {
+test('merging cells that chose different duplicates keeps one run alive, even if a third duplicate failed', () => {
   const modules = [module('build')];
   const [first, second] = twoParts(featureLevels.tables, modules);
   disagree(first, second);
@@ -140,7 +140,7 @@ test('cells that disagree keep one run even if the request key points to a faile
   );
 });
 
-test('remembers a duplicate run whose success replaces its failure', () => {
+test("a duplicate run's success overrides its failure and survives the next merge", () => {
   const [first, merged] = twoParts();
   const late = cutOffFrom(first);
   const [{ number, runId }] = [...first.state.runs.values()] as [RunRecord];
@@ -156,7 +156,7 @@ test('remembers a duplicate run whose success replaces its failure', () => {
   assert.equal(findRun(next.state, runId)?.phase, 'succeeded');
 });
 
-test('a level 3 cell that continues with a duplicate run forwards it', () => {
+test('a duplicate run kept by a level 3 cell survives the next merge', () => {
   const [first, merged] = twoParts(3);
   // A cell of a later level waits until its merge target has been upgraded.
   merged.apply({ type: 'level', level: 4 });

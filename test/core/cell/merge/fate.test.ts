@@ -292,7 +292,7 @@ for (const [title, [modules, history, fates]] of Object.entries(differing))
     assert.deepEqual([...seen].sort(), fates);
   });
 
-test('an effect is not repeated, whichever of its inputs is kept', () => {
+test('a merge with conflicting inputs never reruns an effectful module', () => {
   for (const third of ['ok 0 3', 'ok 0 2, fail 2'])
     for (const [cell, order] of mergesOf(
       specOf(fanOut(true)),
@@ -417,7 +417,7 @@ for (const [title, [history, phases, ...mutants]] of Object.entries(reruns))
       assert.equal(phasesOf(cell), phases, order);
   });
 
-test('the effect of a paused original finishes, and its user can resume it', () => {
+test('a run paused by a merge finishes its running effectful module and can be resumed', () => {
   const spec = specOf([...release.modules, module('announce', [1])]);
   const [cell] = mergesOf(spec, '|ok 0, start 1|fail 0, rerun|').next().value as [TestCell];
   const { number: run, modules } = runOf(cell);

@@ -98,7 +98,7 @@ test('a held run stops executing, leaves its group, reports why, and is cancelle
   assert.deepEqual([held.phase, runOf(copyOf(here), ours).cancelCode], ['cancelled', 'duplicate']);
 });
 
-test('a failure releases the held run, unless that would repeat an effect', () => {
+test('a held run is released when its duplicate fails, unless a side effect would be repeated', () => {
   for (const effectful of [false, true]) {
     const { here, there, ours, theirs } = sides(
       LEVEL,
@@ -113,7 +113,7 @@ test('a failure releases the held run, unless that would repeat an effect', () =
   }
 });
 
-test('cells that each preferred their own duplicate do not cancel both in a third cell', () => {
+test('one run survives when a third cell merges two cells that chose different duplicates', () => {
   for (const level of [5, LEVEL]) {
     const { here, there, third, ours, theirs } = sides(level);
     const [earlyHere, earlyThere] = [copyOf(here), copyOf(there)];

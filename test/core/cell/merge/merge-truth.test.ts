@@ -213,7 +213,7 @@ test('warns if clock skew could have reversed the order of two runs', () => {
     }
 });
 
-test('of two runs of a group that have both made progress, the older one is cancelled', () => {
+test('a merge cancels the older of two active runs in a concurrency group', () => {
   for (const isOlderHere of [false, true]) {
     const { there, here } = parted();
     const [older, newer] = isOlderHere ? [here, there] : [there, here];
@@ -253,7 +253,7 @@ test('a cancel of one duplicate applies to the other one', () => {
 const keyOf = (cell: TestCell, index: number, key = 'k') =>
   idempotencyKeyOf(cell.state, runOf(cell, key).modules[index]!);
 
-test('duplicates have the same idempotency keys whatever their inputs, and other work has other keys', () => {
+test('idempotency keys match across duplicate runs, but differ between modules, items and requests', () => {
   const foreach = {
     source: { type: 'value', module: 0, output: 'list' },
     failFast: true,
@@ -273,7 +273,7 @@ test('duplicates have the same idempotency keys whatever their inputs, and other
   assert.equal(new Set(all).size, all.length);
 });
 
-test('a run from before the upgrade keeps its keys, also under a new id and in another cell', () => {
+test('idempotency keys survive an upgrade, a run ID change and a merge', () => {
   const old = new TestCell();
   old.apply({ type: 'level', level: 4 });
   const run = old.submit(release, 'k');
@@ -390,7 +390,7 @@ test('a rerun executes an effectful item whose kept result belongs to another li
   assert.deepEqual(phasesOf(runOf(here, 'again')).slice(3), ['ready', 'ready']);
 });
 
-test('a duplicate that published and then failed stops the one that has not published', () => {
+test('a run that failed after a side effect cancels its unstarted duplicate', () => {
   const { there, here } = parted();
   for (const cell of [there, here])
     cell.submit([module('publish', [], effectful), module('mail', [0])], 'k');
@@ -401,7 +401,7 @@ test('a duplicate that published and then failed stops the one that has not publ
   assert.deepEqual([waiting.phase, runOf(here).phase], ['cancelled', 'failed']);
 });
 
-test('a cancel of a duplicate between two attempts to merge applies to the other one', () => {
+test('cancelling a run between merge attempts also cancels its duplicate', () => {
   const { there, here } = parted();
   for (const cell of [there, here]) cell.submit(release, 'k');
   handOver(there.state, here);
@@ -453,7 +453,7 @@ test('the values of a failed module survive a merge', () => {
   assert.deepEqual([rent!.outcome?.values, cleanUp!.phase], [{ machine: 'vm-7' }, 'ready']);
 });
 
-test('a rerun is paused if each side ran a different effect of its original', () => {
+test('a merge pauses a rerun if the two sides ran different effectful modules of the original run', () => {
   const modules = [module('eu', [], effectful), module('build'), module('us', [1], effectful)];
   for (const isRerunInTarget of [true, false]) {
     const { there, here } = parted((cell) => cell.submit(modules, 'k'));

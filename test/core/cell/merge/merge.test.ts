@@ -82,7 +82,7 @@ for (const [mine, theirs] of [
     assert.equal(findRun(again.state, toldId)?.requestKey, 'theirs');
   });
 
-test("an imported run's old ID never hides the run that has that ID, even on a second import", () => {
+test("an imported run's old ID never shadows a local run, even on a second import", () => {
   const there = new TestCell();
   there.apply({ type: 'level', level: LEVEL });
   there.open('a');
@@ -97,7 +97,7 @@ test("an imported run's old ID never hides the run that has that ID, even on a s
   isWhole(there);
 });
 
-test("an imported run's old ID never hides a later run that gets that ID", () => {
+test("an imported run's old ID never shadows a run submitted later", () => {
   const there = new TestCell();
   there.apply({ type: 'level', level: LEVEL });
   there.open('a');

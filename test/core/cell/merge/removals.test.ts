@@ -76,7 +76,7 @@ test('removes the stale copy of an expired run whose request key is forgotten', 
   assertBothWays(office, laptop, []);
 });
 
-test('continues a long run whose failed copy has expired on a laptop', () => {
+test('a run continues after a merge even if its copy failed and expired on the other side', () => {
   const office = officeAt();
   const run = office.submit([module('train')]);
   const { runId, requestKey } = office.state.runs.get(run)!;
@@ -90,7 +90,7 @@ test('continues a long run whose failed copy has expired on a laptop', () => {
   assert.equal(findRun(state, runId)!.number, state.requests.get(requestKey)!.run);
 });
 
-test('keeps history that has expired only by the clock of a laptop', () => {
+test("keeps a finished run that has expired only by the other side's clock", () => {
   const office = officeAt();
   const run = submit(office);
   finish(office, run);
@@ -126,7 +126,7 @@ testRule(
   },
 );
 
-test('pauses a run once if its expired copy had failed in an effect', () => {
+test('pauses a run once if its expired copy failed in an effectful module', () => {
   const office = officeAt();
   const run = submit(office);
   const laptop = laptopOf(office);
@@ -137,7 +137,7 @@ test('pauses a run once if its expired copy had failed in an effect', () => {
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('pauses a run with an effectful module that its expired copy never reached, but only after an idle week', () => {
+test('pauses a run only after an idle week if its expired copy failed before any side effect', () => {
   const office = officeAt();
   const run = office.submit([module('build'), module('pay', [0], { effectful: true })]);
   const laptop = laptopOf(office);
@@ -189,7 +189,7 @@ testRule(
   },
 );
 
-test('cancels the duplicate of an expired success', () => {
+test('cancels a run whose duplicate succeeded and has since expired', () => {
   const office = officeAt();
   const laptop = laptopOf(office);
   submit(laptop);

@@ -316,7 +316,7 @@ testRule(
   },
 );
 
-test('a failure that a merge imports names its item', () => {
+test('the notification for an imported failure names the failed item', () => {
   const list = { type: 'value', module: 0, output: 'list' } as const;
   const each = module('each', [0], { foreach: { source: list, failFast: true, parallelMax: 0 } });
   const { source, target, run, merge } = partitioned([module('build'), each]);

@@ -79,7 +79,7 @@ test('limits an output value to 1 MiB, or to 4 KiB at older levels', () => {
     }
 });
 
-test('a result that an older log cannot hold becomes a failure', () => {
+test('a result that is too large for an older log format becomes a failure', () => {
   const item = {
     run: 1,
     module: 0,

@@ -46,7 +46,7 @@ function offline({ state }: TestCell): string[] {
   return offlineNodes(state).map(({ name, stopped }) => (stopped ? `${name} stopped` : name));
 }
 
-test('a node is offline from the end of its session until it returns, and does not establish the cell', () => {
+test('lists a node as offline from the end of its session until it rejoins', () => {
   const cell = newCell();
   const [a, b] = [join(cell, 'a'), join(cell, 'b')];
   assert.deepEqual(offline(cell), []);
@@ -101,7 +101,7 @@ test('beyond the limit, the node that has been offline the longest is forgotten'
   assert.equal(offline(cell).at(-1), 'n1');
 });
 
-test('a cell below the level of tables records nothing', () => {
+test('does not record nodes at a feature level without tables', () => {
   const cell = new TestCell();
   cell.state.level = featureLevels.tables - 1;
   end(cell, join(cell, 'a'), 'silent');

@@ -71,7 +71,7 @@ test('accepts an effectful result even if its inputs have changed', () => {
   assert.equal(cell.module(run, 1).phase, 'succeeded');
 });
 
-test('of two hedged executions, the one with outdated inputs ends', () => {
+test('discards a hedged execution with outdated inputs and lets the other finish', () => {
   const { cell, run, fence, hash } = overtaken({
     policy: { priority: 0, limits: [], hedgeFactor: 2 },
   });

@@ -92,7 +92,7 @@ test('a paused queue grants no claims until it is resumed', () => {
   assert.ok(cell.claim(run, 0, session) > 0);
 });
 
-test('a limit holds across runs, within one batch, and until the result', () => {
+test('enforces a concurrency limit across runs and within a batch of claims', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const two = { policy: { limits: [{ key: 'nas', max: 2 }] } };
@@ -171,7 +171,7 @@ test('a node that reconnects while stopping an execution still holds the limit',
   assert.ok(cell.claim(other, 0, b) > 0, 'it does not name it any more');
 });
 
-test('a limited module is not claimed again before the session of its node has ended', () => {
+test('a lost module with a concurrency limit is reassigned only after its session ends', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('x', [], nas)]);

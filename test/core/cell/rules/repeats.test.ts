@@ -118,7 +118,7 @@ test('replacing a cached result invalidates it on other platforms, even after th
   assert.equal(answer(removed, 'fresh', { session }), 'fresh');
 });
 
-test('a replaced cache result survives a merge in either direction, with or without unread contexts', () => {
+test('a refreshed cache entry survives a merge in either direction', () => {
   for (const replacing of [0, 1])
     for (const unread of [0, CONTEXT_BITS.names]) {
       const target = newCell();
@@ -156,7 +156,7 @@ test('a replacement result survives a merge even if its run was removed during t
   }
 });
 
-test('a merge keeps the later of two removed replacements', () => {
+test('a merge keeps the later cache invalidation, even after both no-cache runs are removed', () => {
   for (const later of [0, 1]) {
     const target = newCell();
     const sides = [target, copyOf(target)];
@@ -183,7 +183,7 @@ test('a removed replacement still invalidates a level 5 result for a platform th
   assert.equal(answer(cell, 'fresh'), 'fresh');
 });
 
-test('an execution that began before a removed replacement is not cached', () => {
+test('does not cache an execution that predates a no-cache run, even after that run is removed', () => {
   const cell = newCell();
   const slow = submit(cell, work);
   const fence = cell.claim(slow, 0, lastSession(cell));
@@ -210,7 +210,7 @@ test('an earlier replacement that finishes last does not restore an outdated res
   assert.equal(answer(cell, 'fresh'), 'fresh');
 });
 
-test('a result replaces the old one although its node has left', () => {
+test('a no-cache result from an expired session still invalidates the old cache entry', () => {
   const cell = newCell();
   answer(cell, 'old');
   const other = copyOf(cell);
@@ -228,7 +228,7 @@ test('a result replaces the old one although its node has left', () => {
   assert.equal(answer(cell, 'later'), 'fresh');
 });
 
-test('a replacement that ends while its input is rebuilt runs again', () => {
+test('a no-cache module runs again if it finishes while its input is being rebuilt', () => {
   const cell = new Files('ab');
   cell.apply({ type: 'level', level: 6 });
   const modules = [chain[0]!, module('w', [0], { cache: true, ...makes([takes(0)]) }), chain[1]!];
@@ -299,7 +299,7 @@ test('rerunning a module without outputs also reruns its cached dependent', () =
   assert.equal(finish(cell, rerun(cell, broken))[0], 'count');
 });
 
-test('a rerun of failures repeats no effectful item of a list that grows', () => {
+test('rerunning failures does not repeat effectful items when their list grows', () => {
   const cell = newCell();
   const before = submit(cell, [
     module('make', [], { continueOnError: true, ...over(list(1, 2), { failFast: false }) }),
@@ -342,7 +342,7 @@ test('a rerun repeats effectful modules whose failed dependency now succeeds, ev
   }
 });
 
-test('a rerun repeats an effect that `--resume` refused to repeat only if it is named', () => {
+test('an effectful module refused by `--resume` is rerun only when named explicitly', () => {
   const cell = newCell();
   const modules = [module('build'), module('deploy', [0], { effectful: true })];
   const before = submit(cell, modules);

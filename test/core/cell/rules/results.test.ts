@@ -250,7 +250,7 @@ const stale: readonly (readonly [
 ];
 
 for (const [what, more, { inputsHash, ok = true, fence }] of stale) {
-  test(`an older fence is stale: ${what}`, () => {
+  test(`rejects a result with an older fence as stale: ${what}`, () => {
     const { cell, run, older, newer } = claimedTwice(more);
     const verdict = cell.result(
       run,

@@ -83,7 +83,7 @@ test('an effectful success that cannot be reused fails instead of running twice'
   assert.deepEqual(resume(succeeded({ v: 1 }), { run: 'gone-cell' }), ['failed']);
 });
 
-test('items of a computed list are matched by value, and by index if they read it', () => {
+test('resuming matches computed items by value, and also by index if they use `item.index`', () => {
   const listed = (...list: Json[]): Outcome => succeeded({ list });
   const each = over(valueOf(0));
   const resume = earlier([module('a'), module('b', [0], each)], listed('x', 'y'));

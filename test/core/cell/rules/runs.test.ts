@@ -401,7 +401,7 @@ test('an entry applied twice, or out of order, is a bug', () => {
     assert.throws(() => apply(state, index, genesis), /cannot follow/);
 });
 
-test('durations of successes are learned per pipeline and module, as an average', () => {
+test("learns each module's average duration from its successful executions", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const once = (durationMs: number, ok = true): void => {

@@ -78,7 +78,7 @@ test('does not restore a claim that is foreign, unknown or finished', () => {
   assert.equal(cell.module(run, 0).session, first);
 });
 
-test('a fence whose failure was counted is not claimed again', () => {
+test("does not restore a failed attempt's claim when its node reconnects", () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x', [], { retry: { attempts: 2 } })]);
@@ -208,7 +208,7 @@ test('rejects capabilities that cannot be stored', () => {
   assert.equal(cell.state.sessions.size, 0);
 });
 
-test('names of nodes outlive their sessions', () => {
+test("remembers a node's name after its session expires", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   cell.apply({ type: 'sessionExpire', session, reason: 'silent' });

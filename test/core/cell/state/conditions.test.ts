@@ -106,7 +106,7 @@ test('a skipped module skips its dependents, and the run succeeds', () => {
   assert.match(story.cell.module(story.run, 3).note, /in spite of/);
 });
 
-test('a cancelled run cleans up, and a second cancel ends that', () => {
+test('a cancelled run runs its clean-up modules unless it is cancelled again', () => {
   const modules = [
     module('long'),
     module('next', [0]),

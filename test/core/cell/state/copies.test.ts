@@ -129,7 +129,7 @@ test('failures and unstorable results need no replicas', () => {
   assert.equal(cell.module(run, 0).outcome?.error?.code, 'MODULE_OUTPUT');
 });
 
-test('accepts a result once the list of nodes unable to replicate it is full', () => {
+test('accepts an under-replicated result once too many nodes have failed to copy it', () => {
   const cell = new TestCell();
   for (let i = 0; i <= UNABLE_MAX + 1; i++) cell.open(`n${i}`);
   const run = cell.submit([module('a', [], makes([], 'o'))]);
@@ -383,7 +383,7 @@ test('a module eventually fails if its input never arrives', () => {
   );
 });
 
-test('an execution of an earlier generation is not claimed again by its node', () => {
+test('does not restore a claim from an earlier generation when its node reconnects', () => {
   const cell = new Files('ab');
   const run = cell.submit(chain);
   cell.done(run, 0, 'a', left('o'));

@@ -208,7 +208,7 @@ test('a run that began at level 5 keeps its lists after an upgrade', () => {
   assert.deepEqual(read(cell, run, session).names, ALL);
 });
 
-test('a finished run names its items after the list that they ran with', () => {
+test('items keep their names and values after the run finishes', () => {
   const { cell, run, session } = started([check, module('read', [0], eachName)]);
   const record = cell.state.runs.get(run)!;
   const { spec } = record;

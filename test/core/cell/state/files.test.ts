@@ -116,7 +116,7 @@ test('a failed module does not have to report files', () => {
   assert.equal(cell.module(run, 0).outcome?.error?.code, 'MODULE_EXIT');
 });
 
-test('a failure keeps the outputs that were requested and can be stored', () => {
+test('a failed module keeps its valid output files only with `outputsOnFailure`', () => {
   const two = makes({
     outputs: [
       { name: 'parts', pattern: 'out/*' },

@@ -50,7 +50,7 @@ test('file items follow list order, however the files are distributed', () => {
   );
 });
 
-test('a list whose digests do not fit in the result makes its items depend on the whole list', () => {
+test('items depend on the whole file list if per-file digests do not fit in the result', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const outputs = ['p', 'q', 'r'].map((name) => ({ name, pattern: name }));

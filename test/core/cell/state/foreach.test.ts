@@ -129,7 +129,7 @@ test('accepts valid foreach lists and rejects invalid ones', () => {
   }
 });
 
-test('numbers in a list keep their original spelling, which is significant once all members support it', () => {
+test('foreach preserves number formatting, and hashes 3.10 and 3.1 differently if `noted` is set', () => {
   const items = (value: string, more: ModuleSketch): readonly [unknown[], string[]] => {
     const { cell, run } = listed(value, more);
     const records = cell.state.runs.get(run)!.modules.slice(2);
@@ -218,7 +218,7 @@ test('POISON fails an item like any other error', () => {
   assert.equal(cell.module(run, 2).outcome?.error?.code, 'POISON');
 });
 
-test('when a node with two items is lost, the failure of one ends the other', () => {
+test('an item that fails after repeated node losses cancels its sibling on the same node', () => {
   const { cell, run } = listed([1, 2]);
   for (let loss = 0; loss < 3; loss++) {
     const session = cell.open(`victim${loss}`);

@@ -129,7 +129,7 @@ test('a resume on either side survives a merge unless the other side paused agai
     }
 });
 
-test('pauses and drains of an older level become the same rows on both sides', () => {
+test('pauses and drains migrated from level 4 stay cleared after a merge', () => {
   const [first, second] = pausedSides(4);
   second.apply({ type: 'level', level: LEVEL });
   assert.deepEqual(flags(second), [true, true, true]);

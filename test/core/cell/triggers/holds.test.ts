@@ -89,7 +89,7 @@ test('a restore does not list or hold a trigger without effectful modules', () =
   assert.deepEqual([triggers, offer().paused], [[], null]);
 });
 
-test('a file is held if it was there before the restore, or is copied back soon after', () => {
+test('holds the run for a file that predates a restore or is copied back soon afterwards', () => {
   const { bed, offer } = restored({ files });
   for (const [modified, changed, phase] of [
     [-HOUR, -HOUR, 'paused'],

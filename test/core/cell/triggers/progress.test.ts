@@ -4,7 +4,7 @@ import test from 'node:test';
 import { progressOf, record } from '../../../../src/core/cell/triggers/progress.ts';
 import { TestCell } from '../support/cells.ts';
 
-test('the later record of a delivery is kept, even if one clock was decades behind', () => {
+test('keeps the newest record of a webhook delivery despite decades of clock skew', () => {
   const times = [Date.UTC(1995, 0), Date.UTC(2026, 0)];
   const delivery = { kind: 'webhook', id: '5', outcome: 'fired', run: 'abcd', detail: '' } as const;
   for (const order of [times, times.toReversed()]) {

@@ -98,7 +98,7 @@ test('marks a file as seen only once it has started a run', () => {
   assert.deepEqual(admission().seen, [digestOf('a')]);
 });
 
-test('a merge takes the union in either direction, unless the trigger was removed', () => {
+test("a merge combines both sides' seen files unless the trigger was removed", () => {
   const { cell, row } = withTrigger();
   const other = copyOf(cell);
   goOn(other, ['a']);
@@ -189,7 +189,7 @@ test('the watch revision changes with the trigger or its watchers, but not with 
   );
 });
 
-test('a merge orders the runs of one trigger as they were started', () => {
+test("a merge orders a trigger's runs from oldest to newest", () => {
   const { cell } = withTrigger();
   cell.apply({ type: 'level', level: 6 });
   for (const path of 'abcdefgh') fire(cell, path);

@@ -88,7 +88,7 @@ test('an approval cannot be claimed or given early, and its answer becomes its o
   assert.deepEqual(unplaceable([release[1]!], []), []);
 });
 
-test('the first answer counts, also after the run has finished', () => {
+test('the first answer to an approval is final, even after the run finishes', () => {
   const { cell, run } = waiting([...release, module('tidy', [1], always)]);
   assert.equal(answer(cell, run, 'reject', { values: { comment: 'no' } }), '');
   assert.equal(cell.phases(run), 'succeeded failed skipped ready');
@@ -100,7 +100,7 @@ test('the first answer counts, also after the run has finished', () => {
   assert.equal(cell.module(run, 1).outcome?.values['by'], 'ada');
 });
 
-test('an early event is kept for every module that waits for it, and dropped with a skipped one', () => {
+test('buffers an early event for each waiting module, and discards it for skipped modules', () => {
   const cell = newCell();
   const waits = [waitModule('one', [0], scan), waitModule('two', [1], scan)];
   const run = submit(cell, [module('a'), module('b'), ...waits]);
@@ -220,7 +220,7 @@ test('a run fails if rebuilt inputs would bypass its approval', () => {
   assert.match(cell.state.runs.get(run)!.reason, /would bypass the approval gate/);
 });
 
-test('a running module bypasses an approval only if a retry would not wait for it', () => {
+test("a rebuild reports a bypassed approval only if a running module's retry would skip the approval", () => {
   for (const needs of [
     [0, 2],
     [0, 1],
@@ -292,7 +292,7 @@ test('a partition side that may not run effectful modules rejects approvals and 
   assert.equal(other.module(run, 2).phase, 'ready');
 });
 
-test('a merge fails a run whose later modules would get results that nobody approved', () => {
+test('a merge fails a run that would pass unapproved results downstream', () => {
   for (const ours of [1, 2]) {
     const cell = newCell();
     const run = submit(cell, [
