@@ -77,7 +77,7 @@ test('a cancelled flow stops at its current step', () => {
   assert.deepEqual(log, ['first']);
 });
 
-test('a step that calls back twice is a bug', () => {
+test('throws if a step calls back twice', () => {
   let again = (): void => undefined;
   run(wait((done) => (again = done)));
   again();

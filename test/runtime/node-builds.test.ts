@@ -5,7 +5,7 @@ import { steadyCluster } from '../../sim/scenarios/steady.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { createNodeApi } from '../../src/runtime/node-api.ts';
 
-test('the commit comes from the beacon, and the level from the beacon or the handshake', () => {
+test('every node reports the build commit and level of its peers', () => {
   const cluster = steadyCluster({ seed: 'builds', nodes: 3 });
   const runtimes = cluster.nodes.map((node) => node.runtime!);
   Object.assign(runtimes[0]!.context.init, { commit: '1a2b3c4d' });

@@ -33,7 +33,7 @@ test('a routine sleeps until it is woken, and sleeps again when its work is done
   assert.deepEqual(at.slice(3), [5100]);
 });
 
-test('a routine that was cancelled is never woken, not even by its own work', () => {
+test('a routine that cancels itself does not run again', () => {
   const { context, kernel } = new FakeContext();
   let count = 0;
   const routine = context.every(
@@ -64,7 +64,7 @@ test('a routine ends with its node', () => {
   assert.equal(count, 2);
 });
 
-test('a node without requests, results and watches has no timer for them', () => {
+test('an idle gateway, result outbox and watch client schedule no timers', () => {
   const { context, kernel } = new FakeContext();
   const target = (): { cell: ''; node: '' } => ({ cell: '', node: '' });
   const gateway = new Gateway(context, {

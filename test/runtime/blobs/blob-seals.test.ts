@@ -108,7 +108,7 @@ test('a repeatedly modified file is unavailable, but does not block readers [ful
   assert.match(fetch.error?.message ?? '', /keeps changing during verification/);
 });
 
-test('reads a list as it was verified, despite concurrent changes to its file', () => {
+test('never returns a corrupt list when its file changes during the read', () => {
   const lab = new Lab('list', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const one = file(6 * MIB);

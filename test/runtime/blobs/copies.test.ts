@@ -117,7 +117,7 @@ const leaves = (...inputs: ModuleFiles['inputs']): { readonly files: ModuleFiles
 });
 const SHORT = { kind: 'ok', durationMs: 50 } as const;
 
-test('a node fetches a requested replica, confirms it, and repeats the confirmation', () => {
+test('a node fetches and confirms a requested replica, even on a repeated request', () => {
   const lab = new Lab('keep', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file('one');
@@ -128,7 +128,7 @@ test('a node fetches a requested replica, confirms it, and repeats the confirmat
   assert.equal(lab.end(lab.ask(c, c, one)), 'whole', 'also of itself');
 });
 
-test('a list counts as replicated once all its files are', () => {
+test('a file list is not replicated until all its files are copied', () => {
   const lab = new Lab('tree', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const files = Array.from({ length: 50 }, (_, at) => file(`file ${at}`));
@@ -172,7 +172,7 @@ test('a verification request detects a missing or corrupt replica and refetches 
   assert.equal(lab.end(lab.ask(c, b, gone, { check: true })), 'missing');
 });
 
-test('a verification request is not satisfied by another request for the same file', () => {
+test('verification detects corruption despite a concurrent request for the same file', () => {
   for (const gapMs of [0, 0.3, 1]) {
     const lab = new Lab(`both ${gapMs}`, 3);
     const [, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
@@ -272,7 +272,7 @@ test('a node runs the next module while files replicate, and reports the replica
   );
 });
 
-test("one replica suffices on a single node, and another node's full disk blocks nothing", () => {
+test('a run succeeds with one replica if no other node can store a second', () => {
   const alone = new Lab('alone', 1);
   alone.submit(modulesOf(2, SHORT, leaves()));
   alone.until('the end', () => alone.lastRun?.phase === 'succeeded', 10_000);
@@ -390,7 +390,7 @@ test('rebuilds an artifact as soon as all its online holders confirm the loss', 
   );
 });
 
-test('a module whose inputs are on an offline node waits for its return or a rebuild without being requeued repeatedly [full]', () => {
+test('a module waits without being requeued while its inputs are on offline nodes [full]', () => {
   for (const comesBack of [true, false]) {
     const lab = new Lab(`awayb ${comesBack}`, 7);
     const [source, slow, taker] = modulesOf(3, SHORT);
@@ -502,7 +502,7 @@ test('reuses a cached result while its artifacts exist, and otherwise rebuilds i
 });
 
 for (const what of ['the leader', 'all who had them'] as const) {
-  test(`${what} can be lost while a run waits for confirmation of cached artifacts`, () => {
+  test(`a run survives the loss of ${what} while confirming cached artifacts`, () => {
     const lab = new Lab(what, 5);
     const [only] = modulesOf(1, SHORT, { cache: true, ...leaves() });
     lab.submit([only!]);

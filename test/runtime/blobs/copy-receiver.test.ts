@@ -98,7 +98,7 @@ test('only requests that ask for verification wait for it', () => {
   assert.deepEqual(bench.answers(), [`${leader} whole, read`]);
 });
 
-test('a list without its files does not satisfy a request for both', () => {
+test('a request for a list and its files is confirmed only after the files arrive', () => {
   const bench = new Bench();
   const file = cidOf('raw', new Uint8Array(32).fill(1));
   bench.list = [file];

@@ -91,7 +91,7 @@ for (const how of ['deleted', 'expired'] as const)
     assert.deepEqual([...node.blobs.whole.keys()], [outcomeOf(newer).packedValues!.cid]);
   });
 
-test('a node that cannot ask which blobs are needed removes none [full]', () => {
+test('a partitioned node evicts nothing, because it cannot check which blobs are needed [full]', () => {
   const lab = new Lab('unasked', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);

@@ -181,7 +181,7 @@ test('a query rescans only the runs that changed', () => {
   assert.deepEqual(lookedAt(), new Set([1]));
 });
 
-test('files of a run that is newer than its log timestamp are kept as long as the run', () => {
+test("file retention uses a run's actual age, not its log timestamp", () => {
   const cell = new TestCell();
   const files: Outcome['files'] = {
     o: { kind: 'file', cid: file, name: 'o', size: 1, count: 1 },

@@ -30,7 +30,7 @@ const choices: readonly (readonly [what: string, keys: string, seen: string, fou
   ['no prefix matches', 'npm-1 npm-', 'yarn-1 np', ''],
 ];
 for (const [what, keys, there, found] of choices)
-  test(`a cache is chosen as GitHub does: ${what}`, () => {
+  test(`cache selection follows the GitHub Actions rules: ${what}`, () => {
     const all = there.split(' ').map((key, age) => seen(key, age));
     const chosen = chooseCache(keys.split(' '), all, self);
     assert.equal(chosen === undefined ? '' : chosen.cache.key + (chosen.hit ? '!' : ''), found);
@@ -141,7 +141,7 @@ test('finds a cache on another node, even after a restart, unless that node is d
   assert.equal(lab.find(c, 'npm-1'), `npm-1 on ${a.name}`);
 });
 
-test('a cache removed while a node is offline does not return with the node', () => {
+test('a removed cache stays removed when an offline node returns with a copy', () => {
   const {
     lab,
     nodes: [a, b, c],

@@ -17,17 +17,17 @@ function filesWith(glob: string, pattern: RegExp): string[] {
   return files.filter((file) => pattern.test(readFileSync(file, 'utf8')));
 }
 
-test('lists log commands in the order of their levels', () => {
+test('log commands are declared in level order', () => {
   const levels = [...rows.map(({ since }) => since), LEVEL];
   assert.deepEqual(levels, levels.toSorted(ascending));
 });
 
-test('numbers requests without gaps or repeats', () => {
+test('request numbers are consecutive and unique', () => {
   const positions = rows.flatMap(({ request }) => request?.position ?? []);
   assert.deepEqual(positions.toSorted(ascending), [...positions.keys()]);
 });
 
-test('refuses an unknown query, a malformed argument and a query above the level', () => {
+test('rejects unknown queries, malformed arguments and queries that need a higher cluster level', () => {
   const { state } = new TestCell();
   state.level = 4;
   for (const [name, argument, code] of [
@@ -42,7 +42,7 @@ test('refuses an unknown query, a malformed argument and a query above the level
   }
 });
 
-test('declares levels only in the table of features', () => {
+test('feature levels are not declared as separate constants', () => {
   assert.deepEqual(filesWith('src/{core,io,protocol,runtime}/**/*.ts', /const \w+_LEVEL = \d/), []);
 });
 

@@ -121,7 +121,7 @@ class Fixture {
   }
 }
 
-test('reports a reused key to first-release nodes with an error code they support', () => {
+test('a level 0 node receives REQUEST_INVALID for a reused request key', () => {
   assert.deepEqual(
     [replyAt(0, keyUsed), replyAt(1, keyUsed), replyAt(0, answerOk)].map(
       (reply) => reply?.type === 'error' && reply.code,
@@ -130,7 +130,7 @@ test('reports a reused key to first-release nodes with an error code they suppor
   );
 });
 
-test('a write follows leader changes, and accepts one reply from a node it was sent to', () => {
+test('a write is redirected to the new leader and completes only once', () => {
   const fixture = new Fixture();
   fixture.submit();
   const [first] = fixture.take('forward');
@@ -163,7 +163,7 @@ test('resends an unanswered write, and reports an unknown outcome on timeout', (
   assert.deepEqual(fixture.done, ['NO_LEADER', 'NO_QUORUM']);
 });
 
-test('a large write is sent once, however much longer than its timeout that takes', () => {
+test('a large write is not resent when its transfer outlasts the timeout', () => {
   const fixture = new Fixture();
   fixture.submitLarge(100);
   const sent = fixture.overSlowLink('forward', 70);

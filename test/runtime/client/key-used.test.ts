@@ -39,7 +39,7 @@ test('request identity distinguishes runs with conditions', async () => {
   assert.ok(!isSame(await specOf(text), await specOf(text.replace('make', 'test'))));
 });
 
-test('runs that differ only in features that older versions reject are distinct', async () => {
+test('request identity distinguishes runs that differ only in newer features', async () => {
   const plain = 'modules: { a: { run: make, retry: 3 } }';
   const others = [
     plain.replace('retry: 3', 'retry: 3, if: always()'),

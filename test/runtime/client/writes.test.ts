@@ -28,7 +28,7 @@ function twoNodes(seed: string) {
   return { stage, leader, other: stage.others(leader)[0]! };
 }
 
-test('one key pauses, resumes, cancels and removes a run once each, through any node', async () => {
+test('a request key makes pause, resume, cancel and remove idempotent across nodes', async () => {
   const { a, b, c, done } = threeNodes('keys');
   const { runId } = await done(a.submit(longRun));
   assert.equal((await done(a.pause(runId, '', key))).phase, 'paused');
@@ -130,7 +130,7 @@ test('a recovery can be repeated through any node', async () => {
   await assert.rejects(within(stage.cluster, api.recoverCluster()), { code: 'REQUEST_INVALID' });
 });
 
-test('tables are refused until the cluster has reached their level', async () => {
+test('a level 4 cluster rejects reads and writes of replicated tables', async () => {
   const stage = new Stage({ seed: 'level', mutants: new Set() }, { nodes: 1, level: 4 });
   stage.form();
   const { cluster, leader } = stage;

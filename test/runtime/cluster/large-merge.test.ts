@@ -94,7 +94,7 @@ test('a request that cannot succeed is refused at its first slice', () => {
   assert.equal(context.merges.list()[0]?.obstacle, 'upgrade-needed');
 });
 
-test('an abandoned request is dropped, and its sender is asked to send it again', () => {
+test('an incomplete multipart request expires after two minutes', () => {
   const fake = new FakeContext();
   const intake = new RequestIntake(fake.context);
   const add = (part: number): unknown =>

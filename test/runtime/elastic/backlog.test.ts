@@ -54,13 +54,13 @@ function lead(report: Partial<ElasticReport>): { runners: string[]; scans: numbe
   return { runners: fake.takeWork().map(({ to }) => to), scans };
 }
 
-test('the nodes take turns to run --on-backlog, so a broken command blocks no other', () => {
+test('nodes take turns running the --on-backlog command', () => {
   const { runners, scans } = lead({ backlog: { afterMs: 0, cooldownMs: 4000 } });
   assert.deepEqual(runners, ['a', 'b', 'a']);
   assert.ok(scans > 0);
 });
 
-test('--hours and --not-on-battery do not make the leader count the backlog', () => {
+test('--hours and --not-on-battery do not trigger backlog scans', () => {
   assert.equal(lead({ hours: { from: 0, to: 60, timezone: 'UTC' }, onBattery: true }).scans, 0);
 });
 

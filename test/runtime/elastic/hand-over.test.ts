@@ -92,7 +92,7 @@ for (const node of [runner, desk]) {
   });
 }
 
-test('a temporary node stays while no node can take its log', () => {
+test('a temporary node cannot leave while no other node can store its log', () => {
   const bench = new Bench(runner);
   bench.staying.clear();
   assert.ok(!bench.comes(() => bench.mayGo(runner)));

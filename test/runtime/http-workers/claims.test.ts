@@ -98,7 +98,7 @@ test('a worker gets only matching modules, in priority order, and explain names 
   assert.equal((await poll('w'))!.module, 'a');
 });
 
-test('a repeated result gets the same answer, and a different one is refused', async () => {
+test('reporting a result is idempotent, and a conflicting result is rejected', async () => {
   const { submit, register, poll, complete, fail, workers, call, log } = setUp('twice');
   const retry = { attempts: 2, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
   const run = await submit(job('a', { retry }));
@@ -119,7 +119,7 @@ test('a repeated result gets the same answer, and a different one is refused', a
   await assert.rejects(complete({ ...second, id: 'x' }), { code: 'CLAIM_NOT_FOUND' });
 });
 
-test('a token acts only for the workers that it registered', async () => {
+test("a token cannot access another token's workers", async () => {
   const { submit, poll, workers, call } = setUp('owner');
   await submit(job('a'));
   await call((end) => workers().as('one').register({ id: 'w' }, end));
@@ -185,7 +185,7 @@ test('an unresponsive worker loses its claim, and can regain it unless it was re
   assert.deepEqual(await complete(next), { recorded: 'succeeded' });
 });
 
-test('a worker without fences does not get the module that it lost, but gets others [full]', async () => {
+test('a lost module is not reassigned to the same worker if that worker sends no fences [full]', async () => {
   const { submit, register, poll, pass, why } = setUp('fenceless');
   const run = await submit(job('a'), job('b'));
   await register('w', { sendsNoFence: true });
@@ -199,7 +199,7 @@ test('a worker without fences does not get the module that it lost, but gets oth
   assert.equal((await poll('v'))!.module, 'a');
 });
 
-test('a live worker loses a claim that it has dropped, or that times out [full]', async () => {
+test('a dropped or timed-out claim ends even though its worker is alive [full]', async () => {
   const { submit, register, poll, progress, pass, record, log } = setUp('dropped');
   const run = await submit(job('a', { timeoutMs: 15_000 }));
   await register('w');

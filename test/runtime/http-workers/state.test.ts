@@ -21,7 +21,7 @@ function cellWith(workers: readonly string[]): TestCell {
   return cell;
 }
 
-test('a merge keeps a claim for its worker, unless the other cell has released it', () => {
+test('an HTTP worker can regain its claim after a merge, unless the claim was released', () => {
   for (const isReleased of [false, true]) {
     const target = cellWith(['w']);
     const run = target.submit([module('a', [], { action })]);
@@ -39,7 +39,7 @@ test('a merge keeps a claim for its worker, unless the other cell has released i
   }
 });
 
-test('a compiled module for workers cannot have keys that no worker can honour', () => {
+test('rejects an HTTP worker module with unsupported settings', () => {
   const sketches: ModuleSketch[] = [
     { effectful: true },
     { policy: { limits: [{ key: 'm', max: 1 }] } },
@@ -53,7 +53,7 @@ test('a compiled module for workers cannot have keys that no worker can honour',
   }
 });
 
-test('one token cannot fill the table of workers [full]', () => {
+test('limits the number of workers per token [full]', () => {
   const { state } = cellWith(Array.from({ length: WORKERS_PER_TOKEN_MAX }, (_, at) => `w${at}`));
   assert.match(fullProblem(state, 'ann')!.message, /skein worker remove/);
   assert.equal(fullProblem(state, 'bob'), undefined);

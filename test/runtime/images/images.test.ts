@@ -54,7 +54,7 @@ function assertFails(result: ResolvedImage | LocalImage, type: string, reason: R
   assert.match('reason' in result ? result.reason : '', reason);
 }
 
-test('an engine that refuses an image without its known layers is given all of them', () => {
+test('retries an image load with all layers if the engine rejects a partial archive', () => {
   const lab = new Engines();
   lab.build(lab.b, ['base', 'old']);
   lab.b.images.needsAllLayers = true;
@@ -71,7 +71,7 @@ test('distinguishes a missing image from an unavailable container engine', () =>
   assertFails(lab.ensure(lab.b, image), 'unavailable', /the engine is down/);
 });
 
-test('an older image does not win while the engine that has the newer one is down [full]', () => {
+test('resolves a tag to the newest image even while its container engine is down [full]', () => {
   const lab = new Engines();
   lab.build(lab.b, ['old']);
   lab.resolve(lab.b);
@@ -87,7 +87,7 @@ test('an older image does not win while the engine that has the newer one is dow
   assertFails(lab.ensure(lab.b, image), 'missing', /whose container engine is down/);
 });
 
-test('an image for another architecture is not taken from another node', () => {
+test("ignores a peer's image that was built for another architecture", () => {
   const lab = new Engines();
   lab.build(lab.a, ['arm'], 'arm64');
   assertFails(lab.resolve(lab.b), 'missing', /for amd64 \(.* has it for arm64\)/);
@@ -108,7 +108,7 @@ test('a node that cannot reach the registry gets the image from one that can', (
   }
 });
 
-test('an image that every node has lost is pulled again, and no other is used instead [full]', () => {
+test('pulls a lost image again, but never substitutes a different image [full]', () => {
   const lab = new Engines();
   const [pinned, gone] = [buildImage(['pinned'], 0), buildImage(['gone'], 0)];
   for (const node of [lab.a, lab.b]) node.images.registry = new Map([[APP, pinned]]);
@@ -117,7 +117,7 @@ test('an image that every node has lost is pulled again, and no other is used in
   assert.equal(lab.a.images.calls.pull + lab.b.images.calls.pull, 1);
 });
 
-test('a lookup that begins after a rebuild does not share an earlier answer', () => {
+test("a lookup after an image rebuild does not reuse an earlier lookup's result", () => {
   const lab = new Engines();
   lab.build(lab.a, ['old']);
   lab.b.incarnation!.process.run(() => lab.b.runtime!.images.resolve(APP, () => undefined));
@@ -136,7 +136,7 @@ test('a layer that was damaged on disk is fetched again [full]', () => {
   assert.equal(lab.ensure(lab.b, image).type, 'ready');
 });
 
-test('the least recently used copies beyond the limit are removed, but not recent ones [full]', () => {
+test('evicts the least recently used images over the limit after a grace period [full]', () => {
   const lab = new Engines();
   const images = Array.from({ length: IMAGE_COPIES_MAX + 2 }, (_, at) => {
     const image = lab.build(lab.a, [`layer ${at}`]);
@@ -163,7 +163,7 @@ test('an unreadable image fails lookups on every node, but an image that is alre
   assert.equal(lab.ensure(lab.a, image).type, 'ready');
 });
 
-test('a node gets its own platform of an image that was built for several', () => {
+test("a multi-platform image resolves to the requesting node's platform", () => {
   const lab = new Engines();
   const image = lab.build(lab.a, ['x64']);
   lab.build(lab.a, ['arm'], 'arm64');
@@ -208,7 +208,7 @@ test('modules wait for a busy node if their image does not fit on a free one [fu
   assert.ok(run.modules.every(({ failures }) => failures === 0));
 });
 
-test('the tags that protect rebuilt images are removed, unless a run needs them [full]', () => {
+test('cleanup removes superseded images unless a run still needs them [full]', () => {
   const lab = new Engines();
   lab.a.images.platforms.set(APP, []);
   const pinned = lab.build(lab.a, ['pinned']);

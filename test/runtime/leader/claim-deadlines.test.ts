@@ -33,7 +33,7 @@ test("a claim's deadline includes its module's grace period", () => {
   assert.equal(deadlines.due(cell.state, 121_000 + MARGIN_MS - 5_000).length, 1);
 });
 
-test('a claim that ended in time is not late', () => {
+test('a cancelled claim is never reported as overdue', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a', [], { timeoutMs: 1_000 })]);

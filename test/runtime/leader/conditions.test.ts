@@ -55,7 +55,7 @@ const overItems: ModuleSketch = {
   foreach: { source: { type: 'list', values }, failFast: true, parallelMax: 0 },
 };
 
-test('the items of one condition are spread over many turns', () => {
+test('a per-item condition is evaluated over many turns', () => {
   const { decisions, submit, finish } = leading();
   submit(1, '!cancelled() && item < 2', overItems);
   assert.equal(decisions.length, 0);

@@ -136,7 +136,7 @@ test("replicates a single node's artifacts when a second node joins", () => {
   );
 });
 
-test('a reply about lost files does not apply to rebuilt ones', () => {
+test('ignores a stale replica confirmation after the files are rebuilt', () => {
   const bench = new Bench('a', 'b');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -163,7 +163,7 @@ test('a reply about lost files does not apply to rebuilt ones', () => {
   );
 });
 
-test('requests no other replica while a confirmation is being committed, unless it never commits', () => {
+test('pauses replication while a confirmation commits, and retries if the proposal is lost', () => {
   const bench = new Bench('a', 'b', 'c', 'd');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -332,7 +332,7 @@ for (const [how, takeOver] of [
   ],
   ['cached', reuse],
 ] as const) {
-  test(`waits for an offline holder as long as the artifact took to build: ${how}`, () => {
+  test(`the wait for an offline holder matches the artifact's build time: ${how}`, () => {
     const bench = new Bench('a', 'b');
     const before = bench.cell.submit([...cached, module('bad')]);
     bench.made(before, 'x', 'a', 1, 4 * COPY_WAIT_MS);

@@ -208,7 +208,7 @@ test('a claim that ends while it waits for a slow link is not assigned', () => {
   );
 });
 
-test('a claim that was refused is planned again at once, elsewhere', () => {
+test('a rejected claim is immediately rescheduled on another node', () => {
   const fixture = new Fixture();
   fixture.leader.sessions.get(fixture.sessions[1])!.load = 1;
   const held: { command: Command; done: ProposalDone | undefined }[] = [];
@@ -463,7 +463,7 @@ test('resends Stop for a limited claim, and frees its permit only after the node
   );
 });
 
-test('a claim awaiting replication frees its slots once, and other claims write no log entry', () => {
+test('a claim awaiting replication frees its slots with a single log entry', () => {
   const fixture = new Fixture();
   const [session, other] = fixture.sessions;
   fixture.commit({ type: 'nodeDrain', now: fixture.cell.now, node: two, on: true });

@@ -52,7 +52,7 @@ test('excludes stopping, offline and released nodes', () => {
   );
 });
 
-test('after one inherited session proves dead, the others get work only once they respond', () => {
+test('once an inherited session dies, unconfirmed sessions get no work', () => {
   const cell = new TestCell();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => cell.open(name));
   const sessions = new LeaderSessions();

@@ -85,7 +85,7 @@ test('the files of a lost leader are copied again by its successor', () => {
   lab.untilRepaired(cids);
 });
 
-test('a node that restarts causes no copies', () => {
+test('a node restart does not trigger re-replication', () => {
   const lab = new Lab({ nodes: 3 });
   lab.produce(12);
   const counts = (): number[] => lab.cluster.nodes.map(({ blobs }) => blobs.whole.size);
@@ -135,7 +135,7 @@ test('a repair evicts nothing from a full node, reports it, and continues when t
   lab.untilRepaired(cids);
 });
 
-test('a repair does not count as a use of either copy', () => {
+test('a repair preserves the last-used time of files', () => {
   const lab = new Lab({ nodes: 2, absent: 1, storage: { blobRecentMs: 1000 } });
   const { first, second } = lab;
   lab.produce();
@@ -186,7 +186,7 @@ test('a node that leaves right after another joined hands over its logs, too', (
   );
 });
 
-test('files that only an absent roaming node has are counted separately, and the cluster is healthy', () => {
+test('the cluster stays healthy when an offline roaming node has the only copy of a file', () => {
   const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first: laptop, second: server } = lab;
   lab.produce();

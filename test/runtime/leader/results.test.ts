@@ -108,7 +108,7 @@ test('resends results to a new leader immediately, but never to another cell', (
   assert.equal(sent.length, 2);
 });
 
-test('large results travel in several messages, the largest alone', () => {
+test('large results are sent in separate messages', () => {
   const { fake, outbox, sent } = outboxes();
   for (let fence = 1; fence <= 3; fence += 1) outbox.add(item(fence, 'x'.repeat(20_000)));
   outbox.add(item(4, 'x'.repeat(200_000)));
@@ -152,7 +152,7 @@ function intakes(): Intake {
   };
 }
 
-test('messages of one turn share an entry, and each sender gets its own verdicts', () => {
+test('results received in one turn share a log entry, and each sender gets its own verdicts', () => {
   const { fake, intake, proposed, told } = intakes();
   const answers: (readonly ResultVerdict[])[] = [];
   intake.add([item(1), item(2)], (verdicts) => answers.push(verdicts));

@@ -104,7 +104,7 @@ test('three identical requests open one session, and each gets a reply', () => {
   assert.equal(fixture.proposed.length, 1);
 });
 
-test('a node that the cell waits for gets a new session, even if its old one is still open', () => {
+test('a node marked absent gets a new session even if its old one is still open', () => {
   for (const isConfirmedOff of [false, true]) {
     const fixture = new Fixture();
     const { cell } = fixture;

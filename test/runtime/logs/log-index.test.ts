@@ -64,7 +64,7 @@ test('indexes line times and step boundaries regardless of chunking', () => {
   );
 });
 
-test('output after a truncation keeps its times, and boundaries in the dropped part are reported', () => {
+test('a truncated log keeps its timestamps and step boundaries', () => {
   const index = indexOf([
     { offset: 0, at: 1 },
     { offset: 500, at: 2, step: { name: 'middle' } },
@@ -84,7 +84,7 @@ test('output after a truncation keeps its times, and boundaries in the dropped p
   assert.equal(shown(annotationsOf(index, 1000).annotate(pieces[2]!)), '3 end\n4 z\n');
 });
 
-test('a redrawn line gets a new time, and CRLF is one line end', () => {
+test('a carriage return starts a new timestamped line, and CRLF counts as one line ending', () => {
   const index = indexOf([
     { offset: 0, at: 1 },
     { offset: 3, at: 2 },
@@ -92,7 +92,7 @@ test('a redrawn line gets a new time, and CRLF is one line end', () => {
   assert.equal(shown(annotationsOf(index).annotate(output(0, '1%\r2%\r\n'))), '1 1%\r2 2%\r\n');
 });
 
-test('a malformed line ends an index', () => {
+test('index parsing stops at a malformed line', () => {
   for (const bad of ['x', '-1 0', '0 -zz', '0 zzzzzzzzzzzz', '0 0 [1]', '0 0 ["a","maybe",0,0]']) {
     const reader = new LogIndexReader();
     reader.add(`0 5\n${bad}\n1 1\n`);

@@ -85,7 +85,7 @@ test('reads a log tail from an output offset', () => {
   assert.equal(partOfTail(cut, 0)?.next, 105);
 });
 
-test('a piece of text ends with a whole character', () => {
+test('text is split only at UTF-8 character boundaries', () => {
   const text = Buffer.from('aü€😀b');
   for (let length = 0; length <= text.length; length++) {
     const whole = wholeCharacters(text.subarray(0, length));
@@ -96,7 +96,7 @@ test('a piece of text ends with a whole character', () => {
   assert.equal(wholeCharacters(Buffer.from([0x80, 0x80, 0x80, 0x80])), 4, 'no text anyway');
 });
 
-test('a stored log whose beginning was cut in the middle of a character is read to its end', () => {
+test('reads a stored log completely even if truncation split a character', () => {
   const [head, end] = [Buffer.from('€€').subarray(0, 5), Buffer.from('the end\n')];
   const stored = Buffer.concat([head, Buffer.from(truncationMarker(1000)), end]);
   const log: LogRef = { cid: 'b' as Cid, size: stored.length, cut: 1000, cutAt: head.length };
@@ -276,7 +276,7 @@ for (const [stored, durationMs] of [
   ['in the result', 5000],
   ['in a blob', 25_000],
 ] as const)
-  test(`times and steps are the same live and from an index ${stored}`, () => {
+  test(`live timestamps and steps match those from an index ${stored}`, () => {
     const lab = new Lab('times', 3);
     const worker = lab.begin({ kind: 'ok', durationMs }, { [INDEXED_VARIABLE]: '1' });
     const [watcher, other] = lab.others(worker);

@@ -100,7 +100,7 @@ test('does not wait for a standby that has never caught up', () => {
   assert.ok(fixture.gate.oneCopy);
 });
 
-test('with three voters replies do not wait, and pending ones are released', () => {
+test('stops holding replies once there are three voters', () => {
   const { gate, raft, released, commit } = inSync();
   commit(11);
   raft.config = { voters: [a, b, c], outgoing: [], standbys: [], removed: [] };

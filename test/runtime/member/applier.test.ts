@@ -105,7 +105,7 @@ test('a restored snapshot replaces a half-applied entry', () => {
   assert.equal(applier.state.runs.size, 0);
 });
 
-test('a snapshot is encoded between two entries, over many turns, and begins anew when the state is replaced', () => {
+test('incremental snapshot encoding runs between entries, and restarts if the state is replaced', () => {
   const { applier, log, fake } = new Fixture([genesis, submit('large', 2000), drain, drain, drain]);
   applier.commit(2);
   fake.pass();

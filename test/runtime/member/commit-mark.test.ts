@@ -99,7 +99,7 @@ test('the write after a failed write does not overwrite the intact file', () => 
   }
 });
 
-test("another cell's longer marks are ignored and replaced", () => {
+test("ignores and overwrites another cell's commit marks, even longer ones", () => {
   const other = 'd'.repeat(32) as CellId;
   const member = new Member();
   member.commit(70_000, 70_001);

@@ -163,7 +163,7 @@ test('does not delay commit updates while a read is pending', () => {
   );
 });
 
-test('batches entries for a member outside the commit quorum, and flushes in time if others go silent', () => {
+test('briefly batches entries for a follower outside the commit quorum', () => {
   const leader = inChain();
   assert.deepEqual(leader.pass(leader.waitMs - 1), []);
   assert.deepEqual(leader.step(a), ['a 1']);

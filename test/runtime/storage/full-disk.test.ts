@@ -45,7 +45,7 @@ function prepared(disk: FullDisk, reserve: boolean, seed = 'full'): LogNode {
 
 for (const shows of ['write', 'sync'] as const)
   for (const code of ['ENOSPC', 'EDQUOT', 'EFBIG'])
-    test(`on a full disk (${code} from ${shows}) a frame waits, along with the messages that depend on it`, () => {
+    test(`log writes wait for space on a full disk (${code} from ${shows})`, () => {
       const disk = new FullDisk();
       const node = prepared(disk, false);
       Object.assign(disk, { isFull: true, shows, code });

@@ -72,7 +72,7 @@ test('detects any bit flip or truncation', () => {
   for (let length = 0; length < bytes.length; length++) damaged(bytes.slice(0, length));
 });
 
-test('a wiped disk never has its identity without its log', () => {
+test('a crash during a disk wipe never leaves an identity without a log', () => {
   for (let i = 0; i < 200; i++) {
     const node = new LogNode({ seed: `wipe ${i}`, segmentBytes: 100 });
     write(node, second, () => undefined);

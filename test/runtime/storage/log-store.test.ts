@@ -36,7 +36,7 @@ test("persistAfterSends writes after the turn's sends, and keeps the order of ba
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(1, 4));
 });
 
-test('nothing is acknowledged before it is synced, and never from inside the call', () => {
+test('writes are acknowledged asynchronously, and only after a sync', () => {
   const node = new LogNode();
   let acknowledged = 0;
   for (let i = 1; i <= 50; i++) {
@@ -90,7 +90,7 @@ test('messages with nothing to persist wait only for earlier writes', () => {
   assert.equal(order.join(), 'idle,write,message');
 });
 
-test('batches that wait together are merged as if written one by one', () => {
+test('merging queued batches gives the same log as writing them one by one', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 4) });
   const batches = [
@@ -289,7 +289,7 @@ test('a power failure while opening a log never loses previously synced data', (
   }
 });
 
-test('after a failed write a snapshot that is being written is not acknowledged either', () => {
+test('a snapshot in progress is not acknowledged after a log write fails', () => {
   let broken = false;
   const error = new Error('EIO');
   const node = new LogNode({
@@ -320,7 +320,7 @@ test('the watchdog sees how long the oldest write has been pending', () => {
   assert.ok(node.log.waitingBytes > 0);
 });
 
-test('entries that do not follow the log are a bug', () => {
+test('persisting non-contiguous entries throws', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 3) });
   assert.throws(

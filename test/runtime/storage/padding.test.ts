@@ -39,7 +39,7 @@ test('padding is not reported as a torn write, and the log continues after a res
   sameEntries(node.restart().entries, commands(1, 6));
 });
 
-test('a bad frame before the padding is a torn write if it is the last, and damage otherwise', () => {
+test('in a padded segment, only a corrupt last frame is treated as a torn write', () => {
   const last = written(5);
   last.node.disk.flipBit(last.file, last.scan.end - 1, 0);
   const { torn, entries } = last.node.restart();
@@ -50,7 +50,7 @@ test('a bad frame before the padding is a torn write if it is the last, and dama
   assert.match(earlier.node.restart().damage!.reason, /is damaged/);
 });
 
-test('zeros before an intact frame are damage', () => {
+test('reports a zeroed frame in the middle of a segment as damage', () => {
   const { node, file, scan } = written(5);
   const [from, to] = [scan.frames[2]!.offset, scan.frames[3]!.offset];
   node.disk.store(file, from, new Uint8Array(to - from), () => {});

@@ -76,7 +76,7 @@ test('any bit flip counts as a torn tail in the last frame, and as damage in an 
   }
 });
 
-test('truncating the last segment is a torn tail, and truncating an earlier one is damage', () => {
+test('recovery tolerates a truncated last segment, but reports a truncated earlier one as damage', () => {
   const node = threeSegments();
   const whole = files(node);
   for (const name of [...whole.keys()].sort()) {
@@ -135,7 +135,7 @@ test('reports a missing segment that no snapshot covers, or a missing first fram
   assert.match(read(onlyLast).damage?.reason ?? '', /header/);
 });
 
-test('a snapshot whose log is gone is damage: the vote is lost with it', () => {
+test('reports a snapshot without a log as damage', () => {
   const node = threeSegments();
   node.save(meta(8, 2));
   const image = files(node);
@@ -237,7 +237,7 @@ test('keeps the entries after a snapshot that matches the log', () => {
   sameEntries(node.restart().entries, commands(101, 50, 3));
 });
 
-test('a snapshot that never took effect does not block an older one from the next leader', () => {
+test('an unapplied snapshot does not block installing an older one', () => {
   const node = new LogNode({ segmentBytes: 300 });
   node.persist({ hard: vote(1), entries: commands(1, 50) });
   for (const index of [300, 200, 100])
@@ -286,7 +286,7 @@ test("reports damage if a leader's snapshot is corrupted before the log records 
   }
 });
 
-test('leftovers of interrupted writes are removed, other files are left alone', () => {
+test('recovery removes its own temporary files and keeps unrelated ones', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 5) });
   const write = (name: string): void =>
@@ -300,7 +300,7 @@ test('leftovers of interrupted writes are removed, other files are left alone', 
   assert.deepEqual(node.disk.list(), ['README', 'identity.tmp', segmentFile(1), 'notes.tmp']);
 });
 
-test('a disk that was never written may still hold a torn first frame', () => {
+test('recovers from a torn first write to an empty disk', () => {
   for (let round = 0; round < 30; round++) {
     const node = new LogNode({ seed: `first ${round}` });
     node.log.persist({ entries: commands(1, 100) }, () => undefined);

@@ -50,7 +50,7 @@ test('a paused trigger skips deliveries but allows manual runs, and a skipped de
   assert.equal(clock.cell.state.tables.triggerProgress.rows.size, 0);
 });
 
-test('the unfinished runs of one trigger are bounded', () => {
+test('limits the number of unfinished runs per trigger', () => {
   const clock = new Schedules(START);
   for (const name of ['t', 'u']) clock.put({}, undefined, name);
   for (let at = 0; at < LIVE_RUNS_PER_TRIGGER_MAX; at++) runOf(clock, clock.fire(String(at)));

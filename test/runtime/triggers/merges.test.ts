@@ -84,7 +84,7 @@ for (const [name, [change, ...phases]] of Object.entries(changes))
     assertBothWays(office, laptop, [...phases, 'queued']);
   });
 
-test('keeps a run from before a removal when the clock has gone back', () => {
+test("keeps a run that predates its trigger's removal, even if the clock was set back", () => {
   const [office, laptop] = sides();
   office.pass(HOUR);
   office.wall -= HOUR;
@@ -118,7 +118,7 @@ for (const overlap of ['skip', 'queue'] as const)
     assert.deepEqual(mayStart(office), [false, true, false, true]);
   });
 
-test('a run from a finished merge counts for overlap while an inherited cell holds it', () => {
+test('a merged run that is still on hold counts as an overlap for its schedule', () => {
   const [office, laptop] = sides();
   const name = cellId('abcdefabcdefabcdefabcdefabcdefab');
   goOn(laptop.cell, ['b'], { name, yields: true });

@@ -76,7 +76,7 @@ for (const [zone, odd] of [
     );
   });
 
-test('a schedule that cannot be computed is reported once, and stops no other', () => {
+test('a broken schedule is reported once and does not block other schedules', () => {
   const clock = new Schedules('2026-05-01T02:58');
   const real = clock.nextTime;
   clock.nextTime = (schedules, after) => {
@@ -119,7 +119,7 @@ test('a due time still fires after a pipeline edit, and an identical definition 
   assert.deepEqual(clock.history(), ['2026-05-01T03:00 fired']);
 });
 
-test('after a sleep of three years only the last time fires, and finding it is cheap', () => {
+test('after a three-year suspend, a schedule fires once without computing every missed time', () => {
   const clock = new Schedules('2026-05-01T00:00');
   clock.put(cron('* * * * *'));
   clock.jump(1096 * DAY + 30_000);
@@ -130,7 +130,7 @@ test('after a sleep of three years only the last time fires, and finding it is c
   assert.ok(clock.computed < 100, `${clock.computed} times were computed`);
 });
 
-test('a time outside the catch-up window is listed as late, and the schedule continues', () => {
+test('a run missed by more than the catch-up window is skipped and recorded as late', () => {
   for (const [catchUpMs, outcome] of [
     [0, 'late'],
     [2 * HOUR, 'fired'],
@@ -144,7 +144,7 @@ test('a time outside the catch-up window is listed as late, and the schedule con
   assert.throws(() => new Schedules('2026-05-01T02:00').put({ catchUpMs: 59_000 }), /out of range/);
 });
 
-test('a clock that is set back repeats nothing, and progress from a wrong year is distrusted', () => {
+test('a schedule neither repeats nor stalls when the clock is set back', () => {
   const clock = new Schedules('2026-05-01T02:59');
   clock.put(cron('0 * * * *'));
   clock.pass(2 * MINUTE);

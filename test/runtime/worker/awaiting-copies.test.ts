@@ -77,7 +77,7 @@ test('if every node is full, the result lists them up to the limit and stays dec
   assert.equal(bench.asked.length, UNABLE_MAX);
 });
 
-test('a repeatedly returned result always lists its own node and the most recently tried nodes', () => {
+test('a resent result always lists the local node and the latest replication target as holders', () => {
   const bench = new Bench(20, () => 'whole');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   for (let round = 0; round < 12; round++) {

@@ -73,7 +73,7 @@ test('stops the modules using the most disk, one at a time, while the log waits 
   assert.deepEqual(fixture.with(0, 4000), []);
 });
 
-test('a disk that is out of inodes is full, until twice the minimum is free', () => {
+test('a disk that runs out of inodes is treated as full until enough are freed', () => {
   const fixture = new Fixture();
   const withInodes = (free: number): string[] => {
     fixture.room = { ...fixture.room, inodes: { free, total: 1_000_000 } };

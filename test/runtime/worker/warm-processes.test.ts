@@ -85,7 +85,7 @@ test('tokens with the same name are different submitters, also after a snapshot'
   );
 });
 
-test('a repeated submit keeps the token of the first', () => {
+test('a repeated submit keeps its original submitter after the token is replaced', () => {
   const { cell, setTokens, submit } = cluster();
   const before = submitterOf(cell.state, submit('ci', {}, 'repeated'));
   setTokens('ci', 'replaced');
@@ -112,7 +112,7 @@ test('a merge keeps the runs of one token together, and separates tokens with th
   );
 });
 
-test('level 5 stores no token ID, so each run of a token is its own submitter', () => {
+test('at level 5, runs submitted with the same token have distinct submitters', () => {
   const { cell, submit } = cluster(5);
   const [first, second] = [submit('ci'), submit('ci')];
   assert.deepEqual(encodeMergeFields(first), ['', 0, null, [], 'ci']);

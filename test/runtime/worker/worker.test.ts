@@ -594,7 +594,7 @@ for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
   });
 }
 
-test('a same-numbered claim from another cell waits for the old execution, and does not get its result', () => {
+test("declines a new cell's claim while an old execution with the same fence is still running", () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(9, 0);
@@ -645,7 +645,7 @@ test('switching cells kills running modules and discards their results', () => {
   assert.ok(fixture.worker.idle);
 });
 
-test('resends a result as soon as a leader that was not ready first responds', () => {
+test("resends a pending result on the new leader's first acknowledgement", () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.ack();

@@ -326,7 +326,7 @@ function withItems(story: Story, sums: readonly number[]): void {
   }
 }
 
-test('S19: the result of an item comes from that item', () => {
+test('S19: reports an item whose result came from a different item', () => {
   const good = new Story();
   withItems(good, [outputOf('m', {}, 1), outputOf('m[1]', {}, 2)]);
   good.reports.none();

@@ -324,7 +324,7 @@ test('S10: reports a leader that is not a voter', () => {
   outsider.reports.only('S10');
 });
 
-test('S5: committed entries stay on the disk that had them', () => {
+test('S5: reports a disk that loses committed entries', () => {
   const { reports, logs, a, b, c } = lab();
   const checker = new SyncChecker(reports.report, logs, (id) =>
     [a, b, c].find((node) => node.id === id),

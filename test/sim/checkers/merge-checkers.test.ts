@@ -149,7 +149,7 @@ test('S103 reports a deleted run that reappears', () => {
   reports.only('S103');
 });
 
-test('S103 lets a copy outlive an expired run, but not repeat its effect', () => {
+test('S103 allows a surviving copy of an expired run, but reports a repeated side effect', () => {
   const { server, laptop, reports, vouch } = partition(true);
   server.execute(succeeded());
   server.apply({ type: 'retire', runs: [server.run] });
@@ -160,7 +160,7 @@ test('S103 lets a copy outlive an expired run, but not repeat its effect', () =>
   reports.some('S103');
 });
 
-test('S35 reports a merge that removes a run which no cell has removed', () => {
+test('S35 reports a merge that drops a run neither cell had removed', () => {
   for (const isRemoved of [true, false]) {
     const { server, laptop, reports } = partition();
     for (const side of [server, laptop]) side.cancel();
@@ -193,7 +193,7 @@ test('S104 reports a failure only if the other side was still running the module
   }
 });
 
-test('S43 excuses a repeat only while the success is on the node that was confirmed to be off', () => {
+test('S43 excuses a repeated execution after manual fencing, but not after the merge', () => {
   for (const isBack of [false, true]) {
     const { server, laptop, reports, vouch } = partition(true);
     server.execute(succeeded());
@@ -205,7 +205,7 @@ test('S43 excuses a repeat only while the success is on the node that was confir
   }
 });
 
-test('S42 reports a successor that has forgotten a predecessor with a leader', () => {
+test('S42 reports a cell that stops tracking its still-active predecessor', () => {
   const { server, laptop, reports } = partition(true);
   server.open('server');
   const replica = { ...server.node.replica, cell: server.id, mayPlan: () => true };

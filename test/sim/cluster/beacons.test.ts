@@ -65,7 +65,7 @@ test('nodes gossip rarely, unless another node is silent or unreachable [full]',
   assert.equal(gossiped(stage.others(a!)), (NODES - 1) * 5);
 });
 
-test('nodes do not all gossip when their cell wakes [full]', (t) => {
+test('at most half the nodes gossip when an idle cell becomes busy [full]', (t) => {
   const stage = idleCell('wake');
   const runtimes = stage.others().map(({ runtime }) => runtime!);
   assert.ok(runtimes.every(({ context }) => context.idle.isIdle));

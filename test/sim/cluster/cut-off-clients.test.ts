@@ -107,7 +107,7 @@ for (const kind of ['member', 'restarted member', 'node without a log'])
     office.assertFounded(true);
   });
 
-test('an HTTP worker causes a new cell only when it has something to write', async () => {
+test("a partitioned node creates a cell for an HTTP worker's registration, but not for idle polls", async () => {
   const office = new Office();
   const register = (id: string): Promise<unknown> =>
     office.callWorkers((workers, done) => workers.register({ id, types: ['t'] }, done));

@@ -56,7 +56,7 @@ test('a partitioned leader reports no leader instead of its predecessor', () => 
   assert.equal(apiOf(second).status().leaderId, '');
 });
 
-test('a takeover names only the nodes that cannot be reached', () => {
+test('the takeover message lists only unreachable nodes', () => {
   const stage = new Stage({ seed: 'cut off', mutants: new Set() }, { nodes: 5, takeover: 'two' });
   stage.form();
   const minority = stage.others(stage.leader).slice(0, 2);

@@ -46,7 +46,7 @@ test('a node that discovers a cell while creating its own never belongs to both'
   assert.deepEqual(changes, ['cell-founded', 'cell-closing', 'cell-joining']);
 });
 
-test('a cell that has yielded invites no nodes', () => {
+test('a cell that is closed for a merge advertises no leader', () => {
   const cluster = new Cluster({
     seed: 'closed',
     nodes: 2,

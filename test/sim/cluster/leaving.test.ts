@@ -109,7 +109,7 @@ test('a leaving node gives requeued modules their own grace period, or the defau
   assert.ok(hurried.endedMs >= 5_000 && hurried.leftMs < 8_000, JSON.stringify(hurried));
 });
 
-test('a node without a leader does not wait for one to hand over its files', () => {
+test('a node can leave without waiting for a leader', () => {
   const cluster = steadyCluster({ seed: 'leaderless', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   for (const other of others) cluster.crashNode(other, 'power');

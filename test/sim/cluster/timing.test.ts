@@ -22,7 +22,7 @@ test('T1: after a crash of the leader the next claim is committed within 150 ms 
   assert.ok(Math.max(...times) <= 150, times.map(Math.round).join());
 });
 
-test('a silent loss of the leader costs an election timeout, not more [full]', (t) => {
+test('failover from a hung leader takes about one election timeout [full]', (t) => {
   const times = seeds.map((seed) => failoverMs({ seed, nodes: 3 }, 'pause'));
   t.diagnostic(
     `silent loss of the leader to next claim, virtual ms: p50 ${Math.round(quantile(times, 0.5))}, worst ${Math.round(quantile(times, 1))}`,

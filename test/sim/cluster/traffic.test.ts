@@ -37,14 +37,14 @@ for (const expected of pinned) {
   });
 }
 
-test('heartbeats cost the same in any cluster of five voters and two standbys, and gossip has a ceiling for each node', () => {
+test('Raft traffic does not grow in larger clusters, and gossip per node is bounded', () => {
   const [small, large] = [pinned[1]!, pinned[2]!];
   assert.equal(small.channels.raft, large.channels.raft);
   // At most 25 beacons arrive a second, and each is passed on to six.
   assert.ok(large.channels.gossip / large.nodes <= 25 * 6);
 });
 
-test('a step in a chain of modules costs each follower one Append and its answer', () => {
+test('each module in a chain costs about one Append round trip per follower', () => {
   const stage = new Stage({ seed: 'chain', mutants: new Set() }, { nodes: 3 });
   stage.form();
   const steps = 100;

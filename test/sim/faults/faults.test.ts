@@ -170,7 +170,7 @@ test('a node with a damaged log reports it, does not vote, and joins again as a 
   assert.ok(cluster.nodes.some(({ lostMembers }) => lostMembers.size > 0));
 });
 
-test('a copy of the log of another node is not used, however often it is copied', () => {
+test("a node started from a copy of another node's disk always joins as a new member", () => {
   const cluster = steadyCluster({ seed: 'copies', nodes: 3 });
   const [leader, node] = [
     cluster.leader()!,
@@ -194,7 +194,7 @@ test('a copy of the log of another node is not used, however often it is copied'
   assert.ok(cluster.trace.last(500).some((line) => line.includes('a copy of the disk of node')));
 });
 
-test('a rollback counts when the disk is rolled back, not when its backup is taken', () => {
+test('a disk rollback is counted at restore time, not at backup time', () => {
   for (const seed of ['rollback-1', 'rollback-2', 'rollback-3']) {
     const cluster = steadyCluster({ seed });
     const injector = new FaultInjector(

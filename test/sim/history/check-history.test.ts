@@ -260,7 +260,7 @@ test('stale reads must be monotonic within a session, but not across sessions', 
   fails(overlapping.whole(local('n1.1'), looks('running', a, '')), /^a stale read went backwards/);
 });
 
-test('a run whose submit is not in the history may be in any state at first, and then moves forward', () => {
+test('a run with no recorded submit may start in any state, but cannot move backwards', () => {
   passes(
     new Story()
       .whole(strong(), looks('running', a, ''))
@@ -278,7 +278,7 @@ test('a run whose submit is not in the history may be in any state at first, and
   );
 });
 
-test('a client with endless failed retries does not make the history undecidable', () => {
+test('hundreds of unanswered retries do not blow up the search', () => {
   const history = new Story();
   for (let i = 0; i < 300; i += 1) history.lost(submit());
   history.whole(submit(), known).whole(strong(), looks('running', ''));

@@ -23,7 +23,7 @@ function verdict(...operations: RegisterOperation[]): string {
   return checkLinearizable(register, operations).verdict;
 }
 
-test('reads overlapping a write may see it or not, but not first the new and then the old value', () => {
+test('reads during a write may return either value, but never the old one after the new', () => {
   assert.equal(verdict(), 'ok');
   assert.equal(verdict(write(1, 0, 10), read(null, 1, 2), read(1, 3, 4)), 'ok');
   assert.equal(verdict(write(1, 0, 10), read(1, 1, 2), read(null, 3, 4)), 'violation');
@@ -67,7 +67,7 @@ test('a returned linearization is legal and respects real-time order', () => {
   assert.deepEqual(result.order, [1, 0, 2, 3, 4]);
 });
 
-test('limits end the search with "unknown", and an operation that ends before it begins is refused', () => {
+test('returns "unknown" at the search limits, and rejects operations with negative durations', () => {
   const writes = Array.from({ length: 12 }, (_, value) => write(value, 0, 1));
   const impossible = [...writes, read(99, 2, 3)];
   assert.equal(checkLinearizable(register, impossible, { visitedMax: 500 }).verdict, 'unknown');

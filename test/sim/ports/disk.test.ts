@@ -138,7 +138,7 @@ test('a torn write affects only its own byte range, and every kind of tear occur
   for (const [manner, count] of Object.entries(seen)) assert.ok(count > 5, `${manner}: ${count}`);
 });
 
-test('equal seeds give equal crashes', () => {
+test('the same seed gives the same disk contents after a crash', () => {
   const once = (): string[] => {
     const { disk, run, next } = world('same');
     run(

@@ -207,7 +207,7 @@ test('a reset connection loses in-flight messages and reconnects', () => {
   assert.deepEqual(lab.take(a), ['down b', 'up b boot1']);
 });
 
-test('a paused process answers no dial and gets its messages when it resumes', () => {
+test('a paused process is unreachable, and receives queued messages when it resumes', () => {
   const lab = settled();
   lab.peer(b).process.pause();
   const outcomes: string[] = [];

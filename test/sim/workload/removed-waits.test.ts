@@ -25,7 +25,7 @@ async function waitOn(scene: Scene, node: SimNode) {
 
 const init = { seed: 'removed-waits', mutants: new Set<string>() };
 
-test('a wait fails if a snapshot no longer has its run', async () => {
+test('waiting for a run fails if a snapshot shows that the run was removed', async () => {
   const storage = { snapshotEntries: 1, tailEntriesMax: 0, snapshotLogBytesMax: 0 };
   const scene = new Scene(init, { nodes: 2, storage });
   scene.form();

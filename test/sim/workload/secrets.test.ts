@@ -106,7 +106,7 @@ test('a removed or unreadable secret fails only its modules, and a rerun is refu
   await assert.rejects(within(cluster, api().rerun(run)), { code: 'SECRET_UNAVAILABLE' });
 });
 
-test('a repeated request changes nothing, and reports if its value is not current [full]', async () => {
+test('secret writes are idempotent, and reusing a request key for a changed secret fails [full]', async () => {
   const { scene, set, remove, names } = stage();
   const { leader } = scene;
   await set(leader, 'A=1', 'key');

@@ -62,11 +62,11 @@ async function outliveRetention(mutants: readonly string[]): Promise<void> {
   assert.equal(scene.cluster.violation, undefined);
 }
 
-test('a schedule runs with files that outlived the retention and their first holder [full]', () =>
+test("a schedule's files survive the retention period and the loss of their first holder [full]", () =>
   outliveRetention([]));
 
 for (const mutant of ['needs-ignored', 'no-repair'])
-  test(`the files of a trigger lack a holder with the mutant ${mutant} [full]`, () =>
+  test(`detects missing replicas of trigger files under the ${mutant} mutant [full]`, () =>
     assert.rejects(outliveRetention([mutant]), /holders after the retention/));
 
 test('the status and the trigger view show a conflict until a later write resolves it [full]', async () => {

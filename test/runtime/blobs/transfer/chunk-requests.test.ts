@@ -88,7 +88,7 @@ test('rejects a response that is too long or makes no progress', () => {
   assert.deepEqual(one.ends, ['long invalid', 'empty invalid', 'right came']);
 });
 
-test('does not assume that the source of a large file has the small ones', () => {
+test('fetching a large file does not change the preferred source for small files', () => {
   const one = new Fixture();
   one.ask('small');
   one.piece(0, 0, 100);

@@ -95,7 +95,7 @@ test("counts unfinished modules by their own or their run's priority", () => {
   ]);
 });
 
-test('a module is delayed until its next attempt, and has failed only after its last', () => {
+test('a module awaiting a retry counts as delayed, not failed', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const retry = { attempts: 2, backoffMs: 5_000, factor: 1, jitter: false, capMs: 5_000 };

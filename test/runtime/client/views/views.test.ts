@@ -5,7 +5,7 @@ import { Slice } from '../../../../src/core/lib/slice.ts';
 import { nodeWork, runView, runViewInSlices } from '../../../../src/runtime/client/views/views.ts';
 import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 
-test('a module names the execution whose result was recorded, even if another one was claimed after it', () => {
+test("a module's view shows the execution that produced its result, not the latest claim", () => {
   const cell = new TestCell();
   const [first, second] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('one')]);
