@@ -54,7 +54,7 @@ test(
   },
 );
 
-test('the package node resolves to this installer, and only a checkout installs it', () => {
+test('the `node` package is a dev dependency and uses the local installer', () => {
   const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { link?: boolean; dev?: boolean }>;
   };

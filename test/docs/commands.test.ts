@@ -94,7 +94,7 @@ const commands = distinct(shown).filter(({ text }) =>
   notRun.every(([pattern]) => !pattern.test(text)),
 );
 
-test('there are commands to run, and each exception is still needed', () => {
+test('finds the documented commands, and has no stale exclusions', () => {
   assert.ok(commands.length > 20, `${commands.length}`);
   for (const [pattern, reason] of notRun)
     assert.ok(

@@ -69,7 +69,7 @@ test('the table of contents links every page', () => {
     );
 });
 
-test('files that are named exist', () => {
+test('every file mentioned in the docs exists', () => {
   const named = pages.flatMap(({ file, prose }) =>
     Array.from(
       prose.matchAll(
@@ -100,7 +100,7 @@ test('every documented npm script exists, and every script is documented', () =>
   assert.deepEqual(unnamed, []);
 });
 
-test('commands that are named exist, with their flags', async (t) => {
+test('every documented command and flag exists', async (t) => {
   const bed = new TestBed(t);
   const helps = new Map<string, string>();
   const help = async (words: readonly string[]): Promise<string> => {

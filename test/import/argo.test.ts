@@ -106,7 +106,7 @@ test('schedules, workflow locks and suspension', async () => {
   assert.deepEqual(locked.module, { wait: { duration: '20s' } });
 });
 
-test('a parameter that is shell code accepts only its default', async () => {
+test('a parameter used as shell code is restricted to its default', async () => {
   const { pipeline, module } = await imported({
     container: { image: 'alpine', command: ['sh', '-ec', '{{workflow.parameters.text}}'] },
   });
@@ -116,7 +116,7 @@ test('a parameter that is shell code accepts only its default', async () => {
   ]);
 });
 
-test('a value in source code must be a literal, or stay inside its string', () => {
+test('a value inserted into source code must be a literal or safe string content', () => {
   const cases = [
     ['python', 'x = ', '[1, -2.5e3, {"a": true}]', 'exit()'],
     ['python', "# it's\nx = ", '1', 'name'],

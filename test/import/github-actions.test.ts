@@ -75,7 +75,7 @@ test('each combination requires its own version [full]', async () => {
   );
 });
 
-test('a job gets the repository if it runs git or asks for history', () => {
+test("a job's source includes .git if the job runs git or sets fetch-depth", () => {
   const checkout = use('actions/checkout');
   assert.equal(imported(checkout).source, '.');
   assert.partialDeepStrictEqual(imported(`${checkout}, { run: git diff }`).source, { git: true });

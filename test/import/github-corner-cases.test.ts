@@ -58,7 +58,7 @@ test('a workflow that only calls others may have defaults', async (t) => {
   assert.deepEqual(attention, []);
 });
 
-test('the conditions around a composite action may embed status functions', async (t) => {
+test('composite action conditions can use status functions', async (t) => {
   const { attention } = await withAction(
     t,
     { if: '@{{ always() }}' },
@@ -73,7 +73,7 @@ test('flags a composite action that overwrites an environment variable used by i
   assert.match(attention.join('\n'), /changes V/);
 });
 
-test('an input or output of a composite action may not read a variable that is shadowed', async (t) => {
+test('flags composite action inputs and outputs that read a shadowed variable', async (t) => {
   const caller = { with: { word: '@{{ env.V }}' } };
   assert.match(
     (await withAction(t, caller, { env: { V: 'new' } })).attention.join('\n'),

@@ -157,7 +157,7 @@ test('an unknown GitHub context value never defaults to an empty string', () => 
   );
 });
 
-test('the name and type of a ref follow github_ref', () => {
+test('ref_name and ref_type are derived from github_ref', () => {
   const env = { ALL: '@{{ github.ref_name }} @{{ github.ref_type }}' };
   const { step } = imported({ run: 'a', env }, ['push', 'pull_request']);
   for (const [ref, expected] of Object.entries({

@@ -66,7 +66,7 @@ test('a workflow for a deleted release does not run for every tag', () => {
   assert.match(attention, /`types` of `release`/);
 });
 
-test('a job with always() does not escape the filter of its workflow', () => {
+test("a workflow's branch filter also applies to jobs with always()", () => {
   const { pipeline } = imported(`on: { push: { branches: [main] } }
 ${job('name: A')}
   b: { needs: a, runs-on: x, ${STEPS} }
@@ -145,7 +145,7 @@ jobs:
   });
 });
 
-test('a missing .git is reported only if no job asks for it', () => {
+test('notes the absence of .git only if no job uses git', () => {
   const checkout = (run: string): string =>
     `{ runs-on: x, steps: [{ uses: actions/checkout@v4 }, { run: ${run} }] }`;
   const isReported = (run: string): boolean =>
@@ -155,7 +155,7 @@ test('a missing .git is reported only if no job asks for it', () => {
   assert.deepEqual(['make', 'git log'].map(isReported), [true, false]);
 });
 
-test('the shell on Windows is reported only if a step has none', () => {
+test('notes the default shell on Windows only if a step omits `shell`', () => {
   const isReported = (step: string): boolean =>
     imported(`jobs:
   a:
@@ -165,7 +165,7 @@ test('the shell on Windows is reported only if a step has none', () => {
   assert.deepEqual(['{ run: ls }', '{ run: ls, shell: bash }'].map(isReported), [true, false]);
 });
 
-test('a schedule is a trigger, unless its runs would get the values of another event', async () => {
+test('a schedule becomes a trigger unless its runs would see the wrong event', async () => {
   const on = 'on: { schedule: [{ cron: 0 3 * * *, timezone: Asia/Tokyo }], push: null }';
   const { yaml } = imported(`${on}\n${job('name: A')}`);
   assert.deepEqual((await load(yaml)).on?.schedule, [

@@ -190,7 +190,7 @@ b: { script: deploy $${name}, environment: ${other} }`).modules['a']!;
   );
 });
 
-test('the jobs of .pre and .post do not run alone', () => {
+test('.pre and .post jobs run only if another job runs', () => {
   const edges = 'first: { stage: .pre, script: ls }\nlast: { stage: .post, script: ls }';
   const { modules } = imported(`${edges}\na: { script: ls, rules: [{ if: $A }] }`);
   assert.partialDeepStrictEqual(modules, {
@@ -202,7 +202,7 @@ test('the jobs of .pre and .post do not run alone', () => {
   assert.equal(imported(`${edges}\na: { script: ls }`).modules['workflow'], undefined);
 });
 
-test('a run fails if a job needs one that is omitted', () => {
+test('a run fails if a job depends on an omitted job', () => {
   const { modules } = imported(`a: { script: ls, rules: [{ if: $A }] }
 implied: { script: ls, needs: [a], rules: [{ if: $A == "x" }] }
 b: { script: ls, needs: [a] }`);
@@ -264,7 +264,7 @@ test('translates containers, secrets and project-scoped names', () => {
   assert.equal(params, undefined);
 });
 
-test('artifacts need attention if a step cannot remove or keep the right files', () => {
+test('artifact settings that cannot be translated exactly become a todo', () => {
   for (const keys of [
     'artifacts: { paths: [out], exclude: ["out/{a,b}"] }',
     'artifacts: { paths: [out], exclude: [out/*.o] }, cache: { paths: [out] }',

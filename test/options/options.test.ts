@@ -226,7 +226,7 @@ test('rejects contradictory options', () => {
   ]);
 });
 
-test('any text as a value gives options or OPTION_INVALID [full]', () => {
+test('any option value either parses or throws OPTION_INVALID [full]', () => {
   const flag = fc.constantFrom(
     'bootstrap',
     'name',
@@ -343,7 +343,7 @@ test('validates library options by name and type', () => {
     assert.throws(() => checkLibraryOptions(wrong), { code: 'OPTION_INVALID', message: says });
 });
 
-test('a program may give every option that the command line has', () => {
+test('the library accepts every command-line option', () => {
   const all = { ...defaultOptions(), httpAllowHost: ['skein.example.org'] };
   assert.deepEqual(checkLibraryOptions(all), all);
 });

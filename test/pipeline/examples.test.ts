@@ -62,7 +62,7 @@ test('four-modules: has the expected waves', async () => {
   ]);
 });
 
-test('four-modules: YAML and TypeScript are the same run up to the kind of action', async () => {
+test('four-modules: the YAML and TypeScript versions differ only in action type', async () => {
   const neutral = ({ modules, name, params, env }: RunSpec): unknown => ({
     name,
     params,

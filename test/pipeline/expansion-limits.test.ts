@@ -81,7 +81,7 @@ for (const [name, [files, message]] of Object.entries(nestings))
     assert.match((await failure(compiled, 'PIPELINE_INVALID')).message, message);
   });
 
-test('aliases are limited by the text that they add', async () => {
+test('limits the expanded size of YAML aliases', async () => {
   const text = `modules: { a: &a { run: ${'x'.repeat(60_000)} }, ${each(2000, (at) => `m${at}: *a`)} }`;
   assert.match(
     (await failure(load(text), 'PIPELINE_INVALID')).message,
@@ -89,7 +89,7 @@ test('aliases are limited by the text that they add', async () => {
   );
 });
 
-test('a matrix is limited by the fields of all its combinations', async () => {
+test('limits the total number of fields in an expanded matrix', async () => {
   const matrix = `${each(4, (at) => `d${at}: [${each(10, String)}]`)}, ${each(500, (at) => `e${at}: [1]`)}`;
   const loading = load(`modules: { a: { run: ls, strategy: { matrix: { ${matrix} } } } }`);
   assert.match(

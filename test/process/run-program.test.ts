@@ -73,8 +73,12 @@ test('a background program may leave a process running', { skip }, async (t) => 
   process.kill(pid);
 });
 
-test("a program's failure takes precedence over its reader's", { skip }, async () => {
-  const output = (): Promise<void> => Promise.reject(new Error('unreadable'));
-  await assert.rejects(sh('true', { output }), /unreadable/);
-  assert.equal((await sh('false', { output })).ok, false);
-});
+test(
+  'a program failure takes precedence over an error in reading its output',
+  { skip },
+  async () => {
+    const output = (): Promise<void> => Promise.reject(new Error('unreadable'));
+    await assert.rejects(sh('true', { output }), /unreadable/);
+    assert.equal((await sh('false', { output })).ok, false);
+  },
+);

@@ -21,7 +21,7 @@ function logged(chunks: readonly Buffer[], isAllowed: boolean): string {
   });
 }
 
-test("Skein's own colours are kept, and the same sequences in other text are not", () => {
+test("keeps Skein's own colours, but strips escape sequences from other text", () => {
   const text = `${styled('red', 'a\u001b[39mb')} \u001b[31mc \u001b]never ends\nd`;
   assert.equal(
     onTerminal((output) => output.write(text)),
@@ -29,7 +29,7 @@ test("Skein's own colours are kept, and the same sequences in other text are not
   );
 });
 
-test('no arrangement of fragments gets a control character through', () => {
+test('control characters are filtered from any sequence of fragments', () => {
   const fragment = fc.constantFrom(
     ...'\u001b[]P\\01;m\u0007\u009b\u009c\u009d\r\n\u202e\u200fü'.split(''),
   );

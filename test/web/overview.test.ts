@@ -44,7 +44,7 @@ test('parameter values keep their commas and equals signs', () => {
   assert.deepEqual(paramsOf({ paramSummary: 'a=1, cli…' }), { a: '1, cli…' });
 });
 
-test("a node's bins hold the average number of its running modules", () => {
+test("activity bins hold a node's average number of running modules", () => {
   const bar = { node: 'a', run: 'r', name: 'ci', module: 'm', state: 'running' } as const;
   const activity: ActivityJson = {
     since: at(100),

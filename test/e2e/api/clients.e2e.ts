@@ -156,40 +156,37 @@ scenario('clients of a cluster', { size: 3 }, async (cluster, step) => {
     },
   );
 
-  await step(
-    'a stream from a node without a log and an idempotency key both survive killing the leader',
-    async () => {
-      const leader = await cluster.leader();
-      const others = cluster.others(leader);
-      const gate = join(cluster.root, 'leader-killed');
-      const runId = await cluster.submit(worker, endingAt(gate, layers(cluster.ledger, 4, 4, 0.1)));
-      const stream = readStream(worker, runId);
-      await cluster.middle(runId, worker);
-      const key = randomUUID();
-      const first = await submitAtAll(cluster, [leader, ...others], key);
-      await cluster.kill(leader);
-      writeFileSync(gate, '');
-      const later = await submitAtAll(cluster, others, key);
-      const accepted = oneRun(cluster, await Promise.all([...first, ...later]));
-      assert.ok(accepted.length >= 2 * others.length);
-      await cluster.final(runId, worker);
-      const told = await stream;
-      assert.equal(told.final?.runId, runId);
-      const succeeded = told.modules
-        .filter(({ phase }) => phase === 'succeeded')
-        .map(({ module }) => module);
-      assert.deepEqual(
-        succeeded.toSorted(),
-        Object.keys(layers('', 4, 4, 0).modules).toSorted(),
-        'the stream tells the end of every module, once',
-      );
-      await cluster.check();
-      const { runs } = await worker.get<RunListJson>('/api/v1/runs');
-      assert.deepEqual(
-        runs.map((run) => run.runId).toSorted(),
-        [...cluster.accepted.keys()].toSorted(),
-        'no run that nobody knows of',
-      );
-    },
-  );
+  await step("a worker's event stream and an idempotency key survive a leader crash", async () => {
+    const leader = await cluster.leader();
+    const others = cluster.others(leader);
+    const gate = join(cluster.root, 'leader-killed');
+    const runId = await cluster.submit(worker, endingAt(gate, layers(cluster.ledger, 4, 4, 0.1)));
+    const stream = readStream(worker, runId);
+    await cluster.middle(runId, worker);
+    const key = randomUUID();
+    const first = await submitAtAll(cluster, [leader, ...others], key);
+    await cluster.kill(leader);
+    writeFileSync(gate, '');
+    const later = await submitAtAll(cluster, others, key);
+    const accepted = oneRun(cluster, await Promise.all([...first, ...later]));
+    assert.ok(accepted.length >= 2 * others.length);
+    await cluster.final(runId, worker);
+    const told = await stream;
+    assert.equal(told.final?.runId, runId);
+    const succeeded = told.modules
+      .filter(({ phase }) => phase === 'succeeded')
+      .map(({ module }) => module);
+    assert.deepEqual(
+      succeeded.toSorted(),
+      Object.keys(layers('', 4, 4, 0).modules).toSorted(),
+      'the stream tells the end of every module, once',
+    );
+    await cluster.check();
+    const { runs } = await worker.get<RunListJson>('/api/v1/runs');
+    assert.deepEqual(
+      runs.map((run) => run.runId).toSorted(),
+      [...cluster.accepted.keys()].toSorted(),
+      'no run that nobody knows of',
+    );
+  });
 });

@@ -185,7 +185,7 @@ scenario('traces', { skip }, async (cluster, step, t) => {
     },
   );
 
-  await step('the next run is another trace, and still hits the cache', async () => {
+  await step('a second run gets a new trace and still hits the cache', async () => {
     const second = await run('traced.yaml');
     const spans = await traceOf(second);
     assert.notEqual(spans[0]!.traceId, traceIdOf(first.runId));
@@ -233,15 +233,18 @@ scenario('traces', { skip }, async (cluster, step, t) => {
     },
   );
 
-  await step('runs continue while the collector is down, and their traces follow', async () => {
-    writeFileSync(down, '');
-    const waiting = await run('fails.yaml');
-    const leader = await until('the warning', async () => {
-      const current = await cluster.leader();
-      return current.event('traces-failing') !== undefined && current;
-    });
-    rmSync(down);
-    await traceOf(waiting);
-    assert.doesNotMatch(JSON.stringify(leader.lines), /collector-token/);
-  });
+  await step(
+    'runs continue during a collector outage, and traces are exported afterwards',
+    async () => {
+      writeFileSync(down, '');
+      const waiting = await run('fails.yaml');
+      const leader = await until('the warning', async () => {
+        const current = await cluster.leader();
+        return current.event('traces-failing') !== undefined && current;
+      });
+      rmSync(down);
+      await traceOf(waiting);
+      assert.doesNotMatch(JSON.stringify(leader.lines), /collector-token/);
+    },
+  );
 });

@@ -94,7 +94,7 @@ modules: { dump: { run: 'echo no such table; exit \${{ params.code }}' } }`,
       assert.match(JSON.stringify(replies), /"action":"receivers\.add","target":"gone"/);
     });
 
-    await step('removing the receiver clears its problem', async () => {
+    await step('removing a failing receiver clears its error from the status', async () => {
       assert.equal((await skein('notify', 'rm', 'gone')).code, 0);
       await until('the status', async () => !(await skein('status')).stdout.includes('404 Not'));
       assert.equal((await skein('notify', 'test', 'gone')).code, 2);

@@ -129,24 +129,21 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
     },
   );
 
-  await step(
-    'a restore pauses triggered runs for earlier times and files, but a new file runs normally',
-    async () => {
-      await cluster.kill(original);
-      const output = await cli('n2', 'restore', path('backup'));
-      assert.match(output, /Trigger bills .*\nTrigger daily /);
-      assert.deepEqual(output.match(/\w+(?= cannot recognise webhook deliveries)/g), ['daily']);
-      const node = await cluster.launch('n2', { args, bootstrap: [] });
-      await cluster.ready([node]);
-      await until('two held runs', async () => (await phasesOn(node)) === 'paused paused');
-      writeFileSync(path('in', 'new'), 'new\n');
-      await until(
-        'the next payment',
-        async () => (await phasesOn(node)) === 'paused paused succeeded',
-      );
-      assert.equal(readFileSync(path('paid'), 'utf8'), 'old\nnew\n');
-      await fail(node);
-      await until('a notification', () => notifications > 0);
-    },
-  );
+  await step('a restore pauses catch-up runs, but not runs for new files', async () => {
+    await cluster.kill(original);
+    const output = await cli('n2', 'restore', path('backup'));
+    assert.match(output, /Trigger bills .*\nTrigger daily /);
+    assert.deepEqual(output.match(/\w+(?= cannot recognise webhook deliveries)/g), ['daily']);
+    const node = await cluster.launch('n2', { args, bootstrap: [] });
+    await cluster.ready([node]);
+    await until('two held runs', async () => (await phasesOn(node)) === 'paused paused');
+    writeFileSync(path('in', 'new'), 'new\n');
+    await until(
+      'the next payment',
+      async () => (await phasesOn(node)) === 'paused paused succeeded',
+    );
+    assert.equal(readFileSync(path('paid'), 'utf8'), 'old\nnew\n');
+    await fail(node);
+    await until('a notification', () => notifications > 0);
+  });
 });

@@ -120,7 +120,7 @@ scenario('secrets', {}, async (cluster, step) => {
   await cluster.ready();
 
   await step(
-    'a missing secret is refused at submit, and a node without a log sets it',
+    'a run with a missing secret is rejected, and a worker node can set secrets',
     async () => {
       writeFileSync(path('pipeline.yaml'), SIMPLE);
       assert.match(cli('n1', ['run', path('pipeline.yaml')], 2), /`skein secret set TOKEN`/);

@@ -51,7 +51,7 @@ scenario('a watched directory', { size: 1 }, async (cluster, step) => {
   };
 
   await step(
-    'the node that added the trigger watches, and reports a missing directory',
+    'the node that added the trigger watches the directory and reports if it is missing',
     async () => {
       await add({});
       await until('a problem', async () => (await watch()).problems.length > 0);
@@ -82,7 +82,7 @@ scenario('a watched directory', { size: 1 }, async (cluster, step) => {
     },
   );
 
-  await step('each file has one run although the leader is killed', async () => {
+  await step('each file starts exactly one run despite a leader crash', async () => {
     const [leader, before] = [await cluster.leader(), written.length];
     for (let at = 0; at < 15; at++) write(`killed-${at}.txt`);
     await until('a file has fired', async () => (await watch()).seen > before);

@@ -177,7 +177,7 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     },
   );
 
-  await step('a delivery through two nodes is one run, and live runs are limited', async () => {
+  await step('duplicate deliveries start one run, and unfinished runs are capped', async () => {
     const both = await Promise.all([a, b].map((node) => notify(node, 'plain', { n: 1 })));
     assert.deepEqual(
       both.map(({ code }) => code).toSorted((x, y) => x - y),
@@ -193,27 +193,33 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     assert.equal((await notify(a, 'plain', { n: 3 })).code, 202);
   });
 
-  await step('a large payload is a file, and mapped fields are data', async () => {
-    const run = 'echo "${{ params.who }} ${{ params.mode }} $(wc -c < "$BODY")" >> "$LEDGER"';
-    await add(
-      cluster,
-      'data',
-      { payload: 'body', params: { who: 'sender.login' } },
-      {
-        params: { body: { type: 'file' }, who: { type: 'string' }, mode: { default: 'safe' } },
-        modules: { note: { run, inputs: { BODY: '${{ params.body }}' } } },
-      },
-    );
-    const login = '"; exit 1; $(exit 1) ${{ secrets.HOOK }}';
-    const payload = { sender: { login }, mode: 'unsafe', more: 'x'.repeat(2 ** 21) };
-    const { runId } = await notify(b, 'data', payload);
-    const size = JSON.stringify(payload, null, 1).length;
-    assert.equal(await noted(cluster, runId), `${login} safe ${size}`);
-    // The same delivery is new for another trigger.
-    assert.equal((await notify(a, 'plain', payload)).status, 'started');
-    assert.equal((await notify(b, 'data', {})).code, 422);
-    assert.match((await historyOf(a, 'data'))[0]!.reason!, /`sender.login` is not in the payload/);
-  });
+  await step(
+    'a large payload is passed as a file, and mapped fields are never evaluated',
+    async () => {
+      const run = 'echo "${{ params.who }} ${{ params.mode }} $(wc -c < "$BODY")" >> "$LEDGER"';
+      await add(
+        cluster,
+        'data',
+        { payload: 'body', params: { who: 'sender.login' } },
+        {
+          params: { body: { type: 'file' }, who: { type: 'string' }, mode: { default: 'safe' } },
+          modules: { note: { run, inputs: { BODY: '${{ params.body }}' } } },
+        },
+      );
+      const login = '"; exit 1; $(exit 1) ${{ secrets.HOOK }}';
+      const payload = { sender: { login }, mode: 'unsafe', more: 'x'.repeat(2 ** 21) };
+      const { runId } = await notify(b, 'data', payload);
+      const size = JSON.stringify(payload, null, 1).length;
+      assert.equal(await noted(cluster, runId), `${login} safe ${size}`);
+      // The same delivery is new for another trigger.
+      assert.equal((await notify(a, 'plain', payload)).status, 'started');
+      assert.equal((await notify(b, 'data', {})).code, 422);
+      assert.match(
+        (await historyOf(a, 'data'))[0]!.reason!,
+        /`sender.login` is not in the payload/,
+      );
+    },
+  );
 
   const remote = checkout(await home(t), 'remote', { version: '1' });
   const push = (version: string, ref = 'refs/heads/main') => {
@@ -284,7 +290,7 @@ scenario('webhooks', { skip: skip || undefined }, async (cluster, step, t) => {
     },
   );
 
-  await step('a delivery is held through an election', async () => {
+  await step('a delivery succeeds during a leader election', async () => {
     const leader = await cluster.leader();
     const [follower] = cluster.others(leader);
     leader.kill('SIGKILL');

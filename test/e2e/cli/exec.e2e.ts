@@ -149,7 +149,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     },
   );
 
-  await step('a directory before a placeholder exists on the node, but is empty', async () => {
+  await step('a directory that prefixes a placeholder is created empty on the node', async () => {
     const user = new Workspace(cluster, {
       'a.in': 'A',
       'a.sub': '',
@@ -214,7 +214,7 @@ scenario('skein exec', { size: 2 }, async (cluster, step, t) => {
     assert.match(stderr, /10001 of 10001 items failed/);
   });
 
-  await step('standard output appears once after a lost node', async () => {
+  await step('standard output is not duplicated after a node crash', async () => {
     await cluster.launch('n2');
     await cluster.ready();
     const [began, gate] = [join(cluster.root, 'began'), join(cluster.root, 'gate')];

@@ -48,7 +48,7 @@ scenario('--local', { size: 1 }, async (cluster, step) => {
     assert.deepEqual(leftovers(), []);
   });
 
-  await step('the node is private, and ends after kill -9 of the command line', async () => {
+  await step('the temporary node is isolated, and exits when the CLI is killed', async () => {
     const member = cluster.node('n0');
     const script = `test $CUDA_VISIBLE_DEVICES = 0 && ${hold('b')}`;
     user.env['SKEIN_GPU'] = 'stand-in';

@@ -65,7 +65,7 @@ scenario('backup and restore', {}, async (cluster, step) => {
     assert.ok(!readdirSync(cluster.root).some((name) => name.startsWith('other')));
   });
 
-  await step('a damaged file or a directory in use is refused, and nothing is left', async () => {
+  await step('restore cleanly rejects a truncated backup or a locked data directory', async () => {
     writeFileSync(path('truncated'), readFileSync(file).subarray(0, -1));
     assert.match(await cli('n2', ['restore', path('truncated')], 2), /it is truncated/);
     assert.ok(!existsSync(cluster.dataDir('n2')));

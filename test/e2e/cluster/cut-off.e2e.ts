@@ -6,43 +6,47 @@ import type { TestNode } from '../support/test-node.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
-scenario('a partitioned node waits until a client writes', { size: 2 }, async (cluster, step) => {
-  const { name } = cluster.others(await cluster.leader())[0]!;
-  const skein = (...args: string[]): ReturnType<typeof runCli> =>
-    runCli(cluster, [...args, '--data-dir', cluster.dataDir(name)]);
-  const pipeline = { ledger: cluster.ledger, modules: { greet: { run: 'echo hello' } } };
-  const runId = await cluster.submit(cluster.node(name), pipeline);
-  await cluster.final(runId, cluster.node(name));
-  await cluster.redundant();
-  await cluster.kill(...cluster.alive);
-  const node = await cluster.launch(name);
+scenario(
+  'a partitioned node creates no cell until a client writes',
+  { size: 2 },
+  async (cluster, step) => {
+    const { name } = cluster.others(await cluster.leader())[0]!;
+    const skein = (...args: string[]): ReturnType<typeof runCli> =>
+      runCli(cluster, [...args, '--data-dir', cluster.dataDir(name)]);
+    const pipeline = { ledger: cluster.ledger, modules: { greet: { run: 'echo hello' } } };
+    const runId = await cluster.submit(cluster.node(name), pipeline);
+    await cluster.final(runId, cluster.node(name));
+    await cluster.redundant();
+    await cluster.kill(...cluster.alive);
+    const node = await cluster.launch(name);
 
-  await step('health checks, status, logs and backups work without a new cell', async () => {
-    await until('readiness', async () => (await node.ask('GET', '/readyz')).status === 200);
-    const status = await skein('status');
-    assert.equal(status.code, 0);
-    assert.match(status.stdout, /This node is cut off from n\d/);
-    assert.match((await skein('logs', runId, 'greet')).stdout, /hello/);
-    const backup = await skein('backup', join(cluster.root, 'backup'));
-    assert.match(backup.stdout + backup.stderr, /\b1 run\b/);
-    assert.equal((await node.status()).cutOff, true);
-  });
+    await step('health checks, status, logs and backups work without a new cell', async () => {
+      await until('readiness', async () => (await node.ask('GET', '/readyz')).status === 200);
+      const status = await skein('status');
+      assert.equal(status.code, 0);
+      assert.match(status.stdout, /This node is cut off from n\d/);
+      assert.match((await skein('logs', runId, 'greet')).stdout, /hello/);
+      const backup = await skein('backup', join(cluster.root, 'backup'));
+      assert.match(backup.stdout + backup.stderr, /\b1 run\b/);
+      assert.equal((await node.status()).cutOff, true);
+    });
 
-  await step('monitoring shows that the node is partitioned', async () => {
-    assert.equal((await skein('status', '--check')).code, 1);
-    const metrics = String((await node.ask('GET', '/metrics')).body);
-    for (const [metric, value] of Object.entries({ leader: 0, healthy: 0, cut_off: 1 }))
-      assert.match(metrics, new RegExp(`^skein_${metric}(\\{.*\\})? ${value}$`, 'm'));
-  });
+    await step('monitoring shows that the node is partitioned', async () => {
+      assert.equal((await skein('status', '--check')).code, 1);
+      const metrics = String((await node.ask('GET', '/metrics')).body);
+      for (const [metric, value] of Object.entries({ leader: 0, healthy: 0, cut_off: 1 }))
+        assert.match(metrics, new RegExp(`^skein_${metric}(\\{.*\\})? ${value}$`, 'm'));
+    });
 
-  await step('submitting a run creates a new cell', async () => {
-    assert.equal(
-      (await cluster.final(await cluster.submit(node, pipeline), node)).phase,
-      'succeeded',
-    );
-    assert.equal((await node.status()).cutOff, undefined);
-  });
-});
+    await step('submitting a run creates a new cell', async () => {
+      assert.equal(
+        (await cluster.final(await cluster.submit(node, pipeline), node)).phase,
+        'succeeded',
+      );
+      assert.equal((await node.status()).cutOff, undefined);
+    });
+  },
+);
 
 scenario('an operator recovers a partitioned node', { size: 2 }, async (cluster, step) => {
   const cutOffStandby = async (): Promise<TestNode> => {

@@ -24,7 +24,7 @@ scenario('graceful shutdown', { size: 3 }, async (cluster, step) => {
       .filter((execution) => execution.runId === runId)
       .map((execution) => execution.node);
 
-  await step('a drained node finishes and gets nothing new until it is undrained', async () => {
+  await step('a drained node finishes its modules and takes no more until undrained', async () => {
     const leader = await cluster.leader();
     const [drained, contact] = cluster.others(leader);
     const held = await HeldRun.begin(cluster, leader);
@@ -100,21 +100,18 @@ scenario('graceful shutdown', { size: 3 }, async (cluster, step) => {
     await cluster.check();
   });
 
-  await step(
-    'a second SIGTERM makes the leader requeue its modules for the new leader',
-    async () => {
-      const leader = await cluster.leader();
-      const held = await HeldRun.begin(cluster, leader);
-      leader.kill('SIGTERM');
-      await until('it says that it goes', () => leader.event('node-draining'));
-      leader.kill('SIGTERM');
-      await ended(leader);
-      const run = await held.end(cluster.alive[0]!);
-      assert.equal(lossesOf(run), 0, 'handed back is not lost');
-      await cluster.ready();
-      await cluster.check();
-    },
-  );
+  await step('a second SIGTERM makes the leader requeue its modules and exit', async () => {
+    const leader = await cluster.leader();
+    const held = await HeldRun.begin(cluster, leader);
+    leader.kill('SIGTERM');
+    await until('it says that it goes', () => leader.event('node-draining'));
+    leader.kill('SIGTERM');
+    await ended(leader);
+    const run = await held.end(cluster.alive[0]!);
+    assert.equal(lossesOf(run), 0, 'handed back is not lost');
+    await cluster.ready();
+    await cluster.check();
+  });
 
   await step('both nodes of a cluster get SIGTERM during a run, leader first', async () => {
     const gate = join(cluster.root, 'leader-stopped');

@@ -69,7 +69,7 @@ scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
     },
   );
 
-  await step('once both have the same key, the runs and the secret are back', async () => {
+  await step('runs and secrets are available again once both nodes share a key', async () => {
     await cli('n1', ['stop']);
     await cluster.node('n1').exited;
     await launchWaiting('n1', SECOND);

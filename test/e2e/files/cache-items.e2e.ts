@@ -27,54 +27,51 @@ scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
     return readFileSync(ledger, 'utf8').trim().split('\n').toSorted().join(', ');
   };
 
-  await step(
-    'a new or changed file runs only its own chain, and the gathering module',
-    async () => {
-      write(
-        'media/size.ts',
-        `import { appendFileSync } from 'node:fs';
+  await step('a new or changed file reruns only its own items and the fan-in module', async () => {
+    write(
+      'media/size.ts',
+      `import { appendFileSync } from 'node:fs';
        export function size({ item }) { appendFileSync(${JSON.stringify(ledger)}, 'size ' + item.split('/').pop() + '\\n'); }`,
-      );
-      const pipeline = {
-        params: { clips: { type: 'files', default: 'clips' } },
-        modules: {
-          size: { foreach: '${{ params.clips }}', cache: true, uses: './size.ts#size' },
-          encode: {
-            foreach: '${{ params.clips }}',
-            cache: true,
-            run: `echo encode \${{ item.name }} >> ${ledger}; rev "\${{ item.path }}" > "\${{ item.name }}.mp4"`,
-            outputs: { film: '*.mp4' },
-          },
-          thumb: {
-            needs: ['encode'],
-            foreach: '${{ needs.encode.outputs.film }}',
-            cache: true,
-            run: `echo thumb $(cat "\${{ item.path }}") >> ${ledger}; cp "\${{ item.path }}" thumb`,
-            outputs: { thumb: 'thumb' },
-          },
-          gather: {
-            needs: ['thumb'],
-            inputs: { ALL: '${{ needs.thumb.outputs.thumb }}' },
-            cache: true,
-            run: `echo gather $(find "$ALL" -type f | sort | xargs cat) >> ${ledger}`,
-          },
+    );
+    const pipeline = {
+      params: { clips: { type: 'files', default: 'clips' } },
+      modules: {
+        size: { foreach: '${{ params.clips }}', cache: true, uses: './size.ts#size' },
+        encode: {
+          foreach: '${{ params.clips }}',
+          cache: true,
+          run: `echo encode \${{ item.name }} >> ${ledger}; rev "\${{ item.path }}" > "\${{ item.name }}.mp4"`,
+          outputs: { film: '*.mp4' },
         },
-      };
-      for (const name of ['b', 'c', 'd']) write(`media/clips/${name}`, `${name}1\n`);
-      await run('media/p.json', pipeline);
-      write('media/clips/a', 'a1\n');
-      write('media/clips/c', 'c2\n');
-      chmodSync(join(root, 'media/clips/d'), 0o600);
-      assert.equal(
-        await run('media/p.json', pipeline),
-        'encode a, encode c, encode d, gather 1a 1b 2c 1d, size a, size c, size d, thumb 1a, thumb 2c',
-      );
-      assert.match(
-        await skein('module', 'explain', 'latest', 'encode[2]'),
-        /cache: not cached: 1 change since run \w+\n {4}the item's file changed\n/,
-      );
-    },
-  );
+        thumb: {
+          needs: ['encode'],
+          foreach: '${{ needs.encode.outputs.film }}',
+          cache: true,
+          run: `echo thumb $(cat "\${{ item.path }}") >> ${ledger}; cp "\${{ item.path }}" thumb`,
+          outputs: { thumb: 'thumb' },
+        },
+        gather: {
+          needs: ['thumb'],
+          inputs: { ALL: '${{ needs.thumb.outputs.thumb }}' },
+          cache: true,
+          run: `echo gather $(find "$ALL" -type f | sort | xargs cat) >> ${ledger}`,
+        },
+      },
+    };
+    for (const name of ['b', 'c', 'd']) write(`media/clips/${name}`, `${name}1\n`);
+    await run('media/p.json', pipeline);
+    write('media/clips/a', 'a1\n');
+    write('media/clips/c', 'c2\n');
+    chmodSync(join(root, 'media/clips/d'), 0o600);
+    assert.equal(
+      await run('media/p.json', pipeline),
+      'encode a, encode c, encode d, gather 1a 1b 2c 1d, size a, size c, size d, thumb 1a, thumb 2c',
+    );
+    assert.match(
+      await skein('module', 'explain', 'latest', 'encode[2]'),
+      /cache: not cached: 1 change since run \w+\n {4}the item's file changed\n/,
+    );
+  });
 
   await step('a wider sweep repeats only the modules whose inputs changed', async () => {
     write('outside.sh', `echo "$(cat "$SKEIN_PARAMS_FILE")" >> ${ledger}`);
@@ -113,14 +110,20 @@ scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
     );
   });
 
-  await step('a resume repeats a moved item whose large script reads its position', async () => {
-    write('moved/n.sh', `#${' '.repeat(2 ** 20)}\necho $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
-    const over = (...foreach: string[]): object => ({
-      source: 'n.sh',
-      modules: { n: { foreach, run: 'sh n.sh ${{ item }}' } },
-    });
-    await run('moved/p.json', over('a', 'c'));
-    assert.equal(await run('moved/p.json', over('a', 'b', 'c'), '--resume', 'latest'), 'b 1, c 2');
-    assert.match(notes, /may read their position: n\n/);
-  });
+  await step(
+    'resuming reruns a reordered item if a large script reads the item index',
+    async () => {
+      write('moved/n.sh', `#${' '.repeat(2 ** 20)}\necho $1 $SKEIN_ITEM_INDEX >> ${ledger}`);
+      const over = (...foreach: string[]): object => ({
+        source: 'n.sh',
+        modules: { n: { foreach, run: 'sh n.sh ${{ item }}' } },
+      });
+      await run('moved/p.json', over('a', 'c'));
+      assert.equal(
+        await run('moved/p.json', over('a', 'b', 'c'), '--resume', 'latest'),
+        'b 1, c 2',
+      );
+      assert.match(notes, /may read their position: n\n/);
+    },
+  );
 });

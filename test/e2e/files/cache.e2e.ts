@@ -82,37 +82,34 @@ scenario('cache', { size: 3, slots: 2 }, async (cluster, step) => {
     assert.equal(executed(cluster), 2);
   });
 
-  await step(
-    'a selected item keeps its index, and replaces its result in the whole list',
-    async () => {
-      const [node, other] = cluster.alive;
-      const [file, share] = [join(cluster.root, 'shards.yaml'), join(cluster.root, 'share')];
-      writeFileSync(
-        join(cluster.root, 'shard.mjs'),
-        `import { readFileSync } from 'node:fs';
+  await step('rerunning one item keeps its index and updates its cached result', async () => {
+    const [node, other] = cluster.alive;
+    const [file, share] = [join(cluster.root, 'shards.yaml'), join(cluster.root, 'share')];
+    writeFileSync(
+      join(cluster.root, 'shard.mjs'),
+      `import { readFileSync } from 'node:fs';
 const content = readFileSync(${JSON.stringify(share)});
 export const shard = ({ itemIndex }) => ({ v: content + itemIndex });`,
-      );
-      writeFileSync(
-        file,
-        "modules: { m: { foreach: [a, b], cache: true, uses: './shard.mjs#shard' } }",
-      );
-      const values = async (content: string, ...argv: string[]): Promise<unknown[]> => {
-        writeFileSync(share, content);
-        const { runId, moduleList } = await run(cluster, node!, argv);
-        await cluster.final(runId, other);
-        return moduleList.filter(({ item }) => item !== null).map((item) => item.values['v']);
-      };
-      assert.deepEqual(await values('x', 'run', file), ['x0', 'x1']);
-      assert.deepEqual(await values('y', 'run', file, '--only', 'm (b)', '--rerun', 'm'), ['y1']);
-      for (const { dataDir } of [node!, other!]) {
-        const dry = await runCli(cluster, ['run', file, '--dry-run', '--data-dir', dataDir]);
-        assert.match(dry.stdout, /m \(a\) +reuse .*\nm \(b\) +reuse /, dry.stderr);
-      }
-      assert.deepEqual(await values('z', 'run', file), ['x0', 'y1']);
-      assert.deepEqual(await values('z', 'runs', 'rerun', 'latest', '--no-cache'), ['z0', 'z1']);
-    },
-  );
+    );
+    writeFileSync(
+      file,
+      "modules: { m: { foreach: [a, b], cache: true, uses: './shard.mjs#shard' } }",
+    );
+    const values = async (content: string, ...argv: string[]): Promise<unknown[]> => {
+      writeFileSync(share, content);
+      const { runId, moduleList } = await run(cluster, node!, argv);
+      await cluster.final(runId, other);
+      return moduleList.filter(({ item }) => item !== null).map((item) => item.values['v']);
+    };
+    assert.deepEqual(await values('x', 'run', file), ['x0', 'x1']);
+    assert.deepEqual(await values('y', 'run', file, '--only', 'm (b)', '--rerun', 'm'), ['y1']);
+    for (const { dataDir } of [node!, other!]) {
+      const dry = await runCli(cluster, ['run', file, '--dry-run', '--data-dir', dataDir]);
+      assert.match(dry.stdout, /m \(a\) +reuse .*\nm \(b\) +reuse /, dry.stderr);
+    }
+    assert.deepEqual(await values('z', 'run', file), ['x0', 'y1']);
+    assert.deepEqual(await values('z', 'runs', 'rerun', 'latest', '--no-cache'), ['z0', 'z1']);
+  });
 
   await step('a dry run compares files without uploading them', async () => {
     const node = cluster.alive[0]!;

@@ -30,7 +30,7 @@ scenario('the cached code of a node', {}, async (cluster, step) => {
   });
 
   await step(
-    'the next start adds the functions it called, and later ones save nothing',
+    'the second start extends the code cache, and later starts leave it unchanged',
     async () => {
       const { size } = statSync(codeFile());
       await start();

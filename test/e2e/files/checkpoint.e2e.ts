@@ -58,7 +58,7 @@ while [ ! -e ${gate} ]; do n=$((n + 1)); echo $n > new; mv new n; sleep 0.05; do
     await cluster.ready();
   });
 
-  await step('a checkpoint written on SIGTERM moves off a stopping node', async () => {
+  await step('a checkpoint written on SIGTERM is transferred to another node', async () => {
     const file = join(cluster.root, 'last.yaml');
     const ready = join(cluster.root, 'ready');
     const run = `if [ -e ${ready} ]; then echo "from=$(cat state/n)" >> "$SKEIN_OUTPUT"; exit; fi

@@ -143,7 +143,7 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
   });
 
   await step(
-    'a successful module runs again after a change, but an effectful module requires a decision',
+    'resuming reruns changed modules, but effectful ones need an explicit choice',
     async () => {
       rmSync(join(videos, 'a/x.mov'));
       write(root, {
@@ -157,7 +157,7 @@ scenario('directories', { size: 2, slots: 2 }, async (cluster, step) => {
     },
   );
 
-  await step('warnings about stale results last through resumes and reruns', async () => {
+  await step('stale-result warnings persist across resumes and reruns', async () => {
     const ready = join(root, 'ready');
     const modules = {
       a: { run: 'sh t.sh > o', outputs: { o: 'o' } },

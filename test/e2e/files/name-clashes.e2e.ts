@@ -36,7 +36,7 @@ scenario('names that differ in case', { size: 1, skip }, async (cluster, step, t
       .join('');
   write(cwd, { 'pipeline.yaml': pipeline });
 
-  await step('--out keeps every file, and does not report its own downloads', async () => {
+  await step('--out keeps every file, and does not warn about earlier downloads', async () => {
     for (let round = 0; round < 2; round++) {
       const { status, stderr } = skein('run', 'pipeline.yaml', '--out', 'results');
       assert.equal(status, 0, stderr);

@@ -87,7 +87,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
       assert.ok(String(started['join']).startsWith(`${executable} `), String(started['join']));
     });
 
-    await t.test('the web UI is served, also after the cache was deleted', async () => {
+    await t.test('the web UI is served even after the cache is deleted', async () => {
       const url = String(started['httpUrl']);
       rmSync(cache, { recursive: true, maxRetries: 5 });
       const page = await until('the web UI', async () => {

@@ -78,7 +78,7 @@ for (const release of [oldest, latest]) {
       });
 
       await step(
-        'after the upgrade the log accepts new features, and an old node is only a worker',
+        'the upgraded cluster enables new features and admits old nodes only as workers',
         async () => {
           await raised(cluster);
           const late = await cluster.launch('n3', { program });

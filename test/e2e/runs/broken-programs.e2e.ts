@@ -25,18 +25,21 @@ scenario('failed probes', { size: 1 }, async (cluster, step) => {
   const explained = async (module: string): Promise<string> =>
     JSON.stringify(await leader.get(`/api/v1/runs/${runId}/modules/${module}/explain`));
 
-  await step("each module's explanation has its own error, and so does the log", async () => {
-    const errors = {
-      train: /nvidia-smi failed: NVML.*reboot/,
-      deploy: /kubectl failed: cannot load/,
-      ...(process.platform === 'linux' && { boxed: /uid map.*Ubuntu 24\.04/ }),
-    };
-    for (const [module, error] of Object.entries(errors)) {
-      await until(`${module} is explained`, async () => error.test(await explained(module)));
-      assert.equal(broken.lines.filter(({ msg = '' }) => error.test(msg)).length, 1);
-    }
-    assert.doesNotMatch(await explained('deploy'), /nvidia-smi|"probes"/);
-  });
+  await step(
+    "each probe error appears in the log and in the affected module's explanation",
+    async () => {
+      const errors = {
+        train: /nvidia-smi failed: NVML.*reboot/,
+        deploy: /kubectl failed: cannot load/,
+        ...(process.platform === 'linux' && { boxed: /uid map.*Ubuntu 24\.04/ }),
+      };
+      for (const [module, error] of Object.entries(errors)) {
+        await until(`${module} is explained`, async () => error.test(await explained(module)));
+        assert.equal(broken.lines.filter(({ msg = '' }) => error.test(msg)).length, 1);
+      }
+      assert.doesNotMatch(await explained('deploy'), /nvidia-smi|"probes"/);
+    },
+  );
 
   await step('the error disappears once the tool works', async () => {
     program('kubectl', 'echo v1.30.0');

@@ -58,7 +58,7 @@ async function videoTree(cluster: Cluster, step: Step): Promise<void> {
     assert.deepEqual(await phasesOf(cluster, 'encode'), ['succeeded', 'succeeded', 'skipped']);
   });
 
-  await step('only a new video is encoded, although it shifts the others in the list', async () => {
+  await step('adding a video encodes only that video, even if list positions shift', async () => {
     addClip('0.mkv', 7);
     assert.deepEqual(await convert(), { ...converted, '0.mp4': 'h264,64,48,7' });
     const phases = await phasesOf(cluster, 'encode');
@@ -96,7 +96,7 @@ async function sweep(cluster: Cluster, step: Step): Promise<void> {
     ]);
   });
 
-  await step('only the combinations of a new rate run', async () => {
+  await step('adding a rate runs only the new combinations', async () => {
     await skein(cluster, 'run', example, '-p', 'rates=[0.5,0.01,0.1]');
     assert.deepEqual(await results(), [
       row(0.5, 100, 'succeeded'),
@@ -156,7 +156,7 @@ async function primes(cluster: Cluster, step: Step): Promise<void> {
     assert.equal(await report('first'), '78498 primes below 1000000\n');
   });
 
-  await step('an edit of the imported file takes effect while its processes are warm', async () => {
+  await step('editing an imported file takes effect despite warm processes', async () => {
     writeFileSync(join(example, 'sieve.py'), 'def count_primes(start, end): return 1\n');
     assert.equal(await report('second'), '8 primes below 1000000\n');
   });

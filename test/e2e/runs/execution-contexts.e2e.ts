@@ -58,7 +58,7 @@ scenario('execution contexts', { size: 1 }, async (cluster, step) => {
     },
   );
 
-  await step('a module with a todo fails with its text', async () => {
+  await step("a module with a todo fails with the todo's message", async () => {
     const { stdout } = await user.run(
       `echo 'modules: { a: { todo: sign it } }' > todo.yaml; skein run todo.yaml`,
     );

@@ -115,31 +115,34 @@ scenario('web UI: overview and run list', { size: 2, skip: noBrowser }, async (c
     await until('no approval is shown', async () => (await cards.count()) === 0);
   });
 
-  await step('runs: parameters, causes, history, and filters that the URL keeps', async () => {
-    await visit('/runs?name=backup');
-    const bars = tab.getByRole('list', { name: 'Recent runs of backup' }).getByRole('link');
-    assert.match((await bars.nth(1).getAttribute('aria-label')) ?? '', /: Succeeded, /);
-    await assertAccessible(tab);
-    const rows = tab.getByRole('table', { name: 'Runs' }).locator('tbody tr');
-    const shows = (text: RegExp): Promise<unknown> =>
-      until(`only ${text} is listed`, async () => {
-        const texts = await rows.allTextContents();
-        return texts.length === 1 && text.test(texts[0]!);
-      });
-    await tab.getByRole('combobox', { name: 'Pipeline' }).selectOption('All pipelines');
-    await tab.getByRole('searchbox').fill('version=2.4');
-    await shows(/Succeeded.*release.*version=2\.4.*Manual/);
-    await tab.getByRole('combobox', { name: 'Trigger' }).selectOption('Schedule');
-    await tab.getByRole('button', { name: 'Clear filters' }).click();
-    await tab.getByRole('button', { name: 'Failed 4' }).click();
-    await tab.getByRole('searchbox').fill('ALB');
-    await tab.getByLabel('Time range').selectOption('Last hour');
-    assert.match(tab.url(), /phase=failed.*find=ALB.*since=1h/);
-    await tab.reload();
-    await shows(/<b>album<\/b>.*copy: .*3/);
-    await rows.getByRole('link').click();
-    await tab.getByRole('heading', { level: 1, name: /album/ }).waitFor();
-  });
+  await step(
+    'the run list shows run details and history, and stores filters in the URL',
+    async () => {
+      await visit('/runs?name=backup');
+      const bars = tab.getByRole('list', { name: 'Recent runs of backup' }).getByRole('link');
+      assert.match((await bars.nth(1).getAttribute('aria-label')) ?? '', /: Succeeded, /);
+      await assertAccessible(tab);
+      const rows = tab.getByRole('table', { name: 'Runs' }).locator('tbody tr');
+      const shows = (text: RegExp): Promise<unknown> =>
+        until(`only ${text} is listed`, async () => {
+          const texts = await rows.allTextContents();
+          return texts.length === 1 && text.test(texts[0]!);
+        });
+      await tab.getByRole('combobox', { name: 'Pipeline' }).selectOption('All pipelines');
+      await tab.getByRole('searchbox').fill('version=2.4');
+      await shows(/Succeeded.*release.*version=2\.4.*Manual/);
+      await tab.getByRole('combobox', { name: 'Trigger' }).selectOption('Schedule');
+      await tab.getByRole('button', { name: 'Clear filters' }).click();
+      await tab.getByRole('button', { name: 'Failed 4' }).click();
+      await tab.getByRole('searchbox').fill('ALB');
+      await tab.getByLabel('Time range').selectOption('Last hour');
+      assert.match(tab.url(), /phase=failed.*find=ALB.*since=1h/);
+      await tab.reload();
+      await shows(/<b>album<\/b>.*copy: .*3/);
+      await rows.getByRole('link').click();
+      await tab.getByRole('heading', { level: 1, name: /album/ }).waitFor();
+    },
+  );
 
   await step('runs are paged, and modules of an old run still count as queued', async () => {
     const modules = { render: { requires: { labels: ['gpu'] }, run: 'true' } };

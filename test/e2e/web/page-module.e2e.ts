@@ -202,7 +202,7 @@ scenario('web UI: module details', { size: 3, skip: noBrowser }, async (cluster,
     },
   );
 
-  await step('a run is repeated without its cached results', async () => {
+  await step('a run can be rerun without the cache', async () => {
     const cached = await submit(node, 'modules: { a: { cache: true, run: echo cached } }');
     await cluster.final(cached, node);
     const { page, wrong } = await openPage(node, `/runs/${cached}`);

@@ -44,7 +44,7 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
   const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
   const open = (path: string): Promise<unknown> => page.goto(new URL(path, page.url()).href);
 
-  await step('the queue gives reasons and holders, and can be paused with a reason', async () => {
+  await step('the queue shows wait reasons and mutex holders, and can be paused', async () => {
     const queued = page.getByRole('list', { name: 'Queued modules' });
     await queued.getByText('Queued for the mutex nas-writer').waitFor();
     await queued.getByText(/Requires label tape, which no online node has/).waitFor();
@@ -63,7 +63,7 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
     await button('Pause queue…').waitFor();
   });
 
-  await step('a node shows its usage, its modules and the cost of its failure', async () => {
+  await step('node details show usage, running modules and the impact of a failure', async () => {
     await node.ask('POST', '/api/v1/workers', { workerId: 'box-1', types: ['shout'] });
     await open('/machines?add=yes');
     await page.getByText(/^SKEIN_KEY=… .* --bootstrap /).waitFor();
@@ -130,26 +130,29 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
     },
   );
 
-  await step('an offline leader loses its marker, and stays listed until removed', async () => {
-    await open(`/machines?machine=${leader.name}`);
-    await assertLeader(page, cluster);
-    await cluster.kill(leader);
-    await rowOf(page, leader.name).getByText('Offline since').waitFor();
-    await assertLeader(page, cluster);
-    await page.getByRole('heading', { name: `${leader.name} has been offline for` }).waitFor();
-    await button('Wake').click();
-    await page.getByRole('alert').getByText('has not agreed to be woken').waitFor();
-    // The cluster refuses the removal until the node's session has expired.
-    await until('the removal is accepted', async () => {
-      await button('Remove node…').first().click();
-      const [response] = await Promise.all([
-        page.waitForResponse(/:remove$/),
-        button('Remove').click(),
-      ]);
-      return response.ok();
-    });
-    await rowOf(page, leader.name).waitFor({ state: 'detached' });
-    assert.equal((await node.get<NodeListJson>('/api/v1/nodes')).count, 2);
-    await page.close();
-  });
+  await step(
+    'an offline leader is no longer marked as leader, but stays listed until removed',
+    async () => {
+      await open(`/machines?machine=${leader.name}`);
+      await assertLeader(page, cluster);
+      await cluster.kill(leader);
+      await rowOf(page, leader.name).getByText('Offline since').waitFor();
+      await assertLeader(page, cluster);
+      await page.getByRole('heading', { name: `${leader.name} has been offline for` }).waitFor();
+      await button('Wake').click();
+      await page.getByRole('alert').getByText('has not agreed to be woken').waitFor();
+      // The cluster refuses the removal until the node's session has expired.
+      await until('the removal is accepted', async () => {
+        await button('Remove node…').first().click();
+        const [response] = await Promise.all([
+          page.waitForResponse(/:remove$/),
+          button('Remove').click(),
+        ]);
+        return response.ok();
+      });
+      await rowOf(page, leader.name).waitFor({ state: 'detached' });
+      assert.equal((await node.get<NodeListJson>('/api/v1/nodes')).count, 2);
+      await page.close();
+    },
+  );
 });

@@ -221,7 +221,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await node.ask('DELETE', '/api/v1/triggers/listing');
   });
 
-  await step('an edit applies changed defaults, and keeps the given values', async () => {
+  await step('editing a schedule applies new defaults and keeps explicit values', async () => {
     await addTrigger('report.yaml', '-p', 'user=old');
     await edit('schedules', 'report', 'old', 'new');
     assert.partialDeepStrictEqual(await save('schedule', 'report'), {
@@ -253,7 +253,7 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await node.ask('DELETE', '/api/v1/triggers/report');
   });
 
-  await step('an edit keeps the file used to run a watched directory manually', async () => {
+  await step('editing a watched directory keeps the input file for manual runs', async () => {
     const on = `on: { files: { path: ${JSON.stringify(path.join(cluster.root, 'empty'))} } }`;
     const rest = 'params: { input: { type: file } }\nmodules: { read: { run: date } }';
     writeFileSync(path.join(cluster.root, 'sort.yaml'), `name: sort\n${on}\n${rest}`);
@@ -268,35 +268,38 @@ scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster,
     await node.ask('DELETE', '/api/v1/triggers/sort');
   });
 
-  await step('a watched directory is created, and an edit overwrites no other update', async () => {
-    const folder = path.join(cluster.root, 'incoming');
-    mkdirSync(folder);
-    const pipeline = `name: scan
+  await step(
+    'creates a watched directory, and edits never overwrite concurrent changes',
+    async () => {
+      const folder = path.join(cluster.root, 'incoming');
+      mkdirSync(folder);
+      const pipeline = `name: scan
 params: { input: { type: file } }
 on: { files: { path: ${JSON.stringify(folder)}, settled: 1s, poll: 1s } }
 modules: { read: { run: 'true' } }`;
-    await page.goto(`${httpUrl}/schedules?tab=folders&new=1`);
-    await page.getByRole('textbox', { name: 'Pipeline' }).fill(pipeline);
-    await click(page, 'Save watched folder');
-    await page.getByText('Watched by n0').waitFor();
-    writeFileSync(path.join(folder, 'one.pdf'), 'scanned');
-    await page.getByRole('cell', { name: /one\.pdf/ }).waitFor();
-    await page.getByRole('button', { name: 'Run now: scan', disabled: true }).waitFor();
-    await page.getByRole('link', { name: 'Edit' }).click();
-    await page.getByText('Set for each run').waitFor();
-    const changed = { pipeline: pipeline.replace("'true'", 'date') };
-    const { body } = await node.ask('POST', '/api/v1/triggers:compile', changed);
-    // An update may name the watching node, as an edit through another node does.
-    const compiled = body as CompiledTriggerJson;
-    const on = { ...compiled.on, files: { ...compiled.on!.files, node: 'another' } };
-    const updated = await node.ask('POST', '/api/v1/triggers', { ...compiled, on, name: 'scan' });
-    assert.match(JSON.stringify(updated.body), /"node":"another"/);
-    await click(page, 'Save watched folder');
-    await page.getByText(/^The trigger scan was changed by/).waitFor();
-    await page.getByRole('link', { name: 'Cancel' }).click();
-    await page.getByRole('link', { name: 'Schedules 1' }).click();
-    await node.ask('DELETE', '/api/v1/triggers/scan');
-  });
+      await page.goto(`${httpUrl}/schedules?tab=folders&new=1`);
+      await page.getByRole('textbox', { name: 'Pipeline' }).fill(pipeline);
+      await click(page, 'Save watched folder');
+      await page.getByText('Watched by n0').waitFor();
+      writeFileSync(path.join(folder, 'one.pdf'), 'scanned');
+      await page.getByRole('cell', { name: /one\.pdf/ }).waitFor();
+      await page.getByRole('button', { name: 'Run now: scan', disabled: true }).waitFor();
+      await page.getByRole('link', { name: 'Edit' }).click();
+      await page.getByText('Set for each run').waitFor();
+      const changed = { pipeline: pipeline.replace("'true'", 'date') };
+      const { body } = await node.ask('POST', '/api/v1/triggers:compile', changed);
+      // An update may name the watching node, as an edit through another node does.
+      const compiled = body as CompiledTriggerJson;
+      const on = { ...compiled.on, files: { ...compiled.on!.files, node: 'another' } };
+      const updated = await node.ask('POST', '/api/v1/triggers', { ...compiled, on, name: 'scan' });
+      assert.match(JSON.stringify(updated.body), /"node":"another"/);
+      await click(page, 'Save watched folder');
+      await page.getByText(/^The trigger scan was changed by/).waitFor();
+      await page.getByRole('link', { name: 'Cancel' }).click();
+      await page.getByRole('link', { name: 'Schedules 1' }).click();
+      await node.ask('DELETE', '/api/v1/triggers/scan');
+    },
+  );
 
   await step(
     'rejects a run that reuses the placeholder files of a trigger with a remote source',

@@ -155,7 +155,7 @@ scenario('web UI: timelines', { size: 3 }, async (cluster, step) => {
     await heard(`lost ${leader.name}`);
   });
 
-  await step('the activity of each node shows the new leader, after the old one', async () => {
+  await step("every surviving node's activity shows the leader change", async () => {
     for (const one of cluster.others(leader)) {
       const { led } = await until('the new leader in the activity', async () => {
         const { name } = await cluster.leader();

@@ -77,7 +77,7 @@ scenario('web UI: run details', { size: 3, skip: noBrowser }, async (cluster, st
     assert.equal(await search.inputValue(), 'shrink[0]');
   });
 
-  await step('old links open their views, which fit a phone', async () => {
+  await step('legacy links open the right views, and the views fit a phone screen', async () => {
     await page.setViewportSize({ width: 360, height: 740 });
     const squares = page.getByRole('application', { name: /^Grid of all modules/ });
     for (const [query, shown] of [

@@ -231,7 +231,7 @@ test('CommonJS packages can require Node.js built-ins', async (t) => {
   assert.equal(code.base(), 'b');
 });
 
-test('the environment that a run carries fits the HTTP API and the reducer', async () => {
+test('the HTTP API and the reducer accept a module with 256 environment variables', async () => {
   const env = Array.from({ length: 192 }, (_, index) => `V${index}: x`).join(', ');
   const expressions = Array.from({ length: 64 }, (_, index) => `\${{ env.V${index} }}`).join(' ');
   const spec = await compileRun(

@@ -30,7 +30,7 @@ test('a given parameter changes the defaults that read it', async () => {
   await assert.rejects(valuesOf(REFS, {}), /^SkeinError: 2 problems.*`tag`.*`branch`/s);
 });
 
-test('a default reads only earlier parameters, and is otherwise text', async () => {
+test('a default can reference only earlier parameters, and unknown names stay literal', async () => {
   const params = (name: string): string =>
     `params: { a: { default: "\${{ params.${name} }}" }, b: { default: x } }\n`;
   await assert.rejects(valuesOf(params('b'), {}), /declared before it/);
@@ -62,7 +62,7 @@ test('a reusable pipeline computes its defaults from the values in `with` [full]
   });
 });
 
-test('an unknown repository is reported only if a module names it [full]', async () => {
+test('warns about an unknown repository only if a module uses the value [full]', async () => {
   const warningsOf = async (run: string): Promise<number> => {
     const text = `env: { REPO: "\${{ git.repository }}" }\nmodules: { a: { run: ${run} } }`;
     const warnings = new Set<string>();

@@ -23,7 +23,7 @@ async function submit(spec: RunSpec): Promise<RunSpec & { readonly warnings: str
   return { ...sent, warnings: warnings.join('\n') };
 }
 
-test('an older cluster gets the indexes of selected items inlined, with a warning where that is incomplete', async () => {
+test('inlines selected item indexes for an older cluster, and warns about limitations', async () => {
   const only = ['cached[1]', 'remote[1]'];
   const { modules, warnings } = await submit(await compileRun(await load(text), {}, { only }));
   const { action, requires } = modules[0]!;

@@ -122,7 +122,7 @@ test('does not validate a list whose parameter is not given yet', async () => {
   await compileRun(pipeline, {}, { only: ['test (linux, 22)'], isOnlySeen: true });
 });
 
-test('a selection drops the pipeline text, and can name copies generated from parameters', async (t) => {
+test('selecting items drops the stored pipeline, and works on generated copies', async (t) => {
   assert.equal(pipelineToStore(await load(text), ['test[1]']), undefined);
   assert.equal(pipelineToStore(await load(text), ['test'])?.modules.length, 2);
   const folder = await folderWith(t, {
@@ -145,7 +145,7 @@ modules: { use: { uses: ./part.yaml, foreach: "\${{ fromJSON(params.p) }}" } }`,
   assert.match(JSON.stringify(data), /available modules: `use \(7\)`, `use \(8\)`/);
 });
 
-test('a selected item of a cached command keeps its text, and has its index in the spec', async () => {
+test('selecting a cached item preserves its command and index', async () => {
   const pipeline = await load(`modules:
   plain: { foreach: [a, b], cache: true, run: 'echo \${{ item }}' }
   placed: { foreach: [a, b], cache: true, run: 'echo $SKEIN_ITEM_INDEX' }`);

@@ -68,7 +68,7 @@ const shownPlaces = [
   `steps: [{ run: 'true' }], output-values: { out: "<X>" }`,
 ];
 
-test('a secret is refused where it would be shown, also through `with` and `env` [full]', async (t) => {
+test('rejects secrets in visible fields, even via `with` or `env` [full]', async (t) => {
   const including = 'modules: { p: { uses: ./part.yaml, with: { v: "<secrets.S>" } } }';
   for (const place of shownPlaces) {
     const module = (value: string): string => `modules: { a: { ${place.replace('X', value)} } }`;

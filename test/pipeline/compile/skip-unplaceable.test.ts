@@ -15,7 +15,7 @@ function node(os: string, version = '1', slots = 2): ListedNode {
   return { version, capabilities: { os, arch: 'x64', slots, ...nothing } };
 }
 
-test('tools, offline nodes and a cluster without workers cause no skip', async () => {
+test('does not skip modules because of missing tools, offline nodes or an empty cluster', async () => {
   const text = `modules:
   tool: { run: a, requires: { tools: { zig: "*" } } }
   labelled: { run: a, requires: { os: win32, labels: [signing] } }
@@ -35,7 +35,7 @@ test('tools, offline nodes and a cluster without workers cause no skip', async (
   assert.equal(skipped(node('linux', '1', 0)), undefined);
 });
 
-test('a version is skipped if every node has reported another one', async () => {
+test('skips an item if every node reports the wrong tool version', async () => {
   const text = `modules:
   test:
     run: a

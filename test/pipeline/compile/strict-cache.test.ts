@@ -12,14 +12,14 @@ function warningsOf(source: string, more: Partial<ModuleSpec> = {}): string {
   return withheldWarnings({ ...spec([train]), params: { rate: 2 } }, bundles).join('\n');
 }
 
-test('warns when a strict function takes all parameters but is not given them', () => {
+test('warns when a strictly cached function may read withheld parameters', () => {
   for (const code of ['{**defaults, **ctx.params}', '{ ...params }', 'ctx.params.items()']) {
     assert.match(warningsOf(code), /`train` may read all parameters, .* withholds rate;/);
     assert.equal(warningsOf(code, { env: { RATE: '${{ params.rate }}' } }), '');
   }
 });
 
-test('does not warn about reads of single parameters, which throw', () => {
+test('does not warn when a function reads a single parameter', () => {
   for (const code of ['ctx.params["rate"]', 'ctx.params.get("rate")', 'ctx.params?.rate'])
     assert.equal(warningsOf(code), '');
 });

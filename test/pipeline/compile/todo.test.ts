@@ -62,12 +62,12 @@ test('a todo blocks its module and all dependents', async () => {
   assert.match(scriptOf(approve!.action)!, /because `sign` before it has a `todo`/);
 });
 
-test('a todo on a module that its parameters skip blocks nothing', async () => {
+test('a todo on a skipped module blocks nothing', async () => {
   const { real, warnings } = await compiled(await load(RELEASE), { sign: false });
   assert.deepEqual([real, warnings], [['build', 'roll-back', 'report', 'lint'], []]);
 });
 
-test('--only does not get around a todo through `after`', async () => {
+test('--only cannot bypass a todo on an `after` dependency', async () => {
   const pipeline = await load(`${RELEASE}  last: { after: report, run: echo REAL }`);
   const { modules, real } = await compiled(pipeline, {}, ['last', 'lint']);
   assert.deepEqual(real, ['build', 'lint']);

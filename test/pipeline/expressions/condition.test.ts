@@ -58,7 +58,7 @@ test('evaluates a condition that reads the item once per item', () => {
   assert.deepEqual([answer.under, ...answer.items], [SUCCESS, SUCCESS, 0, 0]);
 });
 
-test('a condition that is cheap for one item has a limit over all items', () => {
+test("a condition's evaluation limit applies across all items", () => {
   const items = Array.from({ length: 10_000 }, () => ({ type: 'value', value: 1 }) as const);
   const context = { params: { v: 'x'.repeat(1_000_000) }, needs: {}, run: { id: '', name: '' } };
   assert.throws(

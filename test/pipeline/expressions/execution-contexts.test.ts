@@ -48,7 +48,7 @@ test('a misplaced or invalid use is refused before the run', async () => {
     await assert.rejects(compiled(`modules: { a: { run: a, ${module} } }`), message);
 });
 
-test('only real uses of the new names need level 5 or change a cache key', async () => {
+test('new contexts and functions require level 5 or affect cache keys only when used', async () => {
   const old = await compiled(`
 params: { node: { default: "\${{ paths.work }}" } }
 modules:

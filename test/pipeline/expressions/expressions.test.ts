@@ -109,7 +109,7 @@ test('an evaluation error names the variable', async () => {
   );
 });
 
-test('any template gives text or a SkeinError', () => {
+test('any template evaluates to a string or throws a SkeinError', () => {
   const piece = fc.constantFrom(
     '${{',
     '}}',
@@ -172,7 +172,7 @@ test('a value is never read again as an expression', () => {
   );
 });
 
-test('expressions in a command become variables; equal ones share one', async () => {
+test('each distinct expression in a command becomes one environment variable', async () => {
   const spec = await compileRun(
     await load(
       'params: { x: {} }\nmodules:\n  a: { run: "echo ${{ params.x }} ${{params.x}}-${{ run.id }}", env: { K: v } }\n',

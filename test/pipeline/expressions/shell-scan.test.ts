@@ -88,7 +88,7 @@ function canRun(command: string): boolean {
   return process.platform !== 'darwin' || !/^timeout |\$\(case a in a\)|\n\) /.test(command);
 }
 
-test('an expression is reported exactly if bash does not expand it', { skip }, () => {
+test('reports exactly the expressions that bash does not expand', { skip }, () => {
   const scripts = commands.map(([command]) => withExpression(command));
   const outputs = printed(scripts, 'value');
   for (const [at, [command, cause]] of commands.entries()) {
@@ -207,7 +207,7 @@ test('an expression that no later shell can expand is an error', async () => {
     assert.match((await problemsOf(pipelineOf(module)))[0]!.message, /would not be expanded/);
 });
 
-test('an unquoted expression in a flow collection is one problem', async () => {
+test('an unquoted expression in a YAML flow collection causes a single error', async () => {
   for (const module of [
     '{ run: echo ${{ run.id }}, needs: [] }',
     '{ run: echo "${{ run.id }}" and ${{ run.name }} }',

@@ -30,7 +30,7 @@ test('receivers get a format and default events, and round-trip through printing
   assert.ok(!('notify' in (await compileRun(await load('[]')))));
 });
 
-test('invalid receivers and literal secrets are refused without being repeated', async () => {
+test('rejects invalid receivers and literal secrets without echoing them', async () => {
   const cases = {
     'https://x.test/hush': /must be a map with `url`/,
     '{ url: "smtp://me:hush@x.test?to=a@x.test" }': /contains a password[^]*skein secret set/,

@@ -155,7 +155,7 @@ test('an explicit `shell` overrides the shebang, with a warning', async () => {
 
 for (const program of ['busybox', 'dash'])
   test(
-    `without bash, a failed pipe fails if ${program} has pipefail`,
+    `without bash, a failure in a pipe fails the command if ${program} has pipefail`,
     needs(program),
     async (t) => {
       const sh = path.join(await folderWith(t, {}), 'sh');

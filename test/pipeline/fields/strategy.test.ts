@@ -167,7 +167,7 @@ modules:
   );
 });
 
-test('fail-fast and max-parallel apply beside strategy, unless it sets them too', async () => {
+test('fail-fast and max-parallel in `strategy` override the module-level settings', async () => {
   const settingsWith = async (inside: object): Promise<unknown[]> => {
     const strategy = { matrix: { n: [1, 2] }, ...inside };
     const a = { strategy, 'fail-fast': false, 'max-parallel': 1, run: 'echo' };

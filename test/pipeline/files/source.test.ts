@@ -296,7 +296,7 @@ for (const [command, files] of commands)
   test(`detects the first file that a command reads: ${JSON.stringify(command)}`, () =>
     assert.deepEqual(filesReadFirst(command), files));
 
-test("a module's own patterns select its files, and other files do not change it [full]", async (t) => {
+test('a module with its own source patterns is unaffected by other files [full]', async (t) => {
   const files = { 'train.py': '', 'plot.py': '', 'lib/a.py': '', 'lib/[id].txt': '' };
   const { folder, place, trees, compile } = await bed(t, files);
   const only = (source: string, run = 'a'): Promise<RunSpec> =>

@@ -92,7 +92,7 @@ for (const [title, { file, source = ['.'], ...setup }] of Object.entries(cases))
     assert.deepEqual(await follow(leave!), [false, '']);
   });
 
-test('the list is bounded, and ignored directories are at most sampled', async (t) => {
+test('truncates the list of excluded files, and does not fully scan ignored directories', async (t) => {
   const parent = await home(t);
   const top = path.join(parent, 'top');
   write(parent, { '.config/git/ignore': '*.log\ndeps', 'top/.gitignore': 'built' });

@@ -21,7 +21,7 @@ async function compiled(source: object, directory: string, options: CompileOptio
 }
 
 test(
-  '`ref` is a branch, a tag or a commit, and a push names its own commit [full]',
+  '`ref` accepts a branch, tag or commit, and a push uses the pushed commit [full]',
   { skip },
   async (t) => {
     const folder = await home(t);
@@ -94,7 +94,7 @@ async function serve(t: TestContext, root: string, login: string): Promise<strin
 }
 
 test(
-  'credentials reach the server, but no argument, file or message [full]',
+  'credentials reach the server without leaking into arguments, files or messages [full]',
   { skip },
   async (t) => {
     const folder = await home(t);

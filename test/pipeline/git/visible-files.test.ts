@@ -171,18 +171,25 @@ test('exclusions apply above the pipeline file', async (t) => {
   assert.match(await warned(ci, ['..', '!secret']), /includes `secret`.*write `!..\/secret`/);
 });
 
-test('the `--out` directory is excluded, or there is a warning [full]', { skip }, async (t) => {
-  const parent = await home(t);
-  const top = checkout(parent, 'top', { a: '' });
-  const [results, link] = [path.join(top, 'results'), path.join(top, 'link')];
-  write(top, { 'results/r': '', 'results2/s': '' });
-  symlinkSync('results', link);
-  for (const out of [results, link]) {
-    assert.deepEqual(await sent(top, ['.'], out), ['a', 'results2/s']);
-    assert.equal(await warned(top, ['.'], out), '');
-  }
-  assert.match(await warned(top, ['.'], top), /includes files in the `--out` directory/);
-  assert.match(await warned(top, ['results'], results), /includes files in the `--out` directory/);
-  commit(top, { 'results/r': '' });
-  assert.match(await warned(top, ['.'], results), /leaves out the tracked files in `results`/);
-});
+test(
+  'excludes the `--out` directory, and warns if it overlaps the source files [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const top = checkout(parent, 'top', { a: '' });
+    const [results, link] = [path.join(top, 'results'), path.join(top, 'link')];
+    write(top, { 'results/r': '', 'results2/s': '' });
+    symlinkSync('results', link);
+    for (const out of [results, link]) {
+      assert.deepEqual(await sent(top, ['.'], out), ['a', 'results2/s']);
+      assert.equal(await warned(top, ['.'], out), '');
+    }
+    assert.match(await warned(top, ['.'], top), /includes files in the `--out` directory/);
+    assert.match(
+      await warned(top, ['results'], results),
+      /includes files in the `--out` directory/,
+    );
+    commit(top, { 'results/r': '' });
+    assert.match(await warned(top, ['.'], results), /leaves out the tracked files in `results`/);
+  },
+);

@@ -96,7 +96,7 @@ test('items and parameters have the types of the core schema [full]', async (t) 
   assert.deepEqual(received(await compile(fromParam, { x: `[${list.join()}]` })), list);
 });
 
-test('an older node is avoided, and an older cell runs the module with a warning', async (t) => {
+test('typed numbers require a newer node, and cause a warning in an older cell', async (t) => {
   const compile = await compiler(t);
   const needsTool = ({ modules }: RunSpec): boolean =>
     NUMBER_TYPES_TOOL in modules[0]!.requires.tools;
@@ -199,7 +199,7 @@ modules:
   }
 });
 
-test('the matrix of a function distinguishes 1.0 from 1, wherever it comes from [full]', async (t) => {
+test("a function's matrix distinguishes 1.0 from 1, whether literal or computed [full]", async (t) => {
   const compile = await compiler(t);
   const module = (matrix: string, keys = USES): string =>
     `m: { ${keys}, strategy: { matrix: ${matrix} } }`;

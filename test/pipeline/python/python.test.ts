@@ -82,7 +82,7 @@ test('the bundle hash depends only on imported files', async () => {
   assert.equal(await hash({ 'c.py': 'changed = 1' }), await hash({}));
 });
 
-test('a file that cannot be sent as it is written is refused', async () => {
+test('rejects Python files that cannot be bundled unchanged', async () => {
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
     ['x = 1\ny = (\n', /a\.py:2 SyntaxError: '\(' was never closed/],
     ['\n\nx = "a\n"', /a\.py:3 SyntaxError: unterminated string/],
@@ -135,7 +135,7 @@ test('the cache key covers every context field that the code may read', () => {
   assert.equal(reads('', true), 'params,index,name,list');
 });
 
-test('`uses` must name the function, and prints back as written', async () => {
+test('`uses` requires a function name, and round-trips through printing', async () => {
   for (const uses of ['./steps.py', './steps.py:train', './steps.py#a$']) {
     const [problem] = await problemsOf(`modules: { a: { uses: "${uses}" } }`);
     assert.match(problem!.message, /does not name a function/);

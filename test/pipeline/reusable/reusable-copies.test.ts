@@ -244,7 +244,7 @@ test('rejects lists that are invalid or unknown at submission, with a hint', asy
   );
 });
 
-test('many copies have one combined result, even if an expression could not list them all', async (t) => {
+test('hundreds of reusable pipeline copies expose one combined result', async (t) => {
   const zones = JSON.stringify(Array.from({ length: 300 }, (_, at) => `zone-${at}`));
   const spec = await compiled(
     t,

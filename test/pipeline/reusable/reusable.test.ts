@@ -97,7 +97,7 @@ test("a reusable pipeline's modules replace the calling module, with its paramet
   assert.deepEqual(called(pipeline, 'use').env, { TOP: '1' });
 });
 
-test("a reusable pipeline's clean-up is scoped to it, and is skipped with it", async (t) => {
+test('skipping a reusable pipeline also skips its clean-up', async (t) => {
   const { modules } = await loaded(
     t,
     `modules:

@@ -80,7 +80,7 @@ test('no speed-up is promised if another module takes as long', () => {
   );
 });
 
-test('a dependency that ran again later is not on the path before its dependent', () => {
+test('the critical path omits a dependency that reran after its dependent started', () => {
   const [path] = told([
     { name: 'build', from: 50, to: 60 },
     { name: 'test', needs: ['build'], from: 10, to: 100 },
@@ -124,7 +124,7 @@ test('the time for which a run has been stalled counts as waiting', () => {
   ]);
 });
 
-test('the path ends although two executions began and ended in the same millisecond', () => {
+test('the critical path search terminates on simultaneous zero-length executions', () => {
   const instant = { from: 5, to: 5 };
   const [path] = told([{ name: 'a', from: 10, to: 20, earlier: [instant, instant] }]);
   assert.match(path, /^a a/);

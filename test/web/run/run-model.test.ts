@@ -82,7 +82,7 @@ test('a module with items is counted and listed as its items', () => {
   assert.deepEqual(model.matching({ text: 'shrink', state: 'failed' }), [4]);
 });
 
-test('a run without results is fetched again only for the first item that succeeds', () => {
+test('only the first successful item triggers a refetch of a run without results', () => {
   const success = event({ phase: 'succeeded' });
   assert.equal(new RunModel(table({ hasResults: false })).apply(success), true);
   assert.equal(new RunModel(table({ hasResults: true })).apply(success), false);

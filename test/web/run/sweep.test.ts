@@ -41,7 +41,7 @@ test('a filter that names a column matches whole values', () => {
   assert.deepEqual(indexes(filtered(sweep, ' NaN batch=8')), [0]);
 });
 
-test('series are formed by the other keys that vary', () => {
+test('the plot groups series by the remaining non-constant keys', () => {
   const { values, series } = pivotOf(sweep.keys, rows, sweep.keys[0]!);
   assert.deepEqual(values, ['0.01', '0.1']);
   assert.deepEqual(

@@ -49,7 +49,7 @@ test('critical path successes pad the event list without displacing other events
   assert.deepEqual(kinds(1), ['restarted', 'failed']);
 });
 
-test('an outage that interrupted executions stays after the node has returned', () => {
+test('an outage that interrupted executions is still listed after the node returns', () => {
   const lostOn = 'branta';
   const run = runOf([
     { name: 'a', from: 30, to: 90, earlier: [{ from: 0, to: 20, lostOn }] },
@@ -70,7 +70,7 @@ test('an outage that interrupted executions stays after the node has returned', 
   assert.deepEqual(outages({ onlineSince: 5000 }), [first, 'branta 70-100 unknown']);
 });
 
-test('the forecast has only the estimates that the node gives', () => {
+test('the forecast uses only estimates reported by the node', () => {
   const forecast = (etaMs: number | null): unknown =>
     forecastOf(
       model,
