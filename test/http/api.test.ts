@@ -692,6 +692,23 @@ test('rejects an undocumented route', () => {
   );
 });
 
+test('building the OpenAPI document does not block the event loop', async () => {
+  const { request } = testServer();
+  await request({ url: '/livez' });
+  let turns = 0;
+  let next = setImmediate(function count() {
+    turns += 1;
+    next = setImmediate(count);
+  });
+  const response = await request({ url: '/api/v1/openapi.json' }).finally(() =>
+    clearImmediate(next),
+  );
+  assert.ok(
+    turns >= Object.keys(response.json<{ paths: object }>().paths).length,
+    `${turns} turns`,
+  );
+});
+
 test('the API document names every route, and its references resolve', async () => {
   const { request } = testServer();
   const document = (await request({ url: '/api/v1/openapi.json' })).json<{

@@ -1,4 +1,5 @@
 /** Builds the OpenAPI 3.1 document from the route declarations. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
 import type { DeclaredOperation, Operation } from './route.ts';
 import { CID_EXAMPLE } from './schemas.ts';
@@ -31,13 +32,15 @@ const pathParameters: Readonly<Record<string, Schema>> = {
   worker: { description: 'ID of an HTTP worker', example: 'box-1' },
 };
 
-export function openApiDocument(
+export async function openApiDocument(
   version: string,
   operations: readonly DeclaredOperation[],
-): Schema & { readonly openapi: string } {
+): Promise<Schema & { readonly openapi: string }> {
   const components = new Map<string, Schema>();
   const paths: Record<string, Record<string, unknown>> = {};
   for (const declared of operations) {
+    // Converting all schemas at once could block a busy leader past its election timeout.
+    await nextTurn();
     const { path, method } = declared;
     paths[path] = { ...paths[path], [method.toLowerCase()]: describe(declared, components) };
   }

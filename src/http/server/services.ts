@@ -195,5 +195,5 @@ export interface Services extends HttpInit, AuthServices {
   /** The polls of the job queue API, which have their own limit. */
   readonly agentPolls: OpenPolls;
   readonly metrics: () => Promise<NodeMetrics>;
-  readonly openApi: () => { readonly openapi: string };
+  readonly openApi: () => Promise<{ readonly openapi: string }>;
 }
