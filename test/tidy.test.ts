@@ -468,7 +468,7 @@ test('the README starts with the two commands', () => {
   assert.match(readme, /^npm ci && npm test/m);
 });
 
-test('no current rule parses a stored sentence', () => {
+test('no current rule parses stored message text', () => {
   // These display text, replay released levels, or convert the text that those levels stored.
   const readers =
     /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/note-codes\.ts)/;

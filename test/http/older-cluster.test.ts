@@ -11,7 +11,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { load } from '../pipeline/helpers.ts';
 import { testServer } from './support.ts';
 
-test('under an older leader, selected items are accepted and a dry run asks for an upgrade [full]', async () => {
+test('an older leader accepts selected foreach items, but a dry run requires an upgrade [full]', async () => {
   const scene = new Scene({ seed: 'older', mutants: new Set() }, { nodes: 3, level: 5 });
   scene.form();
   const upgraded = scene.cluster.nodes.find((node) => node !== scene.leader)!;

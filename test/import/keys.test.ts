@@ -496,4 +496,4 @@ const argo: Words = [
   ],
 ];
 
-test('handles the keys of Argo', () => everyKeyCounts(argo));
+test('accounts for every Argo key', () => everyKeyCounts(argo));

@@ -62,7 +62,7 @@ test("activity bins hold a node's average number of running modules", () => {
   assert.deepEqual([...running.slice(0, 3), running.at(-1)], [1.25, 0.5, 0, 1]);
 });
 
-test('the examples of the first-run screen compile [full]', async () => {
+test('the examples on the first-run screen compile [full]', async () => {
   for (const text of [fanOut, matrix, sweep]) {
     const spec = await compileRun(await loadPipeline({ text, directory: process.cwd() }), {});
     assert.ok(spec.modules.length > 0);

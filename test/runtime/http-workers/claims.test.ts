@@ -136,7 +136,7 @@ test("a token cannot access another token's workers", async () => {
   assert.deepEqual(await call((end) => other.list(end)), []);
 });
 
-test('a closed poll gets no work, and an undelivered claim is requeued without a loss [full]', async () => {
+test('a closed poll gets no work, and an undelivered claim is requeued without counting as lost [full]', async () => {
   const { submit, register, poll, pass, workers, record, call, via } = setUp('closed');
   await register('w');
   const closed = workers().poll({ worker: 'w', waitMs: 20_000 }, () => assert.fail('answered'));

@@ -253,7 +253,7 @@ test('violations after a rollback are counted as excused, and a spontaneous disk
   assert.equal(other.violation?.excuse, undefined);
 });
 
-test('a second cell is excused only if a node had an empty disk [full]', () => {
+test('the checker allows a second cell only if a node had an empty disk [full]', () => {
   for (const told of [false, true]) {
     const args = { seed: 'second cell', nodes: 3, minutes: 1, faults: false };
     const simulation = new Simulation(args, drawOptions(args));

@@ -35,7 +35,7 @@ test('formats sizes and ages', () => {
   assert.equal(ago(null, 0), '');
 });
 
-test('a time names its day unless it is today', () => {
+test('a formatted time includes the day unless it is today', () => {
   const now = new Date(2026, 2, 10, 14, 32).getTime();
   const times = [
     new Date(2026, 2, 10, 9, 5),
