@@ -193,7 +193,7 @@ const github: Words = [
   ],
 ];
 
-test('handles the keys of GitHub Actions', () => everyKeyCounts(github));
+test('accounts for every GitHub Actions key', () => everyKeyCounts(github));
 
 const gitlabJob: Place = (line) =>
   `other: { stage: build, script: ls, artifacts: { paths: [a] } }\na:\n  script: ls\n  ${line}\n`;
@@ -333,7 +333,7 @@ const gitlab: Words = [
   ],
 ];
 
-test('handles the keys of GitLab CI', () => everyKeyCounts(gitlab));
+test('accounts for every GitLab CI key', () => everyKeyCounts(gitlab));
 
 const argoWith =
   (spec: string, template: string, task: string, more: string): Place =>
