@@ -56,17 +56,14 @@ function probe(client: TriggerClient, leader: SimNode, state: CellState): RunRec
 /** Whether a node offers slots and uses none. A back-off after failures outlasts their cause. */
 function isIdle(
   { runtime }: SimNode,
-  { sessions, drained, lineage, now }: CellState,
+  { sessions, drained, lineage }: CellState,
   nodes: readonly SimNode[],
 ): boolean {
-  const planning = runtime?.host.leader?.planning;
-  if (planning === undefined || lineage.mergingInto !== '') return false;
-  const avoided = planning.failingNodes().filter(({ isWhole, until }) => isWhole && until > now);
-  return planning.plannable().some(({ session, slots }) => {
-    const record = sessions.get(session);
-    if (record === undefined || slots === 0 || record.claims.size > 0) return false;
-    const { nodeId } = record;
-    if (drained.has(nodeId) || avoided.some((node) => node.nodeId === nodeId)) return false;
-    return nodes.some(({ id }) => id === nodeId);
-  });
+  const offered = [...sessions].filter(
+    ([session, { nodeId }]) =>
+      !drained.has(nodeId) &&
+      nodes.some(({ id }) => id === nodeId) &&
+      runtime?.host.leader?.sessions.get(session)?.slots !== 0,
+  );
+  return lineage.mergingInto === '' && offered.some(([, { claims }]) => claims.size === 0);
 }
