@@ -110,12 +110,12 @@ test('an HTTP worker founds a cell only when it has something to write', async (
   await register('old');
   office.run(1000);
   office.cutOff(office.laptop);
-  await register('old');
   await office.callWorkers((workers, done) => workers.heartbeat('old', done));
   const poll = { worker: 'old', waitMs: 1000 };
   assert.equal(await office.callWorkers((workers, done) => workers.poll(poll, done)), null);
   office.assertFounded(false);
-  await register('new');
+  // A repeated registration is written too, because the stored one may be uncommitted.
+  await register('old');
   office.assertFounded(true);
 });
 
