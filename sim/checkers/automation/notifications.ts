@@ -1,6 +1,6 @@
 /**
  * Compares what the receivers got with what the logs say happened.
- * - S70: no receiver is told of an outcome that a run, or a trigger's occasion, never had.
+ * - S70: no receiver is notified of an outcome that a run, or a trigger's occasion, never had.
  * - S71: one outcome has one ID for each receiver, whichever leader or cell sends it.
  * - S72: a delivery is recorded only after the receiver has accepted it.
  * - S73: a notification that is given up leaves a delivery problem.

@@ -42,7 +42,7 @@ export type AnswerJson = z.infer<typeof answerSchema>;
 const common = {
   role: 'runner',
   description:
-    'The first answer counts. Repeating it changes nothing, and a different answer gets 409 with the name of whoever was first.',
+    'The first answer counts. Repeating it changes nothing, and a different answer gets 409 with the name of the user who answered first.',
   isWrite: true,
   answer: answerSchema,
 } as const;
