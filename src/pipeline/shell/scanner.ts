@@ -134,7 +134,7 @@ class Scanner {
         const first = new SimpleCommand(this.#peek(-2) === '=' ? ARRAY : '');
         this.#nested(() => this.commands(true, first));
         // Arguments may follow, as in `diff <(sort a) b`.
-        command = new SimpleCommand(command.launched);
+        command = command.continued();
       } else if (!WORD_END.test(char)) {
         this.#openWord = { command, start: this.#at, isRedirecting };
         const word = this.#word(command);

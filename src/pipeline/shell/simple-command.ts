@@ -55,6 +55,13 @@ export class SimpleCommand {
     return new SimpleCommand(['[[', ARRAY].includes(this.launched) ? this.launched : '');
   }
 
+  /** Returns the rest of this command after a process substitution or other parentheses. */
+  continued(): SimpleCommand {
+    const rest = new SimpleCommand(this.launched);
+    rest.#hasLaunchedOperand = this.#hasLaunchedOperand;
+    return rest;
+  }
+
   add(word: string, start: number): void {
     this.words.push({ text: word, start });
     this.#followLaunchers(word.replaceAll('\\\n', ''));

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import test from 'node:test';
+import { HOLE, placesIn } from '../../../src/pipeline/shell/scanner.ts';
 import { unexpandedExpressions } from '../../../src/pipeline/expressions/shell-scan.ts';
 import { withExpandableExpressions } from '../../../src/import/shell-text.ts';
 import { unexpandedRemark } from '../../../src/executor/node/unexpanded.ts';
@@ -221,4 +222,11 @@ test('an unquoted expression in a YAML flow collection causes a single error', a
       ['a value with `${{ … }}` must be quoted inside `{ … }` or `[ … ]`'],
     );
   }
+});
+
+test('a here-document is data for a script, even after a process substitution', () => {
+  const roleAfter = (command: string) => placesIn(`${command} <<EOF\n${HOLE}\nEOF\n`)[0]?.role;
+  assert.equal(roleAfter('python3 x.py <(a)'), 'argument');
+  assert.equal(roleAfter('bash x.sh > >(tee log)'), 'argument');
+  assert.equal(roleAfter('bash > >(tee log)'), 'code');
 });
