@@ -4,7 +4,7 @@ import test from 'node:test';
 import { resolveOptions, type FlagValues } from '../../src/options.ts';
 import { checkTiming, timingProfiles } from '../../src/options/timing.ts';
 
-test('overrides the timeouts of a profile, but not its leases', () => {
+test("timeout options override a profile's timeouts, but not its leases", () => {
   const { timing } = resolveOptions(
     { profile: 'wifi', 'election-timeout': '4s', 'node-timeout': '1m', 'reconnect-timeout': '20s' },
     { SKEIN_VOTER_TIMEOUT: '90s', SKEIN_QUORUM_TIMEOUT: '2m' },

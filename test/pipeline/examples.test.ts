@@ -52,7 +52,7 @@ async function execute(
   return done;
 }
 
-test('four-modules: has the expected waves', async () => {
+test('four-modules: the modules are grouped into the expected stages', async () => {
   const { modules } = await compileFile(path.join(fourModules, 'pipeline.yaml'));
   const waves = planWaves(modules).map((wave) => wave.map((position) => modules[position]?.name));
   assert.deepEqual(waves, [
@@ -84,7 +84,7 @@ test('four-modules: the YAML and TypeScript versions differ only in action type'
   );
 });
 
-test('four-modules: the commands pass data on', async (t) => {
+test('four-modules: data is passed from one command to the next', async (t) => {
   const folder = await folderWith(t, { 'bin/sleep': '#!/bin/sh\n' });
   await chmod(path.join(folder, 'bin/sleep'), 0o755);
   const results = await execute(
@@ -205,7 +205,7 @@ test('audit: counts each package once', async (t) => {
   );
 });
 
-test('audit: many packages with long names still fit the outputs', async (t) => {
+test('audit: outputs stay within the size limit with many long package names', async (t) => {
   const names = Array.from({ length: 60 }, (_, index) => `${'p'.repeat(100)}${index}`);
   const files = Object.fromEntries(
     names.map((name) => [
@@ -220,7 +220,7 @@ test('audit: many packages with long names still fit the outputs', async (t) => 
   assert.equal((await callBundles(t, spec)).get('report')?.['packages'], 60);
 });
 
-test('audit: the default is the repository itself, 100 to 250 modules', async () => {
+test('audit: audits this repository by default, using 100 to 250 modules', async () => {
   const spec = await compileFile(audit);
   assert.ok(
     spec.modules.length >= 100 && spec.modules.length <= 250,

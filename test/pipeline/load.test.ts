@@ -197,7 +197,7 @@ test('every key is read', async () => {
   );
 });
 
-test('modules keep the order of the file, also when their names are numbers', async () => {
+test('modules keep their declaration order even if their names are numbers', async () => {
   const { modules } = await load(goodCorpus['list'] ?? '');
   assert.deepEqual(
     modules.map(({ name }) => name),
@@ -205,7 +205,7 @@ test('modules keep the order of the file, also when their names are numbers', as
   );
 });
 
-test('anchors, aliases and merge keys', async () => {
+test('supports YAML anchors, aliases and merge keys', async () => {
   const { modules } = await load(goodCorpus['anchors'] ?? '');
   assert.deepEqual(
     modules.map(({ timeoutMs, needs }) => [timeoutMs, needs]),
@@ -220,7 +220,7 @@ test('anchors, aliases and merge keys', async () => {
 const validate = new Ajv({ strict: false, allErrors: true }).compile(pipelineSchema());
 
 for (const [name, text] of Object.entries(goodCorpus)) {
-  test(`${name}: YAML → model → JSON → model is the same model`, async () => {
+  test(`${name}: the loaded pipeline round-trips through JSON`, async () => {
     const pipeline = await load(text);
     const json = JSON.stringify(pipelineToJson(pipeline));
     assert.deepEqual(model(await load(json, 'again.json')), model(pipeline));

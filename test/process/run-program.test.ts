@@ -42,7 +42,7 @@ test(
 );
 
 test(
-  'an abort kills the whole group, or a foreground program that ignores SIGTERM',
+  'aborting kills the whole process group, and force-kills a foreground program that ignores SIGTERM',
   { skip },
   async () => {
     for (const [mode, script] of [

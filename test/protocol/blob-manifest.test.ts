@@ -20,7 +20,7 @@ import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES, MESSAGE_BYTES_MAX } from '../../src/p
 const digest = (text: string): Uint8Array =>
   new Uint8Array(createHash('sha256').update(text).digest());
 
-test("a small file's CID matches that of other tools", () => {
+test('computes the same CID for a small file as other tools do', () => {
   // `printf hello | ipfs add --cid-version 1 --raw-leaves` says the same.
   assert.equal(
     cidOf('raw', digest('hello')),
@@ -140,7 +140,7 @@ test('a manifest gives the length and hash of every chunk', () => {
   );
 });
 
-test('the largest blob has a manifest that fits into one message', () => {
+test('the manifest of a maximum-size blob fits in one message', () => {
   const digests = new Uint8Array((BLOB_BYTES_MAX / BLOB_CHUNK_BYTES) * 32);
   assert.ok(encodeManifest(BLOB_BYTES_MAX, digests).byteLength <= MESSAGE_BYTES_MAX);
 });

@@ -78,7 +78,7 @@ for (const { name, samples, encode: encodeMessage, decode } of codecs) {
       assert.deepEqual(plain(decode(encodeMessage(sample as never))), plain(sample));
   });
 
-  test(`${name}: arbitrary bytes are refused with FRAME_INVALID or decoded, never anything else`, () => {
+  test(`${name}: arbitrary bytes are either decoded or rejected with FRAME_INVALID`, () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => refusesOrDecodes(decode, bytes)),
       { numRuns: 500 },

@@ -55,7 +55,7 @@ test('encodes file attributes, symlinks and directories regardless of input orde
   assert.equal(encode({ files: [file('a')], folders: [] }), undefined, 'nothing is known');
 });
 
-test('the digest excludes timestamps, and is absent without special attributes', () => {
+test('the digest ignores timestamps, and is omitted if no file has special attributes', () => {
   const digest = (files: readonly BlobFile[], folders: FileTree['folders'] = []): string =>
     encode({ files, folders })!.digest;
   const usual = [

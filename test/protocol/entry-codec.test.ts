@@ -103,7 +103,7 @@ test('arbitrary bytes are either decoded or rejected with FRAME_INVALID', () => 
   );
 });
 
-test('mutated bytes are rejected or decode to entries with exactly that encoding', () => {
+test('mutated entries are either rejected or re-encode to the same bytes', () => {
   const mutation = fc.record({
     at: fc.nat(),
     byte: fc.nat({ max: 255 }),
@@ -149,7 +149,7 @@ test('rejects malformed entries from a faulty or hostile peer', () => {
   refused(Uint8Array.of(0xff, 0xff, 0xff, 0x7f)); // more entries than bytes
 });
 
-test('an oversized entry is a bug when encoding, and is rejected when decoding', () => {
+test('neither encodes nor decodes an oversized entry', () => {
   const data = new Uint8Array(ENTRY_DATA_BYTES_MAX);
   assert.equal(
     decodeEntries(encodeEntries([{ index: 1, term: 1, kind: 'command', data }]))[0]?.data.length,

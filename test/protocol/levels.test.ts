@@ -165,7 +165,7 @@ test('memory usage is omitted below level 3', () => {
   }
 });
 
-test('below level 5 results have no log index, failed step or kept directory', () => {
+test('results below level 5 omit the log index, failed step and retained directory', () => {
   const details = /"(?:logIndex|index|step|keptDirectory)":/g;
   const results = [...commands, ...workMessages].filter(({ type }) => type === 'results');
   assert.equal(new Set(JSON.stringify(results).match(details)).size, 4);
@@ -187,7 +187,7 @@ test('from level 3, Raft messages omit node IDs that the connection implies', ()
   }
 });
 
-test('fields that a later version appended to a message are skipped', () => {
+test('skips message fields added by a later version', () => {
   const fieldsOf = (message: (typeof workMessages)[number]) =>
     decode(encodeWork(message, LEVEL)) as unknown[];
   for (const message of workMessages) {
@@ -219,7 +219,7 @@ function grown(original: RunSpec): Uint8Array {
   return encode([...fields, ...absent, { more: true }]);
 }
 
-test('fields that a later version appended to a specification are skipped, and not passed on', () => {
+test('drops specification fields added by a later version', () => {
   const bytes = grown(spec);
   const read = decodeSpec(bytes);
   assert.deepEqual(read, spec);

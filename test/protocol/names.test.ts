@@ -82,7 +82,7 @@ test('mutated bytes decode as they do in the CBOR library', () => {
   );
 });
 
-test('bytes decoded from a Buffer are not a Buffer', () => {
+test('decoding a Buffer returns plain byte arrays, not Buffers', () => {
   const [bytes] = withNames(Buffer.from(encode([new Uint8Array([1, 2])]))) as [Uint8Array];
   assert.ok(!Buffer.isBuffer(bytes));
 });

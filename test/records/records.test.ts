@@ -39,7 +39,7 @@ const recorded = JSON.parse(
   readFileSync(new URL('released-64ead81.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, Recorded>>;
 
-test('specifications encode and decode exactly as in 64ead81', () => {
+test('specifications encode and decode exactly as in commit 64ead81', () => {
   assert.deepEqual(Object.keys(specs), Object.keys(recorded));
   for (const [name, spec] of Object.entries(specs)) {
     const { wire, plain } = recorded[name]!;
@@ -89,7 +89,7 @@ test('a field with a default is always present', () => {
   assert.deepEqual(readEntireList(codec, decodeWire(encodeWire(['a']))), { name: 'a', wall: 0 });
 });
 
-test('an extending record keeps its field positions when its base record grows', () => {
+test('a derived record keeps its field positions when its base record gains fields', () => {
   const troubles = added(0, values(text(9), 9), []);
   const [small, grown] = [
     codecOf(struct({ ...before.fields, troubles })),

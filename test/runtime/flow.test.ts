@@ -28,7 +28,7 @@ test('a flow resumes synchronously inside the callback it waited for', () => {
   assert.equal(log.join(' '), 'a written | b written | a synced a done | b synced b done |');
 });
 
-test("a callback's error is returned as a value, and a bug is thrown through the callback", () => {
+test("a callback's error is returned as a value, but unexpected exceptions propagate", () => {
   const failure = new Error('disk');
   const results: unknown[] = [];
   run(

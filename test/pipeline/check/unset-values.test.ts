@@ -14,14 +14,14 @@ const read = (...expressions: string[]): string =>
     needs,
   );
 
-test('warns about an unset output that is used directly, and lists those that were set', () => {
+test('warns when an unset output is used, and lists the available outputs', () => {
   assert.equal(
     read('needs.a.outputs.verison', "format('{0}', (needs['b/c'].outputs.x))"),
     'needs.a.outputs.verison was empty: a set only version, size; needs.b/c.outputs.x was empty: b/c set no outputs',
   );
 });
 
-test('does not warn about values that are set, have a fallback, are compared, or come from modules that did not run', () => {
+test('does not warn about values that are set or safely left unset', () => {
   assert.equal(
     read(
       'needs.a.outputs.size',

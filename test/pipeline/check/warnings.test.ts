@@ -51,7 +51,7 @@ test('warns about an unknown matrix key under `exclude`, with its location and t
   assert.equal(await doubted(`strategy: { matrix: ${given} }`, '[{"n": 1}]'), '');
 });
 
-test("warns once each about `exclude` in a reusable pipeline and in its caller's matrix", async (t) => {
+test('warns separately about `exclude` in a reusable pipeline and in its caller', async (t) => {
   const folder = await folderWith(t, {
     'part.yaml':
       'modules: { a: { run: x, strategy: { matrix: { n: [1], exclude: [{ m: 1 }] } } } }',
@@ -76,7 +76,7 @@ test('does not warn about intentional usage', async () => {
     assert.equal(await doubted(words), '');
 });
 
-test('an approval in `after` gets a warning, because a rejection does not stop the module', async () => {
+test('warns that a rejected approval in `after` does not stop the module', async () => {
   const warningsFor = async (key: string): Promise<string[]> => {
     const text = `modules: { ask: { wait: approval }, deploy: { ${key}: ask, run: x } }`;
     return runWarnings(await compileRun(await load(text)));
@@ -85,7 +85,7 @@ test('an approval in `after` gets a warning, because a rejection does not stop t
   assert.deepEqual(await warningsFor('needs'), []);
 });
 
-test('a command that earlier releases ran differently gets a warning', async () => {
+test('warns about a command that behaved differently in earlier releases', async () => {
   const services = { db: { run: 'serve' } };
   for (const [module, expected] of [
     [{ services, run: 'client & kill %1' }, /counted its services first/],

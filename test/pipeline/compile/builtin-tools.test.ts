@@ -11,7 +11,7 @@ import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { capabilities } from '../../core/cell/support/cells.ts';
 import { load } from '../helpers.ts';
 
-test('third-release nodes get only modules that they run correctly', async () => {
+test('older nodes are assigned only modules that they can run correctly', async () => {
   const { modules } = await compileRun(
     await load(`
 modules:

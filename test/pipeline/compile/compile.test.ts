@@ -186,7 +186,7 @@ test('names the file if a large bundle has no blob store or is rejected by it', 
   assert.equal(refused.message, 'the bundle of `./large.ts`: no room');
 });
 
-test('a bundle over the limit names the module', async (t) => {
+test('the error for an oversized bundle names the module', async (t) => {
   const folder = await folderWith(t, { 'huge.ts': tableOf(3 * 1024 * 1024) });
   const error = await failure(
     bundleWithin(path.join(folder, 'huge.ts'), 'render', './huge.ts', 1024 * 1024),

@@ -22,7 +22,7 @@ async function valuesOf(params: string, given: Params, git = NO_CHECKOUT): Promi
   return Object.values((await compileRun(pipeline, given, { git })).params);
 }
 
-test('a given parameter changes the defaults that read it', async () => {
+test('setting a parameter changes the defaults that depend on it', async () => {
   assert.deepEqual(await valuesOf(REFS, {}, TAGGED), ['v0', 'main', true, 'release']);
   assert.deepEqual(await valuesOf(REFS, { branch: 'b' }, TAGGED), ['', 'b', false, 'snapshot']);
   assert.deepEqual(await valuesOf(REFS, { tag: 'v1' }), ['v1', '', true, 'release']);

@@ -100,7 +100,7 @@ test('keeps all items if the module itself is selected or needed', async () => {
     assert.deepEqual(await compiled(['test[1]', other]), await compiled([other]));
 });
 
-test('an unknown item name lists the valid names', async () => {
+test('the error for an unknown item lists the valid names', async () => {
   for (const name of ['test (linux, 23)', 'test(linux,22)', 'test[4]'])
     assert.match(
       await refusal(name),
@@ -122,7 +122,7 @@ test('does not validate a list whose parameter is not given yet', async () => {
   await compileRun(pipeline, {}, { only: ['test (linux, 22)'], isOnlySeen: true });
 });
 
-test('selecting items drops the stored pipeline, and works on generated copies', async (t) => {
+test('item selection works in reusable pipelines, and prevents the pipeline from being stored', async (t) => {
   assert.equal(pipelineToStore(await load(text), ['test[1]']), undefined);
   assert.equal(pipelineToStore(await load(text), ['test'])?.modules.length, 2);
   const folder = await folderWith(t, {
@@ -159,7 +159,7 @@ test('selecting a cached item preserves its command and index', async () => {
   );
 });
 
-test('rejects a selection that reads `index` if only some items have that field', async () => {
+test('rejects `item.index` if only some of the selected items have an `index` field', async () => {
   const pipeline = await load(
     `modules: { t: { foreach: [{ n: 1 }, { index: 9 }, { n: 3 }], run: 'echo \${{ item.index }}' } }`,
   );
@@ -168,7 +168,7 @@ test('rejects a selection that reads `index` if only some items have that field'
   assert.match((await failure(both, 'OPTION_INVALID')).message, /only some of the selected items/);
 });
 
-test('a warning gives the name that a selected item has in the run', async () => {
+test('a warning refers to a selected item by its name in the run', async () => {
   const warnings: string[] = [];
   const onDoubt = (warning: string): void => void warnings.push(warning);
   await compileRun(await load(text), {}, { only: ['test[0]', 'test[3]', 'same[0]'], onDoubt });

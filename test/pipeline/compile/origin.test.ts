@@ -52,7 +52,7 @@ function earlier(spec: RunSpec): NodeApi {
   return known as NodeApi;
 }
 
-test('keeps the original pipeline text and the spelling of numbers', async (t) => {
+test('preserves the original pipeline text and number formatting', async (t) => {
   const { spec, plain } = await submitted(t, { version: '3.10' });
   assert.equal(textOf(spec), files['pipeline.yaml']);
   assert.equal(spec.origin?.file, 'pipeline.yaml');

@@ -18,7 +18,7 @@ async function compile(t: TestContext, main: string, part = 'modules: {}'): Prom
   return compileRun(await loadPipeline(path.join(folder, 'main.yaml')));
 }
 
-test('a module lists only the secrets that it names', async (t) => {
+test('a compiled module lists only the secrets that it references', async (t) => {
   const spec = await compile(
     t,
     `
@@ -90,7 +90,7 @@ test('the name of a secret must be fixed and valid', async (t) => {
   await assert.rejects(compile(t, `modules: { a: { run: "echo ${many}" } }`), /the limit is 32/);
 });
 
-test('an expression never reads a secret as empty, and its errors do not quote one', () => {
+test('expressions fail if secrets are unavailable, and their errors never reveal a secret', () => {
   const env = { A: '${{ secrets.a }}/${{ secrets.A }}', B: '${{ env.A }}', C: '${{ run.id }}' };
   const context = { params: {}, needs: {}, secrets: { a: 'lower', A: 'hunter2' } };
   assert.equal(evaluateEnv(env, context)['B'], 'lower/hunter2');

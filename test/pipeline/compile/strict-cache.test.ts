@@ -24,7 +24,7 @@ test('does not warn when a function reads a single parameter', () => {
     assert.equal(warningsOf(code), '');
 });
 
-test('warns when a function lists or copies the `params` that it took from its context', () => {
+test('warns when a function enumerates or copies `params` from its context', () => {
   for (const code of [
     'Object.entries(params)',
     'Object.assign({}, defaults, params)',

@@ -76,7 +76,7 @@ test('--only cannot bypass a todo on an `after` dependency', async () => {
   assert.equal(pipelineToStore(pipeline, ['last']), undefined);
 });
 
-test('the todo of a pipeline, or of a module that includes one, applies to all its modules', async (t) => {
+test('a `todo` on a pipeline or its caller applies to every module in that pipeline', async (t) => {
   const folder = await folderWith(t, {
     'part.yaml': 'modules: { a: { run: echo REAL }, b: { run: echo REAL } }',
     'marked.yaml': 'todo: x\nmodules: { a: { run: echo REAL } }',

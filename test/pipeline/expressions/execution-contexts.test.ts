@@ -15,7 +15,7 @@ const compiled = async (text: string): Promise<RunSpec> =>
 const valueOf = (text: string, params = {}): string =>
   evaluateEnv({ A: `\${{ ${text} }}` }, { params, needs: {} })['A']!;
 
-test('`equals` and `matches` are exact, and their work is limited', () => {
+test('`equals` and `matches` compare strictly, and their running time is bounded', () => {
   for (const [text, expected] of [
     ["equals('a', 'A')", false],
     ["equals('1.0', 1)", false],
@@ -34,7 +34,7 @@ test('`equals` and `matches` are exact, and their work is limited', () => {
   assert.throws(() => valueOf("matches(params.text, 'a{900}b')", long), /limit of [\d,]+ steps/);
 });
 
-test('a misplaced or invalid use is refused before the run', async () => {
+test('rejects misplaced or invalid expressions and settings at compile time', async () => {
   for (const [module, message] of [
     [`if: "matches('a', '(?=a)')"`, /not an RE2 pattern/],
     [`if: "node.os == 'linux'"`, /`node` is not available in `if`/],
@@ -48,7 +48,7 @@ test('a misplaced or invalid use is refused before the run', async () => {
     await assert.rejects(compiled(`modules: { a: { run: a, ${module} } }`), message);
 });
 
-test('new contexts and functions require level 5 or affect cache keys only when used', async () => {
+test('new contexts and functions affect compatibility and cache keys only when used', async () => {
   const old = await compiled(`
 params: { node: { default: "\${{ paths.work }}" } }
 modules:
@@ -70,7 +70,7 @@ modules:
   assert.match(unknownAt(4, await compiled(open))!, /equals/);
 });
 
-test('a secret that an expression reads has no fallback', async () => {
+test('a secret used in an expression has no fallback', async () => {
   const { modules } = await compiled(
     'modules: { a: { secrets: [A, B], env: { C: "${{ secrets.B }}" }, run: a } }',
   );

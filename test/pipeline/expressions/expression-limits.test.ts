@@ -54,7 +54,7 @@ test('exponentially growing environment variables hit the size limit', () => {
   assert.throws(() => evaluateEnv(env, { params: {}, needs: {} }), SIZE);
 });
 
-test('variables can pass on outputs that are larger than the size limit', () => {
+test('environment variables can forward outputs that exceed the expression size limit', () => {
   const v = Array.from({ length: 2000 }, () => 'x'.repeat(4000));
   const env = {
     A: '${{ needs.a.outputs.v }}',
@@ -64,7 +64,7 @@ test('variables can pass on outputs that are larger than the size limit', () => 
   assert.ok(A === JSON.stringify(v) && B === v.join(','));
 });
 
-test('a submission is refused with the limit that its expression exceeds', async () => {
+test('rejects a submission whose expression exceeds a limit, and names the limit', async () => {
   const params = 'params: { v: { default: x } }';
   for (const field of [`if: "${doubling}"`, `foreach: "\${{ ${doubling} }}"`]) {
     const pipeline = await load(`${params}\nmodules: { a: { run: ls, ${field} } }`);
@@ -89,7 +89,7 @@ modules:
   assert.match(message, /limit of 100,000,000 steps while evaluating its expressions/);
 });
 
-test('format and contains agree with the library', () => {
+test("`format` and `contains` behave like the library's implementations", () => {
   const outcome = (evaluate: () => unknown): unknown => {
     try {
       return evaluate();

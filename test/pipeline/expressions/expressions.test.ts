@@ -157,7 +157,7 @@ test('any template evaluates to a string or throws a SkeinError', () => {
   );
 });
 
-test('a value is never read again as an expression', () => {
+test('a substituted value is never evaluated as an expression', () => {
   fc.assert(
     fc.property(
       fc.oneof(fc.string(), fc.constantFrom('${{ params.secret }}', '}}', "' }}")),

@@ -89,7 +89,7 @@ modules:
   assert.deepEqual(counts, [1, 2]);
 });
 
-test('`if` can read the list of its own matrix, but the command cannot', async () => {
+test("a module's matrix list is available in `if`, but not in its command", async () => {
   const file = (run: string): string => `
 modules:
   plan: { run: x }
@@ -103,7 +103,7 @@ modules:
   assert.match(problem!.message, /cannot read the whole list/);
 });
 
-test('properties match in any case, and an exact match takes precedence', () => {
+test('property lookup is case-insensitive, but prefers an exact match', () => {
   const outputs = { Machine: 'vm', json: '{"Id": 1, "n": 2, "N": 3}' };
   const json = 'fromJSON(needs.a.outputs.json)';
   const env = {
@@ -117,7 +117,7 @@ test('properties match in any case, and an exact match takes precedence', () => 
   });
 });
 
-test('--only finds a combination of maps by its name, and by the name of earlier versions', async () => {
+test('`--only` selects a map-valued matrix combination by its current or legacy name', async () => {
   const pipeline = await load(
     JSON.stringify({ modules: { a: { strategy: { matrix: { cc: [gcc, tcc] } }, run: 'x' } } }),
   );
@@ -127,7 +127,7 @@ test('--only finds a combination of maps by its name, and by the name of earlier
   }
 });
 
-test('after a cancel, a reusable pipeline cleans up only if it had started', async (context) => {
+test('after cancellation, a reusable pipeline runs its cleanup only if it had started', async (context) => {
   const folder = await folderWith(context, {
     'rollout.yaml':
       'modules:\n  lock: { run: x }\n  unlock: { needs: lock, if: always(), run: x }\n',
@@ -161,7 +161,7 @@ test('after a cancel, a reusable pipeline cleans up only if it had started', asy
   }
 });
 
-test('only a clean-up that reads outputs waits for a cancelled dependency to stop', async () => {
+test('a cleanup module waits for a cancelled dependency only if it reads outputs', async () => {
   for (const [tidy, waits] of [
     [{ if: 'always()', run: 'echo ${{ needs.a.outputs.id }}' }, true],
     [{ if: 'failure()', run: 'echo ${{ toJSON(needs) }}' }, true],

@@ -33,7 +33,7 @@ function shown(
 
 const texts = ['3.10', '01067', '5e12345', '1234567890123456789', '1.0', '2', '0x1F'];
 
-test('numbers in a literal list keep their spelling', async () => {
+test('preserves number formatting in a literal list', async () => {
   const list = `[${texts.join(', ')}, "1.50"]`;
   const spec = await compileRun(
     await load(`modules: { a: { run: x, env: { V: 'v\${{ item }}' }, foreach: ${list} } }`),
@@ -55,7 +55,7 @@ test('numbers in a literal list keep their spelling', async () => {
   ]);
 });
 
-test('numbers keep their spelling in item fields and in items as JSON', async () => {
+test('preserves number formatting in item fields and JSON-encoded items', async () => {
   const of = async (template: string): Promise<string[]> =>
     told(
       await compileRun(
@@ -73,7 +73,7 @@ test('numbers keep their spelling in item fields and in items as JSON', async ()
   );
 });
 
-test('numbers keep their spelling in list parameters and parsed JSON', async () => {
+test('preserves number formatting in list parameters and parsed JSON', async () => {
   const spec = await compileRun(
     await load(
       "params: { list: { default: '[3.10, 01067]' } }\nmodules: { a: { run: x, env: { V: '${{ item }} ${{ fromJSON(params.list)[0] }}' }, foreach: '${{ params.list }}' } }",
@@ -82,7 +82,7 @@ test('numbers keep their spelling in list parameters and parsed JSON', async () 
   assert.deepEqual(told(spec), ['3.10 3.10', '01067 3.10']);
 });
 
-test('string and number parameters keep their spelling, and numbers still evaluate numerically', async () => {
+test('preserves number formatting in parameters without affecting numeric evaluation', async () => {
   const pipeline = await load(`
 params:
   version: { default: 3.10 }
@@ -103,7 +103,7 @@ modules: { a: { run: x } }`);
   assert.equal(problem?.hint, 'add `type: number`, or quote the value');
 });
 
-test('numbers keep their spelling over HTTP', async () => {
+test('preserves number formatting over HTTP', async () => {
   const pipeline =
     "params: { version: {}, ratio: { type: number }, n: { type: integer } }\nmodules: { a: { run: x, env: { V: '${{ params.version }} ${{ params.ratio }}' } } }";
   const body = `{"pipeline": ${JSON.stringify(pipeline)}, "params": {"version": 3.10, "ratio": 0.50, "n": 7}}`;

@@ -137,7 +137,7 @@ test('deep nesting is reported instead of overflowing the stack', () => {
   assert.equal(found?.cause, 'nesting');
 });
 
-test('commands and services are checked, and a script with `#!` never gets expressions', async () => {
+test('rejects expressions that cannot be expanded in commands, services and shebang scripts', async () => {
   const file = (module: object): string => JSON.stringify({ modules: { a: module } });
   const document = "cat <<'END'\n${{ run.id }}\nEND";
   for (const [module, message] of [
@@ -152,7 +152,7 @@ test('commands and services are checked, and a script with `#!` never gets expre
 const pipelineOf = (module: object): string =>
   JSON.stringify({ modules: { a: module } }).replaceAll('@', '${{ run.id }}');
 
-test('an expression that a later shell expands compiles with a warning', { skip }, async (t) => {
+test('warns about an expression that is left for another shell to expand', { skip }, async (t) => {
   for (const run of [
     "cat > s <<'END'\necho @\nEND\nsh s",
     "tee test > /dev/null <<'END'\necho @\nEND\nchmod +x test; ./test",
@@ -180,7 +180,7 @@ test('an expression that a later shell expands compiles with a warning', { skip 
   }
 });
 
-test('a module whose expressions are expanded gets no note', async () => {
+test('reports nothing for a module whose expressions all expand', async () => {
   for (const [run] of commands.filter(([, cause]) => cause === ''))
     for (const more of [
       {},
@@ -197,7 +197,7 @@ test('a service may write a script for the command', async () => {
   assert.equal((await load(pipelineOf(module))).origin.doubts.length, 1);
 });
 
-test('an expression that no later shell can expand is an error', async () => {
+test('rejects an expression that no shell can expand', async () => {
   for (const module of [
     { run: "mkdir out; cat > out/a.json <<'END'\n@\nEND\ncat out/a.json" },
     { run: 'make PRICE=$@' },
@@ -224,7 +224,7 @@ test('an unquoted expression in a YAML flow collection causes a single error', a
   }
 });
 
-test('a here-document is data for a script, even after a process substitution', () => {
+test('treats a here-document passed to a script as data, even after a process substitution', () => {
   const roleAfter = (command: string) => placesIn(`${command} <<EOF\n${HOLE}\nEOF\n`)[0]?.role;
   assert.equal(roleAfter('python3 x.py <(a)'), 'argument');
   assert.equal(roleAfter('bash x.sh > >(tee log)'), 'argument');

@@ -25,7 +25,7 @@ const whole = {
   run: 'true',
 };
 
-test('containers compile to arguments, require an engine, and round-trip through printing', async () => {
+test('container settings compile to arguments and an engine requirement, and round-trip when printed', async () => {
   const { modules } = await compile(whole);
   const { container, serviceContainers, requires, secrets } = modules[0]!;
   assert.deepEqual(container?.options.slice(0, -1), [
@@ -73,7 +73,7 @@ test('unusable containers are refused', async () => {
     await assert.rejects(compile({ run: 'true', ...module }), message);
 });
 
-test('`docker run` in a command or a service gets a warning', async () => {
+test('warns about `docker run` in a command or a service', async () => {
   const warns = async (module: object): Promise<boolean> =>
     runWarnings(await compile(module)).some((text) => text.includes('use `container: IMAGE`'));
   assert.ok(await warns({ run: 'make\n  docker run --rm a' }));

@@ -31,7 +31,7 @@ function withNested(keys: Keys): [string, Key][] {
   ]);
 }
 
-test('each order visits every field once', () => {
+test('each field ordering contains every field exactly once', () => {
   for (const [name, order] of Object.entries(orders)) {
     assert.equal(order.length, moduleFields.length, name);
     assert.deepEqual(new Set(order), new Set(moduleFields), name);
@@ -44,14 +44,14 @@ test('a field is read after the fields that it depends on', () => {
       assert.ok(orders.readOrder.slice(0, at).includes(other), Object.keys(keys).join());
 });
 
-test('every key is described in sentences, and a required key has no default', () => {
+test('every key has a description, and required keys have no default', () => {
   for (const [name, key] of [...withNested(pipelineKeys), ...withNested(moduleKeys)]) {
     assert.match(key.description, /^[A-Z`].*\.$/, name);
     assert.ok(key.required === undefined || key.default === undefined, name);
   }
 });
 
-test('a misplaced expression is refused with the keys that accept one', async () => {
+test('the error for a misplaced expression lists the keys that accept expressions', async () => {
   const [top, module] = await problemsOf(
     'source: "${{ params.x }}"\nmodules: { a: { run: a, checkpoint: "${{ params.x }}" } }',
   );

@@ -10,7 +10,7 @@ function load(notify: string): ReturnType<typeof loadPipeline> {
   return loadPipeline({ text: `modules: { a: { run: a } }\nnotify: ${notify}` });
 }
 
-test('receivers get a format and default events, and round-trip through printing', async () => {
+test('notification receivers have a default format and events, and round-trip when printed', async () => {
   const pipeline = await load(`
   - url: https://x.test/hook
   - { url: 'ntfy+https://:\${{secrets.T}}@x.test/ops', on: success }
@@ -54,7 +54,7 @@ test('rejects invalid receivers and literal secrets without echoing them', async
     });
 });
 
-test('an address that is probably a secret gets a warning', async () => {
+test('warns about an address that looks like a secret', async () => {
   for (const url of [
     'https://ntfy.sh/mine',
     'https://x.test/?token=1',

@@ -94,7 +94,7 @@ async function execute(t: TestContext, command: string, value = '', shell = find
 
 const firstElement = '#!/usr/bin/env zsh\nlist=(one two)\necho "${list[1]}"';
 
-test('zsh runs a command, a step or a service that names it', needs('zsh'), async (t) => {
+test('runs a command, step or service in zsh when requested', needs('zsh'), async (t) => {
   const run = `${firstElement}\nfalse | cat\necho too far`;
   for (const command of [
     await compiled({ run }),
@@ -118,12 +118,16 @@ test(
   },
 );
 
-test('dash runs a command that names it, and stops at an error', needs('dash'), async (t) => {
-  const run = '#!/usr/bin/env dash\necho "${BASH_VERSION:-not bash}"\nfalse\necho too far';
-  assert.deepEqual(await execute(t, await compiled({ run })), ['not bash', false]);
-});
+test(
+  'runs a command in dash when requested, and stops at the first error',
+  needs('dash'),
+  async (t) => {
+    const run = '#!/usr/bin/env dash\necho "${BASH_VERSION:-not bash}"\nfalse\necho too far';
+    assert.deepEqual(await execute(t, await compiled({ run })), ['not bash', false]);
+  },
+);
 
-test('a command fails if the shell that it names is missing', async (t) => {
+test('a command fails if its shell is not installed', async (t) => {
   assert.deepEqual(await execute(t, await compiled({ run: '#!/nowhere/zsh\necho ran' })), [
     '',
     false,

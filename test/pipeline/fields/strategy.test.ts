@@ -26,7 +26,7 @@ async function itemsOf(
   return source.written ?? source.values;
 }
 
-test('include extends compatible combinations, or else adds a new one', async () => {
+test('`include` extends compatible matrix combinations or adds a new combination', async () => {
   // This is the example from GitHub's documentation.
   const items = await itemsOf({
     fruit: ['apple', 'pear'],
@@ -49,7 +49,7 @@ test('include extends compatible combinations, or else adds a new one', async ()
   ]);
 });
 
-test('exclude removes combinations that match all its values, and lists can come from parameters', async () => {
+test('`exclude` removes matching combinations, and matrix lists can come from parameters', async () => {
   const matrix = {
     os: ['linux', 'darwin'],
     node: '${{ fromJSON(params.list) }}',
@@ -152,7 +152,7 @@ test("a whole matrix can come from a parameter or a module's output", async () =
   assert.match(made('db=a')[0]!, /not JSON/);
 });
 
-test('a pipeline can be inspected without the parameter that its matrix and `requires` use', async () => {
+test('a pipeline can be inspected even if a matrix parameter is missing', async () => {
   const pipeline = await load(`
 params: { systems: {} }
 modules:
@@ -178,7 +178,7 @@ test('fail-fast and max-parallel in `strategy` override the module-level setting
   assert.deepEqual(await settingsWith({ 'fail-fast': true, 'max-parallel': 2 }), [true, 2]);
 });
 
-test('an expression in `requires` without a list is rejected with the allowed uses', async () => {
+test('rejects an expression in `requires` if the module has no item list', async () => {
   const text = (extra: string, requires: string): string =>
     `params: { on: { type: string, default: gpu } }\nmodules: { a: { run: x, ${extra}requires: { ${requires} } } }`;
   const labels = 'labels: ["${{ params.on }}"]';

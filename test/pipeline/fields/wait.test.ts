@@ -38,7 +38,7 @@ test('each kind of wait compiles without a default timeout, and round-trips thro
   assert.equal(specProblem({ ...spec, modules })?.code, 'PIPELINE_INVALID');
 });
 
-test('invalid waits are refused', async () => {
+test('rejects invalid `wait` settings', async () => {
   const cases = {
     'wait: yes': /does not say what to wait for/,
     'wait: {}': /does not say what to wait for/,
@@ -55,7 +55,7 @@ test('invalid waits are refused', async () => {
     await assert.rejects(loadPipeline({ text: `modules: { a: { ${keys} } }` }), message, keys);
 });
 
-test('a wait in a reusable pipeline gets its parameters', async (t) => {
+test("a `wait` in a reusable pipeline can use that pipeline's parameters", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'skein-wait-'));
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'part.yaml'), text);

@@ -17,7 +17,7 @@ function evaluated({ action, env }: ModuleSpec, context: Partial<ExpressionConte
   return evaluateJson(JSON.parse(action.with) as Json, env, { params: {}, needs: {}, ...context });
 }
 
-test('`with` keeps its types, and the module gets no secrets and no tools', async () => {
+test('a worker module keeps the types of its `with` values, and has no secrets or tools', async () => {
   const pipeline = await loadPipeline({
     text: `
 params: { n: { type: integer, default: 3 } }
@@ -67,7 +67,7 @@ test('a reusable pipeline passes outputs to `with`, but no secrets', async (t) =
   await assert.rejects(compile('secret.yaml'), /`with` cannot read `secrets.TOKEN`/);
 });
 
-test('rejects each setting that a worker cannot support with one message', async () => {
+test('reports one error for each setting that workers do not support', async () => {
   const refused = 'run: x|call: f|effectful: true|mutex: m|hedge: true|cache: true|grace: 1s';
   const more = 'checkpoint: c|container: alpine|sandbox: true|secrets: S|env: { A: b }|shell: sh';
   const cases: [string, RegExp][] = [

@@ -137,7 +137,7 @@ const trees: readonly (readonly [Json, readonly string[]])[] = [
   ],
 ];
 for (const [given, paths] of trees) {
-  test(`files ${JSON.stringify(given)}`, async (t) => {
+  test(`selects the expected files for ${JSON.stringify(given)}`, async (t) => {
     const { compile, tree } = await bed(t);
     const spec = await compile({ all: given });
     assert.deepEqual(await tree(spec, 'all'), paths);
@@ -348,7 +348,7 @@ test('recreating the same files changes the timestamp list but not the file list
   assert.notEqual((await ref()).details!.digest, first.details!.digest);
 });
 
-test('names with spaces, wildcards, line breaks and unicode', async (t) => {
+test('handles file names with spaces, wildcards, line breaks and Unicode', async (t) => {
   const { compile, folder, tree } = await bed(t);
   mkdirSync(path.join(folder, '[odd] *'));
   const names = ['a b', 'ä€😀', 'new\nline', '*.c', '${{ params.x }}'];

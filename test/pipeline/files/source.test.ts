@@ -104,7 +104,7 @@ test('the source excludes ignored files, .git and .env', async (t) => {
   );
 });
 
-test('ignore files are read as git reads them [full]', { skip: lacks('git') }, async (t) => {
+test('interprets ignore files the same way as git [full]', { skip: lacks('git') }, async (t) => {
   const { folder, along } = await bed(t, {
     '.gitignore': 'dist\nlog/*\n!log/keep\n*.[ab]\n/only-here\nspace\\ \n\\#hash\ndeep/**/x\n',
     'web/.gitignore': '/top\nname/\n',
@@ -140,7 +140,7 @@ test('ignore files are read as git reads them [full]', { skip: lacks('git') }, a
   assert.deepEqual(await along('.'), expected.filter((file) => file !== 'p.yaml').toSorted());
 });
 
-test('selects paths, patterns and parent directories, and named paths override ignore rules [full]', async (t) => {
+test('`source` accepts patterns and parent directories, and explicit paths override ignore rules [full]', async (t) => {
   const { along } = await bed(t, project);
   for (const [source, files] of [
     ['src', ['src/a.c', 'src/deep/.gitignore', 'src/deep/b.c', 'src/deep/keep.o']],
@@ -230,7 +230,7 @@ test('skips sockets and reports unreadable files', async (t) => {
   assert.match(message, /`source` includes `secret`, which cannot be read: permission denied/);
 });
 
-test('reports missing paths, and where most of the files come from', async (t) => {
+test('reports missing source paths and identifies the largest directory', async (t) => {
   const { along, compile } = await bed(t, project);
   for (const [source, says] of [
     ['gone', /`source` refers to `gone`, which does not exist in /],

@@ -19,7 +19,7 @@ const PARAMS = `params:
 `;
 const MODULES = 'modules: { a: { run: a } }';
 
-test('the repository is the path of the URL, without credentials', () => {
+test('derives the repository name from the URL path, without credentials', () => {
   for (const url of [
     'git@host.example:o/n.git',
     'https://user:pass@host.example/o/n/',
@@ -31,39 +31,50 @@ test('the repository is the path of the URL, without credentials', () => {
   assert.equal(repositoryOf('https://host.example/a/b/c.git'), 'a/b/c');
 });
 
-test('defaults come from the checkout, or are required [full]', { skip }, async (t) => {
-  const parent = await home(t);
-  const top = checkout(parent, 'top', {
-    'part.yaml': PARAMS + 'modules: { a: { run: "${{ params.main }}" } }',
-  });
-  const compiled = async (text: string, directory = top, given = {}): Promise<RunSpec> =>
-    compileRun(await loadPipeline({ text, directory }), given);
-  await assert.rejects(compiled(PARAMS + MODULES, parent), /4 problems.*no git checkout/s);
-  await assert.rejects(compiled(PARAMS + MODULES), /2 problems.*origin\/HEAD is not set/s);
-  await assert.rejects(
-    compiled('modules: { a: { run: a, if: git.branch == git.default-branch } }'),
-    /origin\/HEAD is not set/,
-  );
-  await assert.rejects(
-    compiled('modules: { a: { steps: [{ run: a, if: git.branch == git.default-branch }] } }'),
-    /origin\/HEAD is not set/,
-  );
-  git(top, 'commit', '-q', '--allow-empty', '-m', "One\n\nIt's ${{ two }}");
-  git(top, 'remote', 'add', 'origin', 'git@host.example:o/n.git');
-  git(top, 'update-ref', 'refs/remotes/origin/rel/1', 'HEAD');
-  git(top, 'remote', 'set-head', 'origin', 'rel/1');
-  const values = { branch: 'main', tag: '', main: 'rel/1', about: "o/n: One\n\nIt's ${{ two }}" };
-  const spec = await compiled(PARAMS + MODULES);
-  assert.deepEqual(spec.params, values);
-  assert.deepEqual((await compiled('modules: { p: { uses: ./part.yaml } }')).params, values);
-  const text = await loadPipeline({ text: PARAMS + MODULES, directory: null });
-  assert.deepEqual((await compileRun(text, {}, { beside: attachedFilesOf(spec) })).params, values);
-  git(top, 'checkout', '-q', '--detach');
-  await assert.rejects(compiled(PARAMS + MODULES), /`branch` is missing.*HEAD is detached/);
-  assert.equal((await compiled(PARAMS + MODULES, top, { branch: 'x' })).params['branch'], 'x');
-  git(top, 'tag', 'v1');
-  assert.deepEqual((await compiled(PARAMS + MODULES)).params, { ...values, branch: '', tag: 'v1' });
-});
+test(
+  'parameters with git defaults are required unless the checkout provides a value [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const top = checkout(parent, 'top', {
+      'part.yaml': PARAMS + 'modules: { a: { run: "${{ params.main }}" } }',
+    });
+    const compiled = async (text: string, directory = top, given = {}): Promise<RunSpec> =>
+      compileRun(await loadPipeline({ text, directory }), given);
+    await assert.rejects(compiled(PARAMS + MODULES, parent), /4 problems.*no git checkout/s);
+    await assert.rejects(compiled(PARAMS + MODULES), /2 problems.*origin\/HEAD is not set/s);
+    await assert.rejects(
+      compiled('modules: { a: { run: a, if: git.branch == git.default-branch } }'),
+      /origin\/HEAD is not set/,
+    );
+    await assert.rejects(
+      compiled('modules: { a: { steps: [{ run: a, if: git.branch == git.default-branch }] } }'),
+      /origin\/HEAD is not set/,
+    );
+    git(top, 'commit', '-q', '--allow-empty', '-m', "One\n\nIt's ${{ two }}");
+    git(top, 'remote', 'add', 'origin', 'git@host.example:o/n.git');
+    git(top, 'update-ref', 'refs/remotes/origin/rel/1', 'HEAD');
+    git(top, 'remote', 'set-head', 'origin', 'rel/1');
+    const values = { branch: 'main', tag: '', main: 'rel/1', about: "o/n: One\n\nIt's ${{ two }}" };
+    const spec = await compiled(PARAMS + MODULES);
+    assert.deepEqual(spec.params, values);
+    assert.deepEqual((await compiled('modules: { p: { uses: ./part.yaml } }')).params, values);
+    const text = await loadPipeline({ text: PARAMS + MODULES, directory: null });
+    assert.deepEqual(
+      (await compileRun(text, {}, { beside: attachedFilesOf(spec) })).params,
+      values,
+    );
+    git(top, 'checkout', '-q', '--detach');
+    await assert.rejects(compiled(PARAMS + MODULES), /`branch` is missing.*HEAD is detached/);
+    assert.equal((await compiled(PARAMS + MODULES, top, { branch: 'x' })).params['branch'], 'x');
+    git(top, 'tag', 'v1');
+    assert.deepEqual((await compiled(PARAMS + MODULES)).params, {
+      ...values,
+      branch: '',
+      tag: 'v1',
+    });
+  },
+);
 
 test('each triggered run takes its defaults from the fetched ref [full]', { skip }, async (t) => {
   const parent = await home(t);

@@ -74,7 +74,7 @@ test(
   },
 );
 
-test('history is limited as by `git clone --depth` [full]', { skip }, async (t) => {
+test('truncates history in the same way as `git clone --depth` [full]', { skip }, async (t) => {
   const parent = await home(t);
   const top = project(parent);
   git(top, 'checkout', '-qb', 'side', 'v1');

@@ -65,7 +65,7 @@ const rules = [
   'a/**/*.c',
 ];
 
-test('random checkouts give the files that `git ls-files` lists [both]', { skip }, async (t) => {
+test('file selection matches `git ls-files` for random checkouts [both]', { skip }, async (t) => {
   const parent = await home(t);
   for (let seed = 1; seed <= byTier(3, 60); seed++) {
     let state = seed * 7919;
@@ -113,7 +113,7 @@ test(
 );
 
 test(
-  '`.skeinignore` and named paths override git, also in a sparse worktree [full]',
+  "`.skeinignore` and explicit paths override git's rules, even in a sparse worktree [full]",
   { skip },
   async (t) => {
     const parent = await home(t);
@@ -161,7 +161,7 @@ test(
   },
 );
 
-test('exclusions apply above the pipeline file', async (t) => {
+test("exclusion patterns also apply to the pipeline's parent directories", async (t) => {
   const top = path.join(await home(t), 'top');
   write(top, { 'ci/p': '', 'ci/a.pem': '', secret: '', 'd/b.key': '', 'd/c': '' });
   const ci = path.join(top, 'ci');

@@ -52,7 +52,7 @@ test('truncates a long plan unless all modules are requested', async () => {
   );
 });
 
-test('a plan shows modules that fit no worker', () => {
+test('a plan shows the modules that no worker can run', () => {
   const greedy = {
     ...spec,
     modules: spec.modules.map((module, i) =>

@@ -65,7 +65,7 @@ function received(spec: RunSpec, values: Record<string, Json> = {}): string[] {
   return texts;
 }
 
-test('items and parameters have the types of the core schema [full]', async (t) => {
+test('numbers in items and parameters are typed according to the YAML core schema [full]', async (t) => {
   const compile = await compiler(t);
   for (const [written, json] of [
     ['1', '1'],
@@ -114,7 +114,7 @@ test('typed numbers require a newer node, and cause a warning in an older cell',
   assert.match(unknownAt(5, large)!, /`integer` parameter/);
 });
 
-test('the command line warns if an older node drops types that matter', async (t) => {
+test('the CLI warns if an older node would turn a float into an integer', async (t) => {
   const compile = await compiler(t);
   const call = (_name: string, { body }: { body: { spec: RunSpec } }): Promise<object> =>
     body.spec.keepsTypes === true
@@ -162,7 +162,7 @@ test("a cached or resumed result is not reused if a number's type has changed", 
   }
 });
 
-test('types survive a snapshot and a merge, and do not reach older nodes', async (t) => {
+test('number types survive snapshots and merges, and are not sent to older nodes', async (t) => {
   const compile = await compiler(t);
   const spec = await compile(`
 params: { x: { type: number, default: 1.0 } }

@@ -65,7 +65,7 @@ test('a bundle contains exactly the local modules that the file imports', async 
   }
 });
 
-test('a file that imports from its package is bundled as a part of it', async () => {
+test('a file that imports from its own package is bundled as part of that package', async () => {
   for (const code of ['from . import y', 'from pkg import y', 'from . import z\nimport y']) {
     const { entry, files } = await bundle({ 'pkg/steps.py': code, ...project });
     assert.equal(entry, 'pkg/steps.py');
@@ -144,7 +144,7 @@ test('`uses` requires a function name, and round-trips through printing', async 
   assert.match(JSON.stringify(printed), /"uses":"\.\/steps\.py#größe"/);
 });
 
-test('a reusable pipeline brings its Python files, and a rerun keeps them [full]', async (t) => {
+test("a reusable pipeline's Python files are bundled and kept for reruns [full]", async (t) => {
   const folder = await folderWith(t, {
     'pipeline.yaml': 'modules: { ml: { uses: ./ml/part.yaml } }',
     'ml/part.yaml': 'modules: { fit: { uses: "./steps.py#train" } }',

@@ -10,7 +10,7 @@ import { folderWith } from '../helpers.ts';
 
 const BLOCK = '# /// script\n# dependencies = ["rich"]\n#\n# ///\n';
 
-test('only a complete block of the type `script` counts', () => {
+test('ignores metadata blocks that are incomplete or not of type `script`', () => {
   for (const source of [BLOCK, `\uFEFF${BLOCK}`, `#!/bin/x\n${BLOCK}`.replaceAll('\n', '\r\n')])
     assert.equal(hasScriptBlock(source), true, source);
   for (const source of ['', '# /// script\nx = 1\n# ///\n', BLOCK.replace('script', 'other')])

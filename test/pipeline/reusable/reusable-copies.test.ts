@@ -85,7 +85,7 @@ test('each matrix combination gets its own modules, limited by max-parallel', as
   );
 });
 
-test('expands a list parameter as given, also in a nested reusable pipeline', async (t) => {
+test('expands the supplied list parameter, even in a nested reusable pipeline', async (t) => {
   const modules = `  all: { uses: ./all.yaml, with: { zones: "\${{ params.where }}" } }\n`;
   const files = {
     'all.yaml': `
@@ -151,7 +151,7 @@ test('an empty list leaves a placeholder module that preserves dependency order'
   ]);
 });
 
-test('one copy of a reusable pipeline, or all of them, can be selected', async (t) => {
+test('selects one or all copies of a reusable pipeline', async (t) => {
   const modules = `  ship: { uses: ./ship.yaml, foreach: [eu, us], with: { zone: "\${{ item }}" } }\n  other: { run: x }\n`;
   const all = await compiled(t, modules, { only: ['ship'] });
   assert.equal(all.modules.length, 4);
@@ -172,7 +172,7 @@ test('expanded copies can be printed as a pipeline file', async (t) => {
   assert.deepEqual(pipelineToJson(again), JSON.parse(text));
 });
 
-test('each copy gets a unique, parseable name for any items', async (t) => {
+test('generates a unique, parseable name for each copy of a reusable pipeline', async (t) => {
   const items = [
     '../web',
     '../api',

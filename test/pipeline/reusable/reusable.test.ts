@@ -171,7 +171,7 @@ test('an expanded pipeline can be printed as a pipeline file', async (t) => {
   assert.deepEqual(pipelineToJson(again), pipelineToJson(pipeline));
 });
 
-test('reports the location of errors between a pipeline and its reusable pipelines', async (t) => {
+test('reports the location of errors in the use of reusable pipelines', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': `modules:
   a: { uses: ./part.yaml, with: { levle: 1, count: 20 }, retry: 3 }
@@ -204,7 +204,7 @@ modules: { x: { run: x } }`,
   assert.match(await said('round.yaml'), /cycle: round\.yaml → back\.yaml → round\.yaml/);
 });
 
-test('an omitted parameter takes its default, also in a condition', async (t) => {
+test('an omitted parameter uses its default value, including in conditions', async (t) => {
   const pipeline = await loaded(t, 'modules: { p: { uses: ./part.yaml } }', {
     'part.yaml': `params: { branch: { default: master }, size: { type: integer, default: 3 } }
 modules:

@@ -37,7 +37,7 @@ for (const [name, bytes] of savings)
     assert.deepEqual(module?.action, { type: 'run', command: 'echo café\necho 2\n' });
   });
 
-test('rejects legacy code pages with the line, the byte and a likely character', () => {
+test('the error for a legacy code page shows the line, byte and likely character', () => {
   assert.deepEqual(decodeText(Buffer.from('a: ü\nplace: caf\u00e9 au lait\n', 'latin1')), {
     fault: 'is not UTF-8 text (line 1 has the byte 0xFC, perhaps in "a: ü"); save it as UTF-8',
   });

@@ -5,7 +5,7 @@ import type { SimNode } from '../../../sim/sim-node.ts';
 import { file, Lab, MIB } from './blob-lab.ts';
 
 for (const harm of ['written to', 'taken out of the store'] as const) {
-  test(`refetches a file that someone has ${harm} before using it`, () => {
+  test(`refetches a file before use if it was ${harm}`, () => {
     const lab = new Lab(harm, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
     const one = file(5 * MIB);
@@ -36,7 +36,7 @@ test('a damaged pinned file is refetched and stays pinned', () => {
   assert.equal(b.runtime?.blobs.get(one.cid)?.pinned, true);
 });
 
-test('a file is not reported intact during verification, or after a crash during it [full]', () => {
+test('a file is not reported as intact if its verification is unfinished or was interrupted [full]', () => {
   for (const gapMs of [0, 0.2, 0.4, 1, 3, 6, 9, 20]) {
     for (const kill of [false, true]) {
       const lab = new Lab(`compared ${gapMs} ${kill}`, 2);

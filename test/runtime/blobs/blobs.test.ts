@@ -323,7 +323,7 @@ test('an urgent blob does not queue behind a thousand background fetches', () =>
   assert.equal(fetch.error, undefined);
 });
 
-test('after a power failure, an unsynced small blob is distrusted and an acknowledged one survives', () => {
+test('a power failure invalidates unsynced small blobs but not acknowledged ones', () => {
   for (const durable of [false, true]) {
     const lab = new Lab(`power ${durable}`, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

@@ -313,7 +313,7 @@ test('intermediate artifacts replicate in the background, and again after a node
   assert.equal(lab.lastRun.modules[0]!.generation, 1);
 });
 
-test('a leaving node transfers its sole replicas, including those of finished runs', () => {
+test('a departing node transfers files that have no other replica, even for finished runs', () => {
   const lab = new Lab('leave', 3);
   lab.submit(modulesOf(1, SHORT, leaves()));
   lab.until('the end', () => lab.lastRun?.phase === 'succeeded', 20_000);
@@ -455,7 +455,7 @@ function evict(lab: Lab, nodes: readonly SimNode[]): void {
   lab.until('that they are gone', () => left === 0);
 }
 
-test('reuses a cached result while its artifacts exist, and otherwise rebuilds it before the run ends [full]', () => {
+test('reuses a cached result only while its artifacts exist, and otherwise rebuilds it [full]', () => {
   const lab = new Lab('evicted', 3);
   const [only] = modulesOf(1, SHORT, { cache: true, ...leaves() });
   const [, slow] = modulesOf(2, { kind: 'ok', durationMs: 3 * FIND_TIMEOUT_MS }, leaves());

@@ -85,7 +85,7 @@ test('prioritises a background replication once a caller waits for it', () => {
   assert.deepEqual(bench.answers(), [`${worker} coming`, `${leader} whole`, `${worker} whole`]);
 });
 
-test('only requests that ask for verification wait for it', () => {
+test('a replication request waits for verification only if verification was requested', () => {
   const bench = new Bench();
   bench.isHere = true;
   bench.keeper.receive(leader, keep);

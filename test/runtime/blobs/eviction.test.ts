@@ -24,7 +24,7 @@ const standing = fc.record({
 /** The age of the responding cell. */
 const cellAge = fc.oneof(fc.nat({ max: 6 * RECENT_MS }), fc.constant(2 * LEFTOVERS_KEPT_MS));
 
-test('eviction is correct for any blobs and any space shortage', () => {
+test('evicts the right blobs for arbitrary store contents and space requirements', () => {
   fc.assert(
     fc.property(
       fc.array(standing, { maxLength: 12 }),
@@ -104,7 +104,7 @@ test('eviction is correct for any blobs and any space shortage', () => {
   );
 });
 
-test('keeps a just-used blob however short the retention period', () => {
+test('keeps a recently used blob even if the retention period is very short', () => {
   const used = (agoMs: number): BlobUsage => ({
     blob: { cid: String(agoMs) as Cid, size: 1, usedAt: NOW - agoMs, pinned: false },
     need: undefined,

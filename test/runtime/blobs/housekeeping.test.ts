@@ -15,7 +15,7 @@ import { file, Lab, MIB } from './blob-lab.ts';
 
 const MONTH_MS = 30 * 86_400_000;
 
-test('a full disk accepts a blob after evicting others [full]', () => {
+test('evicts blobs from a full disk to make space for a new one [full]', () => {
   const lab = new Lab('squeeze', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const old = file(8 * MIB + 1);
@@ -116,7 +116,7 @@ test('a partitioned node evicts nothing, because it cannot check which blobs are
   assert.ok(b.blobs.whole.has(old.cid));
 });
 
-test('collects expired blobs and abandoned partial blobs, also on a node without a log [full]', () => {
+test('deletes expired blobs and abandoned partial blobs, even on a node without a log [full]', () => {
   const lab = new Lab('expired', 3, { blobRetentionMs: SWEEP_EVERY_MS / 2 });
   const [a] = lab.cluster.nodes as [SimNode];
   const [worker] = lab.cluster.nodes.filter((node) => node.runtime?.replica === undefined);
@@ -134,7 +134,7 @@ test('collects expired blobs and abandoned partial blobs, also on a node without
   assert.equal(holder.blobs.parts.size, 0);
 });
 
-test('keeps files on a node whose clock starts or jumps a month ahead [full]', () => {
+test("keeps files when a node's clock is a month ahead [full]", () => {
   const lab = new Lab('ahead', 3);
   const nodes = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(5000);
@@ -152,7 +152,7 @@ test('keeps files on a node whose clock starts or jumps a month ahead [full]', (
   for (const node of nodes) assert.ok(node.blobs.whole.has(one.cid), node.name);
 });
 
-test('over an hour on full disks, keeps the files of live runs and evicts those of finished runs [full]', () => {
+test('under sustained disk pressure, evicts files of finished runs but not of active runs [full]', () => {
   const lab = new Lab('hour', 3, { blobRetentionMs: 2 * SWEEP_EVERY_MS });
   const leaves = (...inputs: ModuleFiles['inputs']): { readonly files: ModuleFiles } => ({
     files: { inputs, outputs: [{ name: 'o', pattern: 'o' }] },

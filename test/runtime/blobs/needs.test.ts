@@ -29,7 +29,7 @@ function clockOf({ now }: CellState): NeedsClock {
   return { now, ageOf: (finishedAt) => now - finishedAt, leaptMs: 0 };
 }
 
-test("tracks a blob's status as its run is live, finished and retired", () => {
+test("tracks a blob's status throughout the lifecycle of its run", () => {
   const cell = new TestCell();
   const source = module('a', [], {
     files: {
@@ -134,7 +134,7 @@ function slowNeeds(state: CellState): Map<Cid, Need> {
   return needs;
 }
 
-test('the reference index matches a full scan after every command of random logs', () => {
+test('the reference index always matches a full scan for random command sequences', () => {
   let needed = 0;
   fc.assert(
     fc.property(steps(60), (list) => {

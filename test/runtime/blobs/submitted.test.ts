@@ -170,7 +170,7 @@ const calling = (cid: Cid, size?: number): RunSpec => ({
   bundles: code(cid, size),
 });
 
-test('a bundle blob is fetched before acceptance and once per executing node, and has two replicas', () => {
+test('a node fetches a missing bundle before accepting the run', () => {
   const lab = new Lab('bundle', 4);
   const [origin, other] = lab.others(lab.leader) as [SimNode, SimNode];
   const cid = lab.put(origin, bytes);
@@ -183,7 +183,7 @@ test('a bundle blob is fetched before acceptance and once per executing node, an
   assert.equal(lab.cluster.ledger.ended.finished, 6, 'none had to be handed back');
 });
 
-test("another node runs the functions if the bundle's uploading node is lost before any claim", () => {
+test('functions still run if the node that uploaded their bundle is lost before they start', () => {
   const lab = new Lab('bundle-gone', 4);
   const [origin] = lab.others(lab.leader) as [SimNode];
   const cid = lab.put(origin, bytes);

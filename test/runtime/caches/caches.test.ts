@@ -125,7 +125,7 @@ function caching(seed: string): { lab: Caching; nodes: [SimNode, SimNode, SimNod
   return { lab, nodes: lab.cluster.nodes as [SimNode, SimNode, SimNode] };
 }
 
-test('finds a cache on another node, even after a restart, unless that node is dead', () => {
+test('finds a cache on another live node, even after a restart', () => {
   const {
     lab,
     nodes: [a, b, c],
@@ -241,7 +241,7 @@ test('uses a cache larger than the quota without keeping it or evicting others',
   assert.deepEqual([...caches.blobs()], [third.cid]);
 });
 
-test('each node keeps its own substitute for an unusable cache until the cache is saved again', () => {
+test('each node keeps its own replacement for an unusable cache until the next save', () => {
   const { lab, nodes } = caching('substitutes');
   const archives = [file(1000), file(1001), file(1002)];
   for (const [at, node] of nodes.entries()) lab.save(node, archives[at]!, at > 0);

@@ -46,7 +46,7 @@ test('feature levels are not declared as separate constants', () => {
   assert.deepEqual(filesWith('src/{core,io,protocol,runtime}/**/*.ts', /const \w+_LEVEL = \d/), []);
 });
 
-test('wraps reads and writes in promises only in ClusterClient', () => {
+test('only ClusterClient wraps reads and writes in promises', () => {
   const wrapper = /new Promise\b.*\n?.*runtime\.(?:read|write|request)\(/;
   assert.deepEqual(filesWith('src/{io,runtime}/**/*.ts', wrapper), []);
 });

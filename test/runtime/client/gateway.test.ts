@@ -175,7 +175,7 @@ test('a large write is not resent when its transfer outlasts the timeout', () =>
   assert.deepEqual(fixture.done, [answerOk]);
 });
 
-test('a large write restarts on a new connection, stops when refused, and fails when stuck', () => {
+test('a large write handles reconnection, rejection and a stalled transfer', () => {
   const fixture = new Fixture();
   fixture.submitLarge(100);
   fixture.take('forward');
@@ -277,7 +277,7 @@ test('waits for a disconnected leader instead of assuming an old version', () =>
   );
 });
 
-test('on the leader, a rejection is returned and lost leadership causes a retry', () => {
+test('a write on the leader is retried after a loss of leadership, but not after a rejection', () => {
   const fixture = new Fixture();
   fixture.node = nodeId('self');
   const replies: (Reply | undefined)[] = [
@@ -308,7 +308,7 @@ const sixLarge = Array.from({ length: 6 }, (_, index) =>
   module(`m${index}`, [], { action: { type: 'run', command: String(index).repeat(60_000) } }),
 );
 
-test('splits a submit that exceeds the entry size limit', () => {
+test('splits a submission that exceeds the entry size limit', () => {
   const fixture = new Fixture();
   const large = spec(sixLarge);
   const commands: Command[] = [];
@@ -343,7 +343,7 @@ test('splits a submit that exceeds the entry size limit', () => {
   );
 });
 
-test('strips fields from later versions from a large submit before logging it', () => {
+test('removes unknown fields from a large submission before appending it to the log', () => {
   const fixture = new Fixture();
   fixture.fake.levels.set(two, LEVEL + 1);
   const large = spec(sixLarge);
@@ -380,7 +380,7 @@ test('strips fields from later versions from a large submit before logging it', 
   assert.ok(Buffer.concat(parts).equals(bytes));
 });
 
-test('scans a large submit incrementally in a mixed-version cluster', () => {
+test('scans a large submission incrementally in a mixed-version cluster', () => {
   const fixture = new Fixture();
   const commands: Command[] = [];
   fixture.leader = {
@@ -477,7 +477,7 @@ test('a read never mixes slices from two nodes, and discards invalid JSON', () =
   assert.deepEqual(fixture.done, [[1, 2]]);
 });
 
-test('retries a read that is older than an earlier response, even locally', () => {
+test('retries a local or remote read that returns older data than a previous read', () => {
   const fixture = new Fixture();
   fixture.floor.raise(cellName, 10);
   fixture.index = 9;

@@ -44,7 +44,7 @@ test('a request key makes pause, resume, cancel and remove idempotent across nod
   await assert.rejects(done(b.remove(runId, { requestKey: 'new' })), { code: 'RUN_NOT_FOUND' });
 });
 
-test('a repeated cancel of `latest` does not affect a newer run, but the same key can cancel it by ID', async () => {
+test('retrying a request to cancel `latest` does not cancel a newer run', async () => {
   const { a, b, done } = threeNodes('latest');
   const first = await done(a.submit(longRun));
   await done(a.cancel('latest', '', key));
@@ -54,7 +54,7 @@ test('a repeated cancel of `latest` does not affect a newer run, but the same ke
   assert.equal((await done(b.cancel(runId, '', key))).phase, 'cancelled');
 });
 
-test('a late repeat of a drain or queue pause does not undo the undrain or resume', async () => {
+test('a delayed duplicate of a drain or pause request does not take effect again', async () => {
   const { a, b, done } = threeNodes('late');
   const [one, two] = a.nodes().map(({ nodeId }) => nodeId) as string[];
   await done(a.drain(one!, true, key));

@@ -52,7 +52,7 @@ class Fixture {
   }
 }
 
-test('a small cluster announces a discovered cell immediately, and a large one staggers it', () => {
+test('a discovered cell is announced immediately in small clusters, and with staggered delays in large ones', () => {
   const few = new Fixture(100);
   few.cell = cell;
   few.discovery.publishIfChanged();
@@ -76,7 +76,7 @@ test('announces leadership and departures immediately in a cluster of any size',
   assert.equal(many.said(0), 1);
 });
 
-test('nodes send fewer discovery beacons when there are a thousand of them', () => {
+test('nodes send discovery beacons less often in a 1,000-node cluster', () => {
   const [few, many] = [new Fixture(10), new Fixture(1000)];
   for (const { discovery } of [few, many]) discovery.start();
   assert.equal(few.said(10_000), 1 + 20);

@@ -28,7 +28,7 @@ const target: CellSighting = {
   leaderAddresses: [],
 };
 
-test('appends one payload at a time in batches of parts, with the last part in its own batch', () => {
+test('appends each merge payload in batches, with its last part in a separate batch', () => {
   const pending: { name: string; done: (reply: Reply | undefined) => void }[] = [];
   const leader = {
     command: ([command]: readonly Command[], done: (reply: Reply | undefined) => void): void => {
@@ -63,7 +63,7 @@ test('appends one payload at a time in batches of parts, with the last part in i
   assert.deepEqual(replies, [ok, undefined]);
 });
 
-test('a request that cannot succeed is refused at its first slice', () => {
+test('rejects an unacceptable multipart request as soon as the first part arrives', () => {
   const { context } = new FakeContext();
   const intake = new RequestIntake(context);
   const first = (
@@ -119,7 +119,7 @@ test('an incomplete multipart request expires after two minutes', () => {
   assert.equal(add(1), null);
 });
 
-test('a refused merge is retried at growing intervals, logged once, and reported throughout', () => {
+test('retries a rejected merge with backoff, and logs the rejection only once', () => {
   const fake = new FakeContext();
   const attempts = new MergeAttempts(fake.context);
   const tried: number[] = [];

@@ -35,7 +35,7 @@ test('a node condition is visible on all nodes until it clears', async () => {
   for (const node of cluster.nodes) assert.equal(apiOf(node).status().troubles, undefined);
 });
 
-test('a node that fails modules which succeed elsewhere gets little work, and all nodes report why', async () => {
+test('a node is given less work if modules fail there but succeed elsewhere', async () => {
   const cluster = steadyCluster({ seed: 'lacks', nodes: 4 });
   const broken = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
   broken.lacksPrerequisite = true;

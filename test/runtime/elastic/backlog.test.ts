@@ -64,7 +64,7 @@ test('--hours and --not-on-battery do not trigger backlog scans', () => {
   assert.equal(lead({ hours: { from: 0, to: 60, timezone: 'UTC' }, onBattery: true }).scans, 0);
 });
 
-test('a backlog behind large runs is counted [full]', () => {
+test('counts backlogged modules that are queued behind large runs [full]', () => {
   const cell = new TestCell();
   const large = Array.from({ length: MODULES_PER_RUN_MAX }, (_, at) =>
     module(`m${at}`, at === 0 ? [] : [0]),

@@ -82,7 +82,7 @@ for (const node of [runner, desk]) {
     assert.equal(bench.holders.size, 2);
   });
 
-  test(`the ${node} stays while copies fail`, () => {
+  test(`the ${node} does not leave while replication is failing`, () => {
     const bench = new Bench(node);
     bench.copiesFail = true;
     assert.ok(!bench.comes(() => bench.mayGo(node)));

@@ -77,7 +77,7 @@ function setUp(seed: string, nodes = 1) {
   };
 }
 
-test('a worker gets only matching modules, in priority order, and explain names unmet requirements', async () => {
+test('a worker receives only modules whose requirements it meets, in priority order', async () => {
   const { submit, register, poll, why, api, complete } = setUp('fit');
   const urgent = { policy: { priority: 9, limits: [], hedgeFactor: 0 } };
   const gpu = { requires: { ...job('').requires, labels: ['gpu'] } };
@@ -136,7 +136,7 @@ test("a token cannot access another token's workers", async () => {
   assert.deepEqual(await call((end) => other.list(end)), []);
 });
 
-test('a closed poll gets no work, and an undelivered claim is requeued without counting as lost [full]', async () => {
+test('requeues an undelivered claim without counting it as lost [full]', async () => {
   const { submit, register, poll, pass, workers, record, call, via } = setUp('closed');
   await register('w');
   const closed = workers().poll({ worker: 'w', waitMs: 20_000 }, () => assert.fail('answered'));
@@ -185,7 +185,7 @@ test('an unresponsive worker loses its claim, and can regain it unless it was re
   assert.deepEqual(await complete(next), { recorded: 'succeeded' });
 });
 
-test('a lost module is not reassigned to the same worker if that worker sends no fences [full]', async () => {
+test('a worker that sends no fencing tokens is not reassigned a module that it lost [full]', async () => {
   const { submit, register, poll, pass, why } = setUp('fenceless');
   const run = await submit(job('a'), job('b'));
   await register('w', { sendsNoFence: true });
@@ -212,7 +212,7 @@ test('a dropped or timed-out claim ends even though its worker is alive [full]',
   assert.match(await log(run, 'a'), /^(?:busy\n){4}$/);
 });
 
-test('cancellation reaches the worker in the reply to progress, and its log is kept', async () => {
+test('a worker learns of a cancellation when it reports progress, and its log is kept', async () => {
   const { submit, register, poll, progress, complete, api, done, log } = setUp('cancel');
   const run = await submit(job('a'));
   await register('w');
@@ -262,7 +262,7 @@ test("requeues a claim that the worker's poll no longer lists, even if the worke
   );
 });
 
-test('a timed-out claim can still list its outputs and report a success with a long log [full]', async () => {
+test('a worker can still report success after its claim times out [full]', async () => {
   const { submit, register, poll, pass, call, workers, complete, log } = setUp('late');
   const retry = { attempts: 2, backoffMs: 60_000, factor: 1, jitter: false, capMs: 60_000 };
   const run = await submit(job('a', { timeoutMs: 1000, retry }));

@@ -154,7 +154,7 @@ test('evicts the least recently used images over the limit after a grace period 
   assert.deepEqual(removed, images.slice(1, 3));
 });
 
-test('an unreadable image fails lookups on every node, but an image that is already pinned still works', () => {
+test('looking up an unreadable image fails on every node, but pinned images still work', () => {
   const lab = new Engines();
   const image = lab.build(lab.b, ['old']);
   lab.a.images.unreadable.add(APP);
@@ -175,7 +175,7 @@ function inApp(durationMs: number): ModuleSpec {
   return inImage(chain(durationMs)[0]!, APP);
 }
 
-test('an image that does not fit fails only its own module', () => {
+test('an image that exceeds the available space fails only the module that uses it', () => {
   const lab = new Engines();
   lab.build(lab.a, ['large']);
   lab.b.images.isFull = true;
@@ -238,7 +238,7 @@ function warningOfRun(lab: Engines): string {
   return warningIn(noteOfRun(lab)) ?? '';
 }
 
-test('a run says which image it chose if nodes disagree or are offline [full]', () => {
+test('a run reports the selected image if nodes have different versions or are offline [full]', () => {
   const lab = new Engines(3);
   const builder = lab.cluster.nodes[2]!;
   lab.build(lab.b, ['old']);
@@ -251,7 +251,7 @@ test('a run says which image it chose if nodes disagree or are offline [full]', 
   assert.match(noteOfRun(lab), new RegExp(`from ${lab.a.name} .*no answer from ${builder.name}`));
 });
 
-test('a run warns if an older image may have been tagged last [full]', () => {
+test('warns if a tag may have been moved back to an older image [full]', () => {
   const lab = new Engines();
   lab.build(lab.b, ['old']);
   lab.build(lab.a, ['new']);

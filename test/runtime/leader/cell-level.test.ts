@@ -66,7 +66,7 @@ test('raises the level once all members have been upgraded and online for a whil
   assert.equal(fixture.open.length, 0);
 });
 
-test("a node older than the log's level cannot replicate it, and is reported once", () => {
+test('a node that is too old for the log format cannot replicate the log, and is reported once', () => {
   const fixture = new Fixture();
   fixture.fake.levels.set(two, 0);
   assert.ok(fixture.level.isUnderstoodBy(two));

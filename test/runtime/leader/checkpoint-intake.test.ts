@@ -123,7 +123,7 @@ test('records the newest checkpoint before an execution ends, and stops replicat
   assert.equal(bench.recorded.length, 1);
 });
 
-test('replicates a few checkpoints at a time, and ignores those of unknown claims', () => {
+test('limits concurrent checkpoint replication, and ignores checkpoints of unknown claims', () => {
   const bench = new Bench();
   const claims = bench.begin(UNTRACKED_REQUESTS_MAX + 10);
   for (const claim of claims) bench.came(claim, 1);
@@ -133,7 +133,7 @@ test('replicates a few checkpoints at a time, and ignores those of unknown claim
   assert.deepEqual([bench.asked.length, bench.recorded.length], [0, claims.length]);
 });
 
-test('when a node leaves, prefers a replicated checkpoint and falls back to an unreplicated one', () => {
+test("uses a departing node's unreplicated checkpoint only if no replicated one exists", () => {
   const bench = new Bench();
   const [first, second] = bench.begin(2);
   bench.came(first!, 1);

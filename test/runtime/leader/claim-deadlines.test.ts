@@ -6,7 +6,7 @@ import { module, TestCell } from '../../core/cell/support/cells.ts';
 
 const MARGIN_MS = 15_000;
 
-test('reports each overdue claim once, and never one without a timeout', () => {
+test('reports each overdue claim once, and ignores claims without a timeout', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([

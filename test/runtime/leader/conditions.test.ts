@@ -55,7 +55,7 @@ const overItems: ModuleSketch = {
   foreach: { source: { type: 'list', values }, failFast: true, parallelMax: 0 },
 };
 
-test('a per-item condition is evaluated over many turns', () => {
+test('evaluation of a per-item condition is spread over many event loop turns', () => {
   const { decisions, submit, finish } = leading();
   submit(1, '!cancelled() && item < 2', overItems);
   assert.equal(decisions.length, 0);
@@ -63,7 +63,7 @@ test('a per-item condition is evaluated over many turns', () => {
   assert.deepEqual([...decisions[0]!.items.subarray(0, 3)], [7, 7, 0]);
 });
 
-test("evaluates a small run's condition without waiting for thousands from another run", () => {
+test("a small run's condition does not wait behind thousands of conditions from another run", () => {
   const { decisions, submit, turn, finish } = leading();
   submit(3000, "run.name != ''");
   const small = submit(1, "run.name != ''");
@@ -75,7 +75,7 @@ test("evaluates a small run's condition without waiting for thousands from anoth
   assert.equal(decisions.length, 3001);
 });
 
-test('a condition that exceeds a limit fails its module and ends the turn', () => {
+test('a condition that exceeds a limit fails its module and yields to the event loop', () => {
   const { decisions, submit } = leading();
   submit(5, `${'toJSON('.repeat(26)}run.name${')'.repeat(26)}`);
   assert.equal(decisions.length, 1);

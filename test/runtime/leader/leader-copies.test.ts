@@ -109,7 +109,7 @@ test('stops requesting files that were lost with a departed node', () => {
   assert.equal(background?.urgent, false);
 });
 
-test('while a node leaves, only its sole replicas are urgent', () => {
+test('when a node leaves, only files without another replica are copied urgently', () => {
   const bench = new Bench('a', 'b', 'c');
   const over = bench.cell.submit([module('m', [], leaves)]);
   bench.made(over, 'x', 'a');
@@ -282,7 +282,7 @@ test('rebuilds an artifact after a minute if no node can complete a replica', ()
   assert.equal(bench.cell.module(run, 0).phase, 'ready');
 });
 
-test('drops a connected holder that does not confirm its replica, but keeps a disconnected one', () => {
+test('discards an unconfirmed replica only if its node is connected', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);

@@ -130,7 +130,7 @@ function claimed(sketch: ModuleSketch = {}): { fixture: Fixture; claim: RunningC
   return { fixture, claim: { run, module: 0, fence: item!.fence } };
 }
 
-test('a ready module is claimed, committed and assigned, with its specification sent first', () => {
+test("sends a module's specification before assigning its committed claim", () => {
   const fixture = new Fixture();
   fixture.submit({}, {});
   fixture.fake.pass();
@@ -159,7 +159,7 @@ test('an older worker receives only action types that it can decode', () => {
   assert.deepEqual(kindsSent(5), ['run', 'python']);
 });
 
-test('a large specification crosses a slow link once, though the worker keeps asking for it', () => {
+test('sends a large specification only once over a slow link, despite repeated requests', () => {
   const fixture = new Fixture();
   const [session, other] = fixture.sessions;
   fixture.leader.sessions.get(other)!.slots = 0;
@@ -240,7 +240,7 @@ test('resends an Assign only if a later keepalive does not list its claim', () =
   assert.equal(fixture.take('assign').length, 0);
 });
 
-test("answers a keepalive only for the session's node, and only with the planner lease", () => {
+test("accepts a keepalive only from the session's own node, and only while holding the planner lease", () => {
   const { fixture } = claimed();
   fixture.keepalive(fixture.sessions[0], [], two);
   assert.deepEqual(
@@ -262,7 +262,7 @@ test('the keepalive reply to an evicted node reports its session as unknown', ()
   );
 });
 
-test('a lost claim continues running unless it is effectful', () => {
+test('a module keeps running after losing its claim unless it has side effects', () => {
   for (const effectful of [false, true]) {
     const { fixture, claim } = claimed({ effectful });
     fixture.commit({ type: 'release', now: fixture.cell.now, claims: [claim], reason: 'declined' });
@@ -424,7 +424,7 @@ test('a module whose inputs exceed the message size limit fails with LIMIT_EXCEE
   assert.equal(last.outcome?.error?.code, 'LIMIT_EXCEEDED');
 });
 
-test('resends Stop for a limited claim, and frees its permit only after the node replies', () => {
+test('resends Stop for a concurrency-limited claim, and holds its permit until the node replies', () => {
   const nas: ModuleSketch = { policy: { limits: [{ key: 'nas', max: 1 }] } };
   const { fixture, claim } = claimed(nas);
   fixture.cell.apply({ type: 'cancel', run: claim.run, reason: '' });
@@ -550,7 +550,7 @@ test('does not stop a module awaiting replication when its node reconnects and i
   );
 });
 
-test('limited claims of a disconnected node are held until its session expires', () => {
+test('a disconnected node keeps its concurrency-limited claims until its session expires', () => {
   for (const limits of [[], [{ key: 'nas', max: 1 }]]) {
     const { fixture } = claimed({ policy: { limits } });
     fixture.leader.peerDown(one);

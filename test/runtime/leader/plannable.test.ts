@@ -52,7 +52,7 @@ test('excludes stopping, offline and released nodes', () => {
   );
 });
 
-test('once an inherited session dies, unconfirmed sessions get no work', () => {
+test('a new leader stops assigning work to unconfirmed sessions once an inherited session ends', () => {
   const cell = new TestCell();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => cell.open(name));
   const sessions = new LeaderSessions();

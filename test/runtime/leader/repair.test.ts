@@ -76,7 +76,7 @@ test("replicates a single node's files to a joining node, and only then reports 
   for (const { holders } of run!.modules) assert.deepEqual(holders, [first.id, second.id]);
 });
 
-test('the files of a lost leader are copied again by its successor', () => {
+test('a new leader re-replicates the files that the failed leader held', () => {
   const lab = new Lab({ nodes: 3 });
   lab.produce(12);
   const { cids, leader } = lab;
@@ -115,7 +115,7 @@ test('restores a deleted replica, including a single file of a list', () => {
   }
 });
 
-test('a repair evicts nothing from a full node, reports it, and continues when there is space', () => {
+test('a repair reports a full disk and waits for space instead of evicting files', () => {
   const lab = new Lab({ nodes: 2, absent: 1, storage: { blobRecentMs: 1000 } });
   const { second } = lab;
   lab.produce();
@@ -172,7 +172,7 @@ test('a repair respects its rate limit', () => {
   assert.ok(cluster.kernel.now - startedAt >= leastMs, `${cluster.kernel.now - startedAt} ms`);
 });
 
-test('a node that leaves right after another joined hands over its logs, too', () => {
+test('a departing node transfers its logs to a node that has just joined', () => {
   const lab = new Lab();
   const { first, second } = lab;
   lab.produce();

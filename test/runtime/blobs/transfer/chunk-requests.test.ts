@@ -66,7 +66,7 @@ test('a request does not time out while it waits behind another response', () =>
   assert.deepEqual(one.ends, ['first stalled', 'second stalled']);
 });
 
-test('retries a lost request however busy the source is', () => {
+test('retries a lost request even if the source is busy', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('lost');

@@ -96,7 +96,7 @@ test('reports the first failed blob and cancels the others, newest first', () =>
   assert.equal(wanted.asked, FETCHES_QUEUED_AT_ONCE, 'nothing is wished for after it');
 });
 
-test('cancelling drops all requests without calling back', () => {
+test('cancellation drops all requests without invoking the callback', () => {
   const wanted = new Wanted();
   const giveUp = fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, () =>
     assert.fail('nobody wants to hear'),

@@ -33,7 +33,7 @@ test('measures the link rate while the queue stays non-empty between samples', (
   }
 });
 
-test('does not mistake a link that drains between samples for a slow one', () => {
+test('does not consider a link slow if its queue empties between samples', () => {
   assert.equal(carried(1000, 1024, 5).bytesPerMs(1000), Infinity);
   assert.equal(carried(10, 256, 100).bytesPerMs(1000), Infinity);
 });

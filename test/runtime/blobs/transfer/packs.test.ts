@@ -66,7 +66,7 @@ class PackLab extends Lab {
   }
 }
 
-test('fetches small files in packs with a tenth of the requests', () => {
+test('fetches small files in packs to reduce the number of requests', () => {
   const lab = new PackLab('packs');
   lab.assertAll(lab.fetchAll(), 20_000);
   // The first blobs are fetched individually, until a source is known.

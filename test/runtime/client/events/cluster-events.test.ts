@@ -16,7 +16,7 @@ const words = (event: Told): string =>
     ? [event.type, event.change, ...event.nodes, event.note].join(' ').trim()
     : `${event.type} ${event.phase}`;
 
-test('delivers all events in one order, and only run events to run subscribers', () => {
+test('delivers events in a consistent order, and filters them for run subscribers', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const push = (): void => feed.push(cell.index, cell.events, cell.state);

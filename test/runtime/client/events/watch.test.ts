@@ -76,7 +76,7 @@ test('feed: reports pause and resume, both live and as current state', () => {
   assert.deepEqual(phases(late).slice(3), ['run running', 'module succeeded', 'run succeeded']);
 });
 
-test("feed: a run's end topic delivers only its final event, whether live, from history or from a snapshot", () => {
+test('feed: subscribing to the end of a run delivers only its final event', () => {
   const followed = new Followed();
   const [run, other] = [followed.submit(), followed.submit()];
   const watch = (): RunEvent[] => {
@@ -94,7 +94,7 @@ test("feed: a run's end topic delivers only its final event, whether live, from 
   assert.deepEqual(phases(watch()), ['run succeeded']);
 });
 
-test('feed: reports a hedge and the end of one of its executions', () => {
+test('feed: reports when a module is hedged and when one of its executions ends', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const [a, b] = [cell.open('a'), cell.open('b')];
@@ -164,7 +164,7 @@ test('feed: replays history from any point, then streams live events for that ru
   assert.equal(heard.length, 4);
 });
 
-test('feed: reports compacted events as current state, including the end of a run', () => {
+test('feed: sends the current run state in place of compacted events', () => {
   const followed = new Followed();
   const run = followed.submit();
   const heard: RunEvent[] = [];
@@ -303,7 +303,7 @@ test('throttles events on a slow link, and does not repeat them when the subscri
   assert.equal(heard.length, count + 1);
 });
 
-test('resends events lost with a closed connection', () => {
+test('resends events that were lost when a connection closed', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -342,7 +342,7 @@ test('resubscribes when a node reports that it lost its log', () => {
   assert.deepEqual(phases(heard).slice(-2), ['module succeeded', 'run succeeded']);
 });
 
-test('accepts events only from the subscribed node, and none after the end', () => {
+test('ignores events from the wrong node or after the subscription has ended', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard: RunEvent[] = [];

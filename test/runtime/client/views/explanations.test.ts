@@ -40,7 +40,7 @@ async function submit(cluster: Cluster, whole: RunSpec): Promise<string> {
 
 const code = (expected: string) => (error: { code?: string }) => error.code === expected;
 
-test('a run paused through one node is visible to all nodes and watchers, and resumes through another', async () => {
+test('a run paused on one node appears paused everywhere, and can be resumed on another', async () => {
   const cluster = steadyCluster({ seed: 'pause-run', nodes: 3 });
   const apis = cluster.nodes.map(apiOf);
   const runId = await submit(cluster, spec([work('a', 2_000), work('b', 10, [0])]));
@@ -124,7 +124,7 @@ test('a queue pause blocks new work, survives a leader change and appears in eve
   assert.equal((await within(cluster, api.resumeQueue())).changed, false);
 });
 
-test('every node explains a held mutex and full, drained or unresponsive nodes', async () => {
+test('every node reports when a mutex or an unavailable node is blocking a module', async () => {
   const cluster = steadyCluster({ seed: 'explain', nodes: 5 });
   const apis = cluster.nodes.map(apiOf);
   const { slots } = apis[0]!.nodes()[0]!.capabilities;
@@ -225,7 +225,7 @@ test('a fully cached run explains why it is waiting', () => {
   );
 });
 
-test('the explanation of a wait module that has not started lists no nodes', async () => {
+test('the explanation for a pending `wait` module lists no nodes', async () => {
   const cluster = steadyCluster({ seed: 'closed-wait', nodes: 1 });
   const api = apiOf(cluster.nodes[0]!);
   const wait = { kind: 'event', event: 'go', message: '', durationMs: 0 } as const;

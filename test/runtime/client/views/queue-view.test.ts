@@ -72,7 +72,7 @@ test('lists runs waiting in a concurrency group, and the runs that block them', 
   assert.deepEqual(waits(), []);
 });
 
-test("counts unfinished modules by their own or their run's priority", () => {
+test('counts unfinished modules by effective priority', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const plain = cell.submit([module('a'), module('b', [0])]);
@@ -112,7 +112,7 @@ test('a module awaiting a retry counts as delayed, not failed', () => {
   assert.deepEqual(counts(), [0, 0, 1]);
 });
 
-test("the oldest module is the one that has been ready longest, regardless of its run's age", () => {
+test("determines the oldest queued module by its waiting time, not its run's age", () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const first = cell.submit([module('a'), module('b', [0])]);

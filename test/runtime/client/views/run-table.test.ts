@@ -87,7 +87,7 @@ test('deduplicates identical module requirements', () => {
   ]);
 });
 
-test('includes the names of items that have one', () => {
+test('includes item names where available', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   cell.open('a');
@@ -133,7 +133,7 @@ test('a finished run still shows which modules were conditional or allowed to fa
   assert.match(explain(cell.state, number, 0), /; this does not fail the run/);
 });
 
-test('an incrementally built table and its sequence number reflect the state at its start', () => {
+test('an incrementally built table reflects the state at the time the build started', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const number = cell.submit([module('one'), module('two')]);
