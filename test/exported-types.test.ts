@@ -61,7 +61,7 @@ function pick<T, K extends keyof T>(from: T, ...keys: readonly K[]): Pick<T, K> 
   return Object.fromEntries(keys.map((key) => [key, from[key]])) as Pick<T, K>;
 }
 
-test('a pipeline with only the members of the first release compiles to the same run', async () => {
+test('a pipeline that uses only fields from the first release compiles to the same run', async () => {
   const loaded = await load('modules: { a: { run: x, foreach: [1] }, b: { run: y, needs: [a] } }');
   const built = {
     ...pick(loaded, 'name', 'params', 'env', 'policy'),

@@ -11,7 +11,7 @@ interface Locked {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-test('the lock file names the binaries of every platform', () => {
+test('the lock file lists the binaries for every platform', () => {
   const { packages } = JSON.parse(
     readFileSync(new URL('../package-lock.json', import.meta.url), 'utf8'),
   ) as { packages: Record<string, Locked> };

@@ -58,7 +58,7 @@ test("images are transferred to and from containerd's store", { skip }, async (t
     return hosts.every((_, at) => nodes.includes(`"host${at}"`));
   });
 
-  await t.test('a run keeps an image that is rebuilt, and sends it to both stores', () =>
+  await t.test('a run keeps using its original image on both stores after a rebuild', () =>
     run(
       first,
       expect(first, 'localhost/app', 'one'),
@@ -67,30 +67,39 @@ test("images are transferred to and from containerd's store", { skip }, async (t
     ),
   );
 
-  await t.test("a newer image from the classic store runs in containerd's", async () => {
-    await classic.run(build('localhost/app', 'three'));
-    await run(first, ...[first, second].map((host) => expect(host, 'localhost/app', 'three')));
-  });
+  await t.test(
+    'a newer image from the classic store runs on hosts that use the containerd store',
+    async () => {
+      await classic.run(build('localhost/app', 'three'));
+      await run(first, ...[first, second].map((host) => expect(host, 'localhost/app', 'three')));
+    },
+  );
 
-  await t.test('an image that was pulled onto received layers runs on every host', async () => {
-    const name = `${REGISTRY}/app:1`;
-    const publish = (variable: string): string => `
+  await t.test(
+    'a pulled image that shares layers with a transferred image runs on every host',
+    async () => {
+      const name = `${REGISTRY}/app:1`;
+      const publish = (variable: string): string => `
       printf 'FROM localhost/app\\nENV ${variable}\\n' | docker build -q -t ${name} -
       docker push -q ${name}; docker rmi ${name}`;
-    await classic.run(`
+      await classic.run(`
       echo "{ version: 0.1, http: { addr: ':5000' }, storage: { filesystem: { rootdirectory: $PWD/registry } } }" > registry.yml
       docker-registry serve registry.yml > registry.log 2>&1 &
       until grep -q 'listening on' registry.log; do kill -0 $!; sleep 0.1; done
       ${publish('PUSH=1')}`);
-    for (const host of [first, second])
-      await host.run(`"$NODE" -e "net.createServer((client) =>
+      for (const host of [first, second])
+        await host.run(`"$NODE" -e "net.createServer((client) =>
           stream.pipeline(client, net.connect(5000, '${classic.address}'), client, () => {}),
         ).listen(5000, '127.0.0.1', () => console.log('ready'))" > forward.log 2>&1 &
         until grep -qs ready forward.log; do kill -0 $!; sleep 0.1; done`);
-    await first.run(`docker pull -q ${name}`);
-    // The other hosts must get the image that was pulled, not the one that now has its tag.
-    await classic.run(publish('PUSH=2'));
-    await run(first, ...hosts.map((host) => ({ ...on(host, 'test $PUSH = 1'), container: name })));
-    assert.equal(await second.run(`docker images -q ${name}`), '');
-  });
+      await first.run(`docker pull -q ${name}`);
+      // The other hosts must get the image that was pulled, not the one that now has its tag.
+      await classic.run(publish('PUSH=2'));
+      await run(
+        first,
+        ...hosts.map((host) => ({ ...on(host, 'test $PUSH = 1'), container: name })),
+      );
+      assert.equal(await second.run(`docker images -q ${name}`), '');
+    },
+  );
 });

@@ -77,11 +77,14 @@ test('images are transferred between Docker and podman', { skip }, async (t) => 
     return (nodes.includes('"docker"') && nodes.includes('"podman"')) || undefined;
   });
 
-  await t.test('an image that was built on one host runs on the other, sent once', async () => {
-    const bytes = await runOn(podman, 'app:dev', 'one', 2);
-    assert.ok(bytes > BASE_BYTES && bytes < 2 * BASE_BYTES, `${bytes} bytes`);
-    assert.equal((await transfers(podman)).length, 1);
-  });
+  await t.test(
+    'an image built on one host is transferred once and runs on the other host',
+    async () => {
+      const bytes = await runOn(podman, 'app:dev', 'one', 2);
+      assert.ok(bytes > BASE_BYTES && bytes < 2 * BASE_BYTES, `${bytes} bytes`);
+      assert.equal((await transfers(podman)).length, 1);
+    },
+  );
 
   await t.test('after a change to the top layer, only that layer is transferred', async () => {
     await build(docker, 'app', 'base:dev', 'echo two');

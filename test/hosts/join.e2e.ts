@@ -130,7 +130,7 @@ test(
       },
     );
 
-    await t.test('a wrong address and a wrong key are distinguished', async () => {
+    await t.test('distinguishes a wrong address from a wrong key', async () => {
       const addresses = [
         VACANT,
         `${a.host.address}:9001`,
@@ -171,24 +171,21 @@ test(
       },
     );
 
-    await t.test(
-      'doctor measures a working link, and the probe does not become a node',
-      async () => {
-        const { checks, failed } = await b.doctor([], { SKEIN_NO_MDNS: '0' });
-        assert.deepEqual(failed, []);
-        const link = checks.filter((check) => check.peer === `${a.host.address}:9000`);
-        assert.deepEqual(
-          link.map(({ check }) => check),
-          ['dial', 'key', 'cluster-name', 'versions', 'round-trip', 'bandwidth', 'clock'],
-        );
-        for (const { detail } of link.slice(-3)) assert.match(detail, /\d/);
-        assert.match(checks.find(({ check }) => check === 'mdns')!.detail, /found /);
-        assert.equal(
-          (await a.skein('node', 'list', '-o', 'name')).stdout.trim().split('\n').length,
-          2,
-        );
-        assert.doesNotMatch(first.text(), /hello-invalid|frame-dropped|version-mismatch/);
-      },
-    );
+    await t.test('doctor measures a working link without joining the cluster', async () => {
+      const { checks, failed } = await b.doctor([], { SKEIN_NO_MDNS: '0' });
+      assert.deepEqual(failed, []);
+      const link = checks.filter((check) => check.peer === `${a.host.address}:9000`);
+      assert.deepEqual(
+        link.map(({ check }) => check),
+        ['dial', 'key', 'cluster-name', 'versions', 'round-trip', 'bandwidth', 'clock'],
+      );
+      for (const { detail } of link.slice(-3)) assert.match(detail, /\d/);
+      assert.match(checks.find(({ check }) => check === 'mdns')!.detail, /found /);
+      assert.equal(
+        (await a.skein('node', 'list', '-o', 'name')).stdout.trim().split('\n').length,
+        2,
+      );
+      assert.doesNotMatch(first.text(), /hello-invalid|frame-dropped|version-mismatch/);
+    });
   },
 );

@@ -135,7 +135,7 @@ test('creates the token once with owner-only permissions, beside the key or in t
   assert.throws(() => loadHttpToken({ ...init, tokenFile: closed }), /cannot be used: ENOTDIR/);
 });
 
-test('the command line finds the token of its own nodes, and sends it to this machine only', (t) => {
+test('the CLI finds the token of a local node and never sends it to another host', (t) => {
   const home = folder(t);
   const env = { XDG_CONFIG_HOME: home, XDG_DATA_HOME: join(home, 'data') };
   const local = new URL('http://127.0.0.1:1');

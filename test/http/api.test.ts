@@ -300,7 +300,7 @@ test('rejects unknown paths, methods, verbs and query parameters', async () => {
   assert.equal((await request({ method: 'DELETE', url: runs })).headers.allow, 'GET, HEAD, POST');
 });
 
-test('HEAD answers as GET does, without the body', async () => {
+test('HEAD returns the same response as GET without the body', async () => {
   const { api, request } = testServer();
   await api.submit(fakeSpec());
   for (const url of ['/readyz', '/livez', runs, `${runs}/7f01`, `${runs}/nothing`]) {
@@ -339,7 +339,7 @@ test('runs are paged by cursor', async () => {
   );
 });
 
-test('runs are found by name and time, and removed when they have ended', async () => {
+test('runs can be filtered by name and time, and deleted once finished', async () => {
   const { api, request } = testServer();
   for (const name of ['nightly', 'nightly-build', 'release']) {
     await api.submit(fakeSpec({ a: [] }, name));
@@ -396,7 +396,7 @@ test('counts runs by phase and groups them by pipeline', async () => {
   assert.equal((await request({ url: `${runs}?group=size` })).statusCode, 400);
 });
 
-test('cancel and drain take an empty body of any kind', async () => {
+test('cancel and drain accept any kind of empty body', async () => {
   const { api, request } = testServer();
   await api.submit(fakeSpec());
   assert.equal(
@@ -544,7 +544,7 @@ test('health checks return 503 with a reason when the node is not ready, while /
   assert.equal((await request({ url: '/livez' })).statusCode, 200);
 });
 
-test('node errors map to HTTP statuses, and bugs are logged and return a bare 500', async () => {
+test('maps node errors to HTTP statuses, and unexpected errors to a generic 500', async () => {
   const { api, request, notes } = testServer();
   const expected: { [code in ErrorCode]?: number } = {
     NO_LEADER: 503,
@@ -570,7 +570,7 @@ test('node errors map to HTTP statuses, and bugs are logged and return a bare 50
   assert.equal(notes[0]?.event, 'http-failed');
 });
 
-test('POST runs answers any JSON with 202 or a problem, never with 500', async () => {
+test('submitting arbitrary JSON returns 202 or a problem response, never 500', async () => {
   const { request } = testServer();
   const spec = fc.record({
     name: fc.oneof(fc.string(), fc.jsonValue()),
@@ -709,7 +709,7 @@ test('building the OpenAPI document does not block the event loop', async () => 
   );
 });
 
-test('the API document names every route, and its references resolve', async () => {
+test('the OpenAPI document lists every route and has no broken references', async () => {
   const { request } = testServer();
   const document = (await request({ url: '/api/v1/openapi.json' })).json<{
     paths: Record<string, Record<string, unknown>>;

@@ -282,7 +282,7 @@ const refused: readonly (readonly [
 ];
 
 for (const [what, options, status, code] of refused) {
-  test(`${what} is ${status} ${code}`, async () => {
+  test(`${what} returns ${status} ${code}`, async () => {
     const { request } = testServer();
     const answer = await request(options);
     assert.equal(answer.statusCode, status, answer.body);
@@ -381,7 +381,7 @@ test('a batch upload stores small files under the same CIDs as single uploads', 
   }
 });
 
-test('parses a pack in any chunking, and rejects a truncated pack or an oversized entry', async () => {
+test('parses a pack regardless of chunk boundaries, and rejects truncated or oversized entries', async () => {
   const { request } = testServer();
   const whole = Buffer.from(encodePack([Buffer.from('first'), Buffer.from('second')]));
   const send = (payload: Buffer): ReturnType<typeof request> =>

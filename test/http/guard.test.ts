@@ -40,7 +40,7 @@ test('rejects an unknown Host header to prevent DNS rebinding', async () => {
   }
 });
 
-test('the name of the node in a local domain is accepted, but always needs credentials', async () => {
+test("accepts the node's host name in a local domain only with credentials", async () => {
   const { request } = testServer({
     allowedHosts: ['Server', 'nas.local', '127.0.0.1'],
     token: 'secret',
@@ -66,7 +66,7 @@ test('the name of the node in a local domain is accepted, but always needs crede
     assert.deepEqual(await statuses(host), [403, 403], host);
 });
 
-test('a browser that uses an unknown name gets a page with the remedy', async () => {
+test('a browser that uses an unknown host name gets a page explaining the fix', async () => {
   const { request } = testServer();
   const open = (host: string) =>
     request({ url: '/', headers: { host, accept: 'text/html,application/xhtml+xml' } });
@@ -136,7 +136,7 @@ test('returns 401 for a missing or wrong token', async () => {
   );
 });
 
-test('an unknown path is guarded as well', async () => {
+test('access checks also apply to unknown paths', async () => {
   const { request } = testServer();
   assert.equal(
     (await request({ url: '/nope', headers: { host: 'evil.example' } })).statusCode,
@@ -153,7 +153,7 @@ test('validates host names', () => {
   assert.equal(isAllowedHost('localhost.', []), false);
 });
 
-test('health checks name the data directory only to authenticated clients', async () => {
+test('health checks reveal the data directory only to authenticated clients', async () => {
   const { api, request } = testServer({ token: 'secret' });
   const advice = 'type: skein log recover /data/ada';
   api.cluster = { ...api.cluster, advice, node: { ...api.cluster.node, phase: 'damaged' } };

@@ -118,7 +118,7 @@ test('a self-signed certificate has the given names and addresses', () => {
   assert.match(`${leaf.validFrom} - ${leaf.validTo}`, /^Jan +1 .* 2026 GMT - .* 2055 GMT$/);
 });
 
-test('bad files and combinations are refused, and an expired certificate is reported', (t) => {
+test('rejects invalid TLS files and settings, and reports an expired certificate', (t) => {
   const { dir, cert, key } = certificateIn(t);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const file = (name: string, text: string | Buffer): string => {
@@ -187,7 +187,7 @@ print(connection.getresponse().status)`;
   },
 );
 
-test('a pinned client uploads and downloads, and skips a node with another certificate', async (t) => {
+test('a client with a pinned certificate transfers files and skips nodes that do not match', async (t) => {
   const [{ url, pin }, other] = [await listen(t), await listen(t)];
   const client = clientOf([other.url, url], pin);
   const bytes = randomBytes(1_000_000);
@@ -223,7 +223,7 @@ test('reports that a node without a certificate does not accept HTTPS', async (t
   await assert.rejects(clientOf([url]).request('GET', STATUS), /does not accept HTTPS/);
 });
 
-test('fingerprints come from the flag or else the variable, and a malformed one is an error', () => {
+test('reads fingerprints from the flag or the environment, and rejects malformed ones', () => {
   const [a, b] = ['AB', '0C'].map((byte) => Array.from({ length: 32 }, () => byte).join(':'));
   const env = { SKEIN_TLS_FINGERPRINT: `sha256:${'ab'.repeat(32)}, ${b}` };
   assert.deepEqual(pinnedFingerprints(undefined, env), [a, b]);

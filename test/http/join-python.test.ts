@@ -26,6 +26,6 @@ test('rejects Python modules that would break when joined into one file', () => 
   assert.throws(() => join('def f():\n    from ._a import A\n'), /nested relative import/);
 });
 
-test('the modules of the real client can be joined', async () => {
+test("the Python client's modules can be joined into one file", async () => {
   assert.match(await readPythonClient(), /^class Client:$/m);
 });

@@ -189,7 +189,7 @@ test('releases a disconnected reader, and limits the number of readers', async (
   for (const one of all) one.request.destroy();
 });
 
-test('closing ends the streams and does not wait for idle connections', async (t) => {
+test('closing the server ends event streams without waiting for idle connections', async (t) => {
   const { listener } = await listen(t);
   const stream = await open(`${listener.url}/api/v1/events`);
   await listener.close();
@@ -271,7 +271,7 @@ async function rawConnection(t: TestContext, port: number, text: string): Promis
 
 const head = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n`;
 
-test("evicts unauthenticated connections and keeps the owner's open", async (t) => {
+test("evicts unauthenticated connections but keeps the owner's connection open", async (t) => {
   const { listener } = await listen(t, { token: 'secret', connectionsMax: 4 });
   const status = `${head('/api/v1/status')}Authorization: Bearer secret\r\n\r\n`;
   const owner = await rawConnection(t, listener.port, status);
@@ -299,7 +299,7 @@ test('a connection that sends no complete request is closed', async (t) => {
   assert.match(String(await once(active, 'data')), /^HTTP\/1.1 200/);
 });
 
-test('an idle connection stays open for longer than clients and proxies keep it', async (t) => {
+test('the keep-alive timeout exceeds that of typical clients and proxies', async (t) => {
   const { listener } = await listen(t);
   const { headers } = await fetch(`${listener.url}/livez`);
   assert.ok(Number(/timeout=(\d+)/.exec(headers.get('keep-alive') ?? '')?.[1]) > 60);

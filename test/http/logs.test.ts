@@ -287,7 +287,7 @@ test('rejects log streams over the limit', async (t) => {
   for (const response of open) response.destroy();
 });
 
-test('progress matches its schema, and an unknown run has none', async () => {
+test('the progress response matches its schema, and an unknown run has no progress', async () => {
   const { api, request } = await withRun();
   api.progressNow = {
     etaMs: 250_000,

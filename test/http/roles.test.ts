@@ -91,7 +91,7 @@ test('each role can call exactly its own routes', async () => {
   }
 });
 
-test('an escaped or repeated verb does not get past the guard', async () => {
+test('an escaped or repeated verb cannot bypass the role check', async () => {
   const { servers } = accessCluster('verbs', 1);
   const call = servers[0]!;
   const viewer = await createToken(call, 'eve', 'viewer');

@@ -55,7 +55,7 @@ test('drains a body that times out in the queue, and returns a retryable error',
   assert.equal((await send(4 * MIB)).state, 'received');
 });
 
-test('a stalled upload loses its reservation only when another one waits', async (t) => {
+test('a stalled upload loses its reservation only when another upload is waiting', async (t) => {
   const send = uploads(t);
   await send(0, 4 * MIB);
   const stalled = await send(MIB, 4 * MIB);

@@ -28,7 +28,7 @@ async function logIn(call: Call, payload: object): Promise<{ headers: { cookie: 
   return { headers: { cookie: String(headers['set-cookie']).split(';')[0]! } };
 }
 
-test('a token works at once on every node, with or without a log, until it is revoked [full]', async () => {
+test('a token is valid on every node from creation until it is revoked [full]', async () => {
   const { cluster, servers } = accessCluster('everywhere', 8);
   const logless = cluster.nodes.find(({ replica }) => replica === undefined);
   assert.ok(logless !== undefined);
@@ -40,7 +40,7 @@ test('a token works at once on every node, with or without a log, until it is re
   for (const call of servers) assert.equal(await statusOf(call, token, STATUS), 401);
 });
 
-test('a repeated create makes one token, and no route shows its digest', async () => {
+test('retrying a request creates only one token, and no route exposes its digest', async () => {
   const [a, b] = accessCluster('twice', 2).servers as [Call, Call];
   const sha256 = digestOf(newClusterToken());
   const create = { payload: { name: 'ci', role: 'runner', sha256 } };
@@ -65,7 +65,7 @@ test('a repeated create makes one token, and no route shows its digest', async (
   assert.equal(await statusOf(a, OWNER, 'POST /api/v1/tokens', create), 409);
 });
 
-test('sessions and login links have the role of their token, and end with it', async () => {
+test('sessions and login links inherit the role of their token and are revoked with it', async () => {
   const [call] = accessCluster('sessions', 1).servers as [Call];
   const token = await createToken(call, 'eve', 'viewer');
   const link = async (): Promise<object> => ({
@@ -83,7 +83,7 @@ test('sessions and login links have the role of their token, and end with it', a
   assert.equal(await statusOf(call, '', 'POST /api/v1/session', { payload: unused }), 403);
 });
 
-test('revoking a token through another node closes its stream, and no other [full]', async (t) => {
+test("revoking a token on another node closes only that token's stream [full]", async (t) => {
   const { cluster, servers } = accessCluster('streams', 2);
   const { app } = nodeServer(cluster.nodes[1]!);
   const url = await app.listen({ host: '127.0.0.1', port: 0 });
@@ -108,7 +108,7 @@ test('revoking a token through another node closes its stream, and no other [ful
   await kept.cancel();
 });
 
-test('a trusted local client that sends a cluster token gets only its rights', async () => {
+test("a trusted local client that sends a cluster token is limited to that token's permissions", async () => {
   const { cluster } = accessCluster('trusted', 1);
   const call = serve(cluster, cluster.nodes[0]!, { isTrusted: async () => true });
   const token = await createToken(call, 'eve', 'viewer');
@@ -126,7 +126,7 @@ test("a cluster token cannot become a node's own token", () => {
   );
 });
 
-test('failed logins are limited per address, and valid clients still get in', async () => {
+test('rate-limits failed logins per address without blocking valid clients', async () => {
   const [call] = accessCluster('failures', 1).servers as [Call];
   const token = await createToken(call, 'ci', 'viewer');
   for (let i = 0; i < 10; i++) assert.equal(await statusOf(call, newClusterToken(), STATUS), 401);
@@ -139,7 +139,7 @@ test('failed logins are limited per address, and valid clients still get in', as
   for (const valid of [token, OWNER]) assert.equal(await statusOf(call, valid, STATUS), 200);
 });
 
-test('the limit on failed logins expires, and forgets the oldest address when it is full', () => {
+test('the login rate limiter expires entries and evicts the oldest address when full', () => {
   let now = 0;
   const failures = new FailedLogins(() => now);
   const fail = (): void => {
@@ -155,7 +155,7 @@ test('the limit on failed logins expires, and forgets the oldest address when it
   assert.equal(failures.limitedMs('a'), 0);
 });
 
-test('runs and the audit log name the caller, once per change', async () => {
+test('runs and the audit log record who made each change, without duplicates', async () => {
   const { cluster, servers } = accessCluster('audit', 2);
   const [a, b] = servers as [Call, Call];
   const token = await createToken(a, 'ci', 'runner');

@@ -121,7 +121,7 @@ test('worker routes accept JSON sent with common default content types [full]', 
   assert.match(bytes.body, /must be JSON, with content-type application\/json/);
 });
 
-test('polls are bounded, and end when the client leaves or the server closes', async () => {
+test('polls are bounded and end when the client disconnects or the server closes', async () => {
   const polls = new OpenPolls();
   const open = () => {
     const response = new EventEmitter();
@@ -154,7 +154,7 @@ test('polls are bounded, and end when the client leaves or the server closes', a
   assert.ok(held.every(({ state }) => state.abandoned === 1));
 });
 
-test('uploads are assigned to outputs like the files of a working directory', async () => {
+test('uploaded files are matched to outputs in the same way as local files', async () => {
   const blobs = sharedBlobs();
   const { cid } = await blobs.putBytes(Buffer.from('abc'));
   const stored = async (pattern: string, ...paths: string[]): Promise<string> => {

@@ -57,7 +57,7 @@ test('`when` infers the types of its operands from their literals', () => {
     assert.equal(readWhen([text]), expected, text);
 });
 
-test('the settings of a template become those of its module', async () => {
+test('translates template settings to module settings', async () => {
   const { module } = await imported({
     container: {
       image: 'trainer:2',
@@ -88,7 +88,7 @@ test('the settings of a template become those of its module', async () => {
   });
 });
 
-test('schedules, workflow locks and suspension', async () => {
+test('translates schedules, workflow locks and suspend templates', async () => {
   const cron = { schedules: ['@daily'], timezone: 'Asia/Tokyo', concurrencyPolicy: 'Forbid' };
   const { pipeline, module } = await imported({ suspend: {} }, {}, cron);
   assert.deepEqual(pipeline['on'], {

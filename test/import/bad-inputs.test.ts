@@ -132,7 +132,7 @@ test('invalid scales and a task that is too long for a module are rejected', asy
   );
 });
 
-test('counts the problems beyond the listed ones', async () => {
+test('truncates a long list of problems and reports how many were omitted', async () => {
   const error = await failure(
     () =>
       importWorkflow(
@@ -177,7 +177,7 @@ function replaced(value: unknown, path: readonly (string | number)[], by: unknow
   );
 }
 
-test('any value in any field either imports to a valid pipeline or is rejected with its location', async () => {
+test('arbitrary field values produce either a valid pipeline or an error with a location', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.constantFrom(...pathsOf(base)),

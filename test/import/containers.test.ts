@@ -11,7 +11,7 @@ test('a basic script on a base image needs no container', () => {
     assert.equal(needsImage('alpine:3.20', [script]), false, script);
 });
 
-test('other programs, absolute paths and unknown syntax need the image', () => {
+test('a script needs its image if it uses other programs, absolute paths or unknown syntax', () => {
   for (const script of [
     'apk add git',
     'echo a && ./build.sh',

@@ -8,7 +8,7 @@ import { outline } from '../../src/core/plan/preview/schedule.ts';
 import { imported, needsOf, readFixture, references, skip } from './support.ts';
 
 test(
-  'the tasks, edges, durations and critical path of every fixture match the reference after a round trip [full]',
+  'the task graph and timings of every fixture match the reference after a round trip [full]',
   { skip },
   async (t) => {
     const all = references();
@@ -48,23 +48,27 @@ test(
   },
 );
 
-test('the same workflow in schema 1.3, 1.4 and 1.5 is the same pipeline', { skip }, async () => {
-  const [old, newer, recent] = await Promise.all(
-    [
-      'wfinstances-old-format/montage-2mass-005d-001.v1.3.json',
-      'wfinstances-old-format/montage-2mass-005d-001.v1.4.json',
-      'wfinstances/montage-chameleon-2mass-005d-001.json',
-    ].map((name) => imported(readFixture(name))),
-  );
-  assert.deepEqual(old?.spec, newer?.spec);
-  // A kilobyte in version 1.3 is 1,000 bytes, as the byte counts in the 1.4 and 1.5 files confirm.
-  assert.deepEqual(
-    old?.spec.modules.map(({ requires }) => requires.memory),
-    recent?.spec.modules.map(({ requires }) => requires.memory),
-  );
-  assert.ok((old?.spec.modules[0]?.requires.memory ?? 0) > 1_000_000);
-  assert.deepEqual(old && needsOf(old.spec), recent && needsOf(recent.spec));
-});
+test(
+  'a workflow imports to the same pipeline from schema versions 1.3, 1.4 and 1.5',
+  { skip },
+  async () => {
+    const [old, newer, recent] = await Promise.all(
+      [
+        'wfinstances-old-format/montage-2mass-005d-001.v1.3.json',
+        'wfinstances-old-format/montage-2mass-005d-001.v1.4.json',
+        'wfinstances/montage-chameleon-2mass-005d-001.json',
+      ].map((name) => imported(readFixture(name))),
+    );
+    assert.deepEqual(old?.spec, newer?.spec);
+    // A kilobyte in version 1.3 is 1,000 bytes, as the byte counts in the 1.4 and 1.5 files confirm.
+    assert.deepEqual(
+      old?.spec.modules.map(({ requires }) => requires.memory),
+      recent?.spec.modules.map(({ requires }) => requires.memory),
+    );
+    assert.ok((old?.spec.modules[0]?.requires.memory ?? 0) > 1_000_000);
+    assert.deepEqual(old && needsOf(old.spec), recent && needsOf(recent.spec));
+  },
+);
 
 test('requests cores and memory only where they were recorded', { skip }, async () => {
   for (const name of [

@@ -38,7 +38,7 @@ function use(action: string, inputs = ''): string {
   return `{ uses: ${action}@v4, with: { ${inputs} } }`;
 }
 
-test('a setup action requires its tool in the requested version', () => {
+test('a setup action becomes a requirement for the requested tool version', () => {
   for (const [step, tools] of [
     [use('actions/setup-node', 'node-version: 18.x'), { node: '18.x' }],
     [use('actions/setup-node', 'node-version-file: .nvmrc'), { node: 'v18.19' }],
@@ -62,7 +62,7 @@ test('a setup action requires its tool in the requested version', () => {
   }
 });
 
-test('each combination requires its own version [full]', async () => {
+test('each matrix combination requires its own tool version [full]', async () => {
   const { yaml } = imported(
     use('actions/setup-node', "node-version: '${{ matrix.node }}'"),
     'strategy: { matrix: { node: [18, 20.x, lts/jod, latest] } },',
@@ -96,7 +96,7 @@ test('restore and save steps with the same key become one project-scoped cache',
   );
 });
 
-test('a known action is omitted or becomes its command', () => {
+test('a known action is either omitted or replaced by an equivalent command', () => {
   const { module } = imported(
     `${use('codecov/codecov-action', 'fail_ci_if_error: false')}, ${use('step-security/harden-runner', 'egress-policy: audit')}, ${use('actions-rs/cargo', 'command: test, args: --all a;b')}`,
   );

@@ -40,7 +40,7 @@ function imported(step: object, on: unknown = { workflow_dispatch: { inputs } })
   return { yaml, attention, params, step: modules.job.steps.at(-1)! };
 }
 
-test('braces in hashFiles stay ordinary characters, as on GitHub', () => {
+test('braces in hashFiles are treated literally, as on GitHub', () => {
   const { step } = imported({ if: "hashFiles('{a,b}.lock', '*.sum')", run: 'make' });
   assert.match(String(step['if']), /hashFiles\('\\\{a,b\}\.lock', '\*\.sum'\)/);
 });

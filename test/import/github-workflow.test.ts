@@ -30,7 +30,7 @@ async function compiled(text: string, params: Readonly<Record<string, Json>> = {
   return compileRun(await load(yaml), params, { git });
 }
 
-test('a workflow runs only for the refs that would start it [full]', () => {
+test('an imported workflow runs only for refs that match its triggers [full]', () => {
   const refs = [
     'heads/main',
     'heads/Main',
@@ -61,7 +61,7 @@ test('a workflow runs only for the refs that would start it [full]', () => {
   }
 });
 
-test('a workflow for a deleted release does not run for every tag', () => {
+test('a workflow triggered by release deletion does not run for every tag', () => {
   const { attention } = imported(`on: { release: { types: [deleted] } }\n${job('name: A')}`);
   assert.match(attention, /`types` of `release`/);
 });
@@ -191,7 +191,7 @@ ${job('name: A')}`;
   await assert.rejects(compiled(text, { version: '1', to: 'moon' }), /moon/);
 });
 
-test('each combination requires the system, architecture and labels of its runner [full]', async () => {
+test('each matrix combination requires the OS, architecture and labels of its runner [full]', async () => {
   const runners = ['ubuntu-24.04', 'ubuntu-24.04-arm', 'macos-latest', 'macos-15-intel', 'big'];
   const expected = ['linux x64', 'linux arm64', 'darwin arm64', 'darwin x64', 'big'];
   const required = async (keys: string, params = {}): Promise<string[]> => {
@@ -254,7 +254,7 @@ ${job('concurrency: Deploy')}`,
   assert.equal(modules[0]!.timeoutMs, 360 * 60_000);
 });
 
-test('an environment waits for an approval, even with always()', async () => {
+test('a job with an environment waits for approval, even with always()', async () => {
   const { yaml, pipeline, a } = imported(job('environment: { name: live }, if: always()'));
   await load(yaml);
   assert.ok('wait' in pipeline.modules['approve-a']!);
@@ -311,7 +311,7 @@ async function compiledWithCalled(t: TestContext, text: string) {
   return compileRun(pipeline, { github_ref: 'refs/heads/main' }, { isOnlySeen: true });
 }
 
-test('each call of a reusable workflow passes its own secrets, and the ref of the run [full]', async (t) => {
+test("each call to a reusable workflow passes its own secrets and the run's ref [full]", async (t) => {
   const call = (to: string): string =>
     `${to}: { uses: ./.github/workflows/deploy.yml, with: { TO: ${to} }, secrets: { key: '\${{ secrets.${to} }}' } }`;
   const { modules } = await compiledWithCalled(

@@ -34,7 +34,7 @@ test('a wildcard in an artifact matches hidden files, as in GitLab', () => {
   assert.equal(matches('out/.env'), false);
 });
 
-test('`**` in an artifact enters hidden directories, as in GitLab', async (t) => {
+test('`**` in an artifact path searches hidden directories, as in GitLab', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'skein-gitlab-'));
   t.after(() => rmSync(root, { recursive: true }));
   mkdirSync(join(root, 'out/.a/b/.c/d'), { recursive: true });
@@ -50,7 +50,7 @@ test('`**` in an artifact enters hidden directories, as in GitLab', async (t) =>
   }
 });
 
-test('conditions compare as in GitLab', () => {
+test('comparisons in conditions behave as they do in GitLab', () => {
   const cases: [string, Params, boolean][] = [
     ['$A == "main"', { A: 'Main' }, false],
     ['$A == "0"', { A: '' }, false],
@@ -84,7 +84,7 @@ a: { script: ls, variables: { OWN: job }, rules: [{ if: ${JSON.stringify(conditi
   }
 });
 
-test('simplified rules agree with the first match, for every list of three rules [full]', () => {
+test('simplifying any three rules preserves first-match semantics [full]', () => {
   const tests: [string, (value: string | null) => boolean][] = [
     ['$A', (value) => Boolean(value)],
     ['$A != "x"', (value) => value !== 'x'],
@@ -277,7 +277,7 @@ b: { script: ls out, when: always }`);
   }
 });
 
-test('an untranslatable feature stops its module, or all modules', () => {
+test('an untranslatable feature blocks either the affected module or the whole pipeline', () => {
   for (const keys of [
     'rules: [{ if: $A =~ /(?=x)/, when: never }]',
     'rules: [{ if: $A = "x" }]',
@@ -310,7 +310,7 @@ test('a PowerShell script is not run in bash', () => {
   assert.ok(!stops('docker push app-$ENV:latest'));
 });
 
-test('a lowercase variable that a script tests but does not set is reported', () => {
+test('reports a lowercase variable that a script tests but never sets', () => {
   const reported = (script: string): string[] =>
     importPipeline(
       JSON.stringify({ a: { script } }),

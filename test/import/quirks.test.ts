@@ -26,7 +26,7 @@ test('zero-second tasks become no-ops planned at 1 ms, because 0 means unknown',
   assert.deepEqual(notes, ['1 task shorter than half a millisecond: planned as 1 ms']);
 });
 
-test('tasks without a recorded run time, or without any record, are left to the planner', async () => {
+test('tasks without a recorded run time are imported with an unknown duration', async () => {
   const text = document([{ id: 'a', runtimeInSeconds: null }, { id: 'b' }]).replace(
     '"runtimeInSeconds":null',
     '"avgCPU":12',
@@ -114,7 +114,7 @@ test('imports a task with 1,000 parents', async () => {
   assert.equal(spec.modules.at(-1)?.needs.length, 1000);
 });
 
-test('IDs with invalid characters, YAML keywords, and names that collide after cleaning', async () => {
+test('handles task IDs that contain invalid characters, are YAML keywords or collide after sanitising', async () => {
   const ids = [
     'a b',
     'a#b',
@@ -154,7 +154,7 @@ test('IDs with invalid characters, YAML keywords, and names that collide after c
   assert.equal(spec.modules.at(-1)?.needs.length, ids.length - 1);
 });
 
-test('any task IDs produce unique, valid module names', () => {
+test('arbitrary task IDs produce unique, valid module names', () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(
@@ -216,7 +216,7 @@ test('reads the legacy fields and units of schema 1.4 and earlier', async () => 
   }
 });
 
-test('tasks that share a name are distinguished by their ids; a parent that could be either is refused', async () => {
+test('distinguishes tasks with the same name by ID, and rejects an ambiguous parent', async () => {
   const tasks = [
     { name: 'fetch', id: 'ID1', runtime: 1 },
     { name: 'fetch', id: 'ID2', runtime: 1 },
@@ -247,7 +247,7 @@ test('tasks that share a name are distinguished by their ids; a parent that coul
   );
 });
 
-test('the extra fields of 1.6 are ignored, and the version is optional', async () => {
+test('ignores the extra fields of schema 1.6, and accepts a missing version', async () => {
   const more = { metrics: { numberOfTasks: 1 } };
   for (const schemaVersion of ['1.6', '1.5-head', undefined, 1.5])
     assert.equal(
@@ -256,7 +256,7 @@ test('the extra fields of 1.6 are ignored, and the version is optional', async (
     );
 });
 
-test('invalid workflow names, and line breaks in the header comment', async () => {
+test('sanitises invalid workflow names and line breaks in the header comment', async () => {
   for (const [name, expected] of [
     ['', 'workflow'],
     ['a\nb', 'a b'],
@@ -306,7 +306,7 @@ test('--scale: run times, durations and timeouts shrink together', async () => {
   );
 });
 
-test('--burn: every recorded core is kept busy for the run time, and nothing is left behind', async () => {
+test('--burn keeps the recorded number of cores busy, and cleans up afterwards', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', coreCount: 2, runtimeInSeconds: 0.05 },

@@ -78,7 +78,7 @@ spec:
   );
 });
 
-test('a file whose jobs are all in remote includes is rejected with the reason', async () => {
+test('explains why a file cannot be imported if all its jobs are in remote includes', async () => {
   const error = await failure(
     () => importPipeline('include: { project: a/b, file: c.yml }\n', 'x.yml', () => undefined),
     'PIPELINE_INVALID',

@@ -24,7 +24,7 @@ test('decodes a backup that arrives one byte at a time', async () => {
   assert.deepEqual([summary, seen], [{ runs: 1 }, ['state', 'name 7 content']]);
 });
 
-test('every truncation, every changed byte and any trailing byte is detected', async () => {
+test('detects truncation, corrupted bytes and trailing data', async () => {
   const damaged: Uint8Array[] = [Buffer.concat([file, Buffer.of(0)])];
   for (const [at, byte] of file.entries())
     damaged.push(file.subarray(0, at), file.with(at, byte ^ 1));
@@ -32,7 +32,7 @@ test('every truncation, every changed byte and any trailing byte is detected', a
     await assert.rejects(decodeBackup(Readable.from([bytes])), { code: 'BACKUP_INVALID' });
 });
 
-test('a backup that the node aborted fails with the reason', async () => {
+test('reading an aborted backup fails with the reason that the node gave', async () => {
   const error = JSON.stringify({ code: 'BLOB_DISK_FULL', message: 'the disk is full' });
   await assert.rejects(decodeBackup(encodeBackup([recordOf('error', error)])), {
     code: 'BLOB_DISK_FULL',

@@ -10,7 +10,7 @@ function answerOf(command: string, timeoutMs?: number): Promise<{ isOff: boolean
   return new Promise((resolve) => fenceCommand(command, timeoutMs)(node, resolve));
 }
 
-test('passes the node in environment variables, and reports the last output line', async () => {
+test('passes node details in environment variables, and reports the last line of output', async () => {
   const command = 'echo first; echo "$SKEIN_FENCED_NODE $SKEIN_FENCED_ID $SKEIN_FENCED_ADDRESSES"';
   assert.deepEqual(await answerOf(command), {
     isOff: true,

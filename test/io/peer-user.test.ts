@@ -137,7 +137,7 @@ test('finds the owner of a port only if it is listening', { skip: elsewhere }, a
   assert.deepEqual(listeningUsers(client.localPort ?? 0), []);
 });
 
-test('identifies no user without socket tables', async () => {
+test('user lookup returns nothing if the socket tables are unavailable', async () => {
   const users = new PeerUsers({ tcp: '/nonexistent/tcp', tcp6: '/nonexistent/tcp6' });
   assert.equal(await users.userOf(ends(1)), undefined);
   assert.equal(await users.userOf({} as SocketEnds), undefined);

@@ -90,7 +90,7 @@ test('archives files, executables and directories with any name', { skip }, asyn
   });
 });
 
-test('archives more files than classic ZIP can count [full]', { skip }, async (t) => {
+test('archives more files than the classic ZIP format allows [full]', { skip }, async (t) => {
   const entries = Array.from({ length: 70_000 }, (_, at) => entry(`f${at}`, 'text'));
   const archive = await bytesOf(entries);
   assert.equal(archive.length, zipLength(entries));

@@ -188,7 +188,7 @@ test('an invalid value is reported with its source and the allowed values', () =
   }
 });
 
-test('a short token is refused without showing it', () => {
+test('rejects a short token without printing it', () => {
   assert.throws(
     () => resolveOptions({}, { SKEIN_HTTP_TOKEN: 'tiny-secret' }),
     (error) => isSkeinError(error, 'OPTION_INVALID') && !error.message.includes('tiny-secret'),
@@ -300,7 +300,7 @@ test('parses durations', () => {
     );
 });
 
-test("every profile's durations are ordered, and a violation is reported with both values", () => {
+test('checks the order of durations in every profile, and reports both conflicting values', () => {
   for (const timing of Object.values(timingProfiles)) checkTiming(timing);
   const { default: timing } = timingProfiles;
   assert.throws(

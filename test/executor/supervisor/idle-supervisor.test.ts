@@ -63,7 +63,7 @@ async function withPausedRetiree(t: TestContext) {
   return { ...tools, retiree };
 }
 
-test('a node without leftovers starts no supervisor until one is needed [full]', async (t) => {
+test('a node with nothing to clean up starts its supervisor on demand [full]', async (t) => {
   const { executor, workDir, retirement } = lab(t);
   await executor.warmUp();
   executor.prepare?.(registered('any'));
@@ -151,7 +151,7 @@ test('stopping waits for a retiring supervisor [full]', { skip }, async (t) => {
   assert.equal(lives(retiree), false);
 });
 
-test('jobs that arrive around the retirement run exactly once [full]', async (t) => {
+test('jobs that arrive while an idle supervisor is exiting run exactly once [full]', async (t) => {
   const { run, retirement } = lab(t, { supervisorIdleMs: 2 });
   const file = join(temporaryFolder(t), 'ran');
   const numbers = Array.from({ length: 8 }, (_, number) => number);

@@ -120,7 +120,7 @@ test('the supervisor survives SIGINT, SIGTERM and SIGHUP [full]', { skip }, asyn
   assert.equal((await running).tail, 'through\n');
 });
 
-test('reports a working directory that cannot be created instead of crashing', async (t) => {
+test('reports an error instead of crashing if the working directory cannot be created', async (t) => {
   const file = join(temporaryFolder(t), 'file');
   writeFileSync(file, '');
   const { run } = bench(t, { workDir: join(file, 'work') });
@@ -189,7 +189,7 @@ test(
 );
 
 test(
-  'a supervisor out of file descriptors still stops its modules, and requeues those it cannot start [full]',
+  'a supervisor that runs out of file descriptors can still stop and requeue modules [full]',
   {
     skip:
       spawnSync('prlimit', ['--pid', String(process.pid)]).status !== 0 &&

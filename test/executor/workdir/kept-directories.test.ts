@@ -28,7 +28,7 @@ test('the name of a kept directory is one safe path segment', () => {
   assert.equal(keptName('7f01-ab', '../build/x[3]', 9), '7f01-ab._build_x_3_.9');
 });
 
-test("keeps directories only for a run's first failures, and deletes the oldest at the node's limit [full]", async (t) => {
+test('limits the number of kept directories per run and per node [full]', async (t) => {
   const { kept, keep, names } = bed(t);
   for (let at = 0; at < KEPT_DIRECTORIES_PER_RUN_MAX; at++) assert.ok(keep('old', at, 60_000));
   assert.equal(keep('old', 1000), undefined);
@@ -39,7 +39,7 @@ test("keeps directories only for a run's first failures, and deletes the oldest 
   assert.ok(names().every((name) => name.startsWith('new')));
 });
 
-test('kept directories are deleted when they are old, and while the disk is nearly full', async (t) => {
+test('deletes kept directories when they expire or the disk is nearly full', async (t) => {
   let room = Infinity;
   const { kept, keep, names } = bed(t, () => names().length > room);
   keep('a', 0, KEPT_DIRECTORY_AGE_MS_MAX + 60_000);

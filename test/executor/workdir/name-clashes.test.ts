@@ -66,7 +66,7 @@ for (const tool of [
   'bsdtar -c --format=pax',
   'busybox tar -c',
 ])
-  test(`the names in an archive of \`${tool}\` are read [full]`, async (t) => {
+  test(`reads the file names in an archive created by \`${tool}\` [full]`, async (t) => {
     const cwd = temporaryFolder(t);
     const long = 'd'.repeat(90);
     const files = { 'a\nb': '', [`${long}/${'f'.repeat(90)}`]: 'x'.repeat(1500), ß: 'x' };

@@ -34,7 +34,7 @@ test('parses name=value lines as strings, and the last value wins', () => {
   });
 });
 
-test('here-documents keep their lines, also ones that look like entries', () => {
+test('here-documents preserve all lines, including those that look like entries', () => {
   assert.deepEqual(values('r<<END\nx=1\n\n  two<<Y\nEND\nz=last<<not a heredoc'), {
     r: 'x=1\n\n  two<<Y',
     z: 'last<<not a heredoc',
@@ -52,7 +52,7 @@ test('syntax errors include the line number', () => {
   assert.match(parseOutputBytes(Buffer.from([0x61, 0x3d, 0xff, 0xfe])), /not UTF-8/);
 });
 
-test('rejects and names a value over 1 MiB, and limits the total size and count', () => {
+test('limits the size of each output value, the total size and the number of values', () => {
   assert.match(
     problem(`ok=1\nbig=${'x'.repeat(VALUE_BYTES_MAX)}`),
     /value "big" takes 1048578 bytes/,
@@ -125,7 +125,7 @@ test('never throws on arbitrary bytes, and accepts only values within the limits
   );
 });
 
-test('only a plain file of bounded size is read', (t) => {
+test('reads the output file only if it is a regular file within the size limit', (t) => {
   const folder = temporaryFolder(t);
   const path = (name: string): string => join(folder, name);
   assert.deepEqual(readOutput(path('missing')), { ok: true, values: {} });

@@ -127,7 +127,7 @@ test('a cache neither overwrites a changed source nor brings back a removed one 
   assert.equal(await project.run('cat made/a; ls made', { 'made/a': 'new\n' }), 'new a own');
 });
 
-test('an archive with a record of several megabytes unpacks completely [full]', async (t) => {
+test('fully unpacks a cache archive with several megabytes of metadata [full]', async (t) => {
   const [work, target] = [temporaryFolder(t), temporaryFolder(t)];
   const [archive, content] = [join(work, 'archive'), randomBytes(3e6)];
   writeFileSync(join(work, 'made'), content);
@@ -166,7 +166,7 @@ test('restores a path-dependent cache to its original path, or rebuilds it once 
   assert.equal(await run(), 'true');
 });
 
-test('a path-dependent cache is a miss while its path is in use, and is not replaced [full]', async (t) => {
+test('a path-dependent cache is neither restored nor replaced while its path is in use [full]', async (t) => {
   const project = new Project(t);
   await project.run(checkPath);
   const { archive } = project;

@@ -80,7 +80,7 @@ test("deletes a module's files from an idle pooled directory", { skip }, async (
 });
 
 test(
-  'modules reuse a directory across sources, but not after a kill [full]',
+  'a pooled directory is reused for different sources unless its module was killed [full]',
   { skip },
   async (t) => {
     const store = blobStore(t);

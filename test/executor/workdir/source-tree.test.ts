@@ -168,7 +168,7 @@ test('a restored directory equals a fresh copy, after any changes [both]', { ski
 });
 
 test(
-  'intact files are kept, and a change right after placement is noticed',
+  'keeps unmodified files, and detects changes made right after a file is placed',
   { skip },
   async (t) => {
     const [top, sourceOf] = [temporaryFolder(t), sourcesIn(t)];

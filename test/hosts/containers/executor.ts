@@ -119,7 +119,7 @@ test('steps share a container and its background processes, and a timeout stops 
   );
 });
 
-test('an image needs nothing but sh, uses its bash if it has one, and gets SIGTERM', async (t) => {
+test('a container requires only sh, prefers bash and receives SIGTERM', async (t) => {
   const { compile, executor, container, shared, written } = lab(t);
   execFileSync('mkfifo', [join(shared, 'silent')]);
   for (const [name, programs, shell] of [
@@ -175,7 +175,7 @@ test('a missing program or interpreter is blamed on the image, even if the node 
   );
 });
 
-test("Docker's warning about an option that it ignores is logged once", async (t) => {
+test('logs a Docker warning about an ignored option only once', async (t) => {
   const container = { image: TEST_IMAGE, options: '--publish 127.0.0.1:8000:80' };
   const { tail } = await lab(t).run({ container, steps: [{ run: 'true' }, { run: 'true' }] });
   assert.match(tail, /^docker: WARNING: Published ports are discarded.*\n$/);
@@ -193,7 +193,7 @@ test('a node that cannot pass GPUs into a container names the missing toolkit', 
   assert.match(error?.message ?? '', /; the node needs the NVIDIA Container Toolkit/);
 });
 
-test('distinguishes exit code 125 from engine failures, and creates no missing directory', async (t) => {
+test('distinguishes exit code 125 from engine failures such as a missing volume', async (t) => {
   const { run, shared } = lab(t);
   const absent = join(shared, 'absent');
   const [own, missing, mount, option] = await Promise.all([
@@ -217,7 +217,7 @@ test('distinguishes exit code 125 from engine failures, and creates no missing d
   assert.deepEqual(containers(), []);
 });
 
-test('two services with the same fixed port serve a command and a container', async (t) => {
+test('two services with the same fixed port are reachable from the host and from a container', async (t) => {
   const { run, container } = lab(t);
   const serve = 'sleep 1; echo $GREETING ${D-} > /tmp/index.html; exec httpd -f -p 5432 -h /tmp';
   const server = image(
@@ -260,7 +260,7 @@ test('a service is checked and stopped inside its container, and its failure is 
   assert.ok(existsSync(join(shared, 'stopped')));
 });
 
-test('the next start removes a container that its supervisor could not', async (t) => {
+test('a container left behind by a supervisor is removed at the next startup', async (t) => {
   const { run, executor, container, written, workDir } = lab(t);
   const ended = run({ container, run: 'touch $D/up; sleep 600' });
   await written('up');
@@ -302,7 +302,7 @@ test('a dead engine counts as a node failure, unless the module may have had sid
   assert.deepEqual(codes, client === 'docker' ? ['NODE_EXHAUSTED', 'MODULE_SIGNAL'] : []);
 });
 
-test("modules and services have the groups of the node's user", async (t) => {
+test("modules and services inherit the groups of the node's user", async (t) => {
   if (boxEngine !== 'rootless') {
     process.setgroups!([4244]);
     t.after(() => process.setgroups!([]));

@@ -83,7 +83,7 @@ function lab(
   };
 }
 
-test('collects expired blobs, and keeps live, pinned and recent ones with their listed files [full]', async (t) => {
+test('garbage collection deletes expired blobs but keeps live, pinned and recent ones [full]', async (t) => {
   const first = lab(t);
   const old = 2 * RETENTION_MS;
   const [gone, pinned, live, ended, member, young] = await Promise.all(
@@ -302,7 +302,7 @@ test('removes nothing if the node changes cells during the query', async (t) => 
   assert.equal(first.again().here().length, NEEDS_PER_QUERY_MAX + 1);
 });
 
-test('keeps unrecorded outputs and their listed files, however old', async (t) => {
+test('keeps unrecorded outputs and their listed files regardless of age', async (t) => {
   const unrecorded: BlobRef[] = [];
   const first = lab(t, { unrecorded: () => unrecorded });
   const member = await first.put('member', 2 * RETENTION_MS);

@@ -65,7 +65,7 @@ function bed(t: TestContext): Bed {
   };
 }
 
-test('does not read unchanged files or upload files that the node has [full]', async (t) => {
+test('does not reread unchanged files or upload files that the node already has [full]', async (t) => {
   const { folder, has, sent, put, local } = bed(t);
   writeFileSync(path.join(folder, 'small'), 'a');
   writeFileSync(path.join(folder, 'same'), 'a');

@@ -51,7 +51,7 @@ async function contentOf(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
 }
 
 for (const size of [0, 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 2 * BLOB_CHUNK_BYTES + 12_345]) {
-  test(`a blob of ${size} bytes round-trips, also after a restart`, async (t) => {
+  test(`a blob of ${size} bytes can be read back before and after a restart`, async (t) => {
     const path = folder(t);
     const bytes = randomBytes(size);
     const stored = await testBlobs(path).node.put(pieces(bytes, 100_000));
@@ -179,7 +179,7 @@ test('detects and rechecks a modified blob, and does not serve it', async (t) =>
   assert.equal(existsSync(file), false);
 });
 
-test('the time of last use survives a restart', async (t) => {
+test("a blob's last-used time survives a restart", async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(10), 10));
@@ -320,7 +320,7 @@ test('keeps a blob that is stored while it is being removed', async (t) => {
   assert.equal(await node.verify(cid), true);
 });
 
-test('a removal during a store deletes only the earlier copy', async (t) => {
+test('removing a blob while it is being stored again deletes only the earlier copy', async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
@@ -379,7 +379,7 @@ test("a module's output replaces a damaged blob that is being verified", async (
   assert.ok(bytes.equals(readFileSync(file)));
 });
 
-test('a blob counts as missing during verification, and is not sealed if it was modified meanwhile', async (t) => {
+test('a blob is unavailable during verification, and stays unsealed if it is modified', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(1000), 1000));

@@ -93,7 +93,7 @@ test('reports a failed write and leaves no partial file', (t) => {
   assert.deepEqual(readdirSync(where.through), []);
 });
 
-test('leftovers of an interrupted thread do not block later writes', (t) => {
+test('files left behind by an interrupted thread do not block later writes', (t) => {
   const where = folders(t);
   writeFileSync(join(where.through, 'small-a'), 'ha', { mode: 0o400 });
   assert.deepEqual(write(where, { a: 'half' }), ['written']);

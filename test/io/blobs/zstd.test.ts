@@ -45,27 +45,31 @@ const anyBytes = fc.oneof(
     .map((length) => new Uint8Array(randomBytes(length))),
 );
 
-test('compressed data round-trips, also through a message [full]', { skip }, async () => {
-  await fc.assert(
-    fc.asyncProperty(anyBytes, async (bytes) => {
-      const compressed = await compress(bytes);
-      if (compressed === undefined) return;
-      assert.ok(compressed.byteLength <= (bytes.byteLength * 7) / 8);
-      const message = encodePiece({
-        type: 'piece',
-        id: 5,
-        offset: 0,
-        total: bytes.byteLength,
-        bytes: compressed,
-        rawBytes: bytes.byteLength,
-      });
-      const piece = decodePiece(message);
-      const back = zstd.decompress(piece.bytes, piece.rawBytes!);
-      assert.ok(back !== undefined && Buffer.from(back).equals(bytes));
-    }),
-    { numRuns: 200 },
-  );
-});
+test(
+  'compressed data round-trips both directly and inside a message [full]',
+  { skip },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(anyBytes, async (bytes) => {
+        const compressed = await compress(bytes);
+        if (compressed === undefined) return;
+        assert.ok(compressed.byteLength <= (bytes.byteLength * 7) / 8);
+        const message = encodePiece({
+          type: 'piece',
+          id: 5,
+          offset: 0,
+          total: bytes.byteLength,
+          bytes: compressed,
+          rawBytes: bytes.byteLength,
+        });
+        const piece = decodePiece(message);
+        const back = zstd.decompress(piece.bytes, piece.rawBytes!);
+        assert.ok(back !== undefined && Buffer.from(back).equals(bytes));
+      }),
+      { numRuns: 200 },
+    );
+  },
+);
 
 test(
   'compresses source code well, and reports incompressible and empty input',
@@ -79,7 +83,7 @@ test(
 );
 
 test(
-  'a corrupt message decompresses to nothing or exactly its declared size',
+  'a corrupt message either fails to decompress or yields exactly its declared size',
   { skip },
   async () => {
     const bytes = source.subarray(0, 5000);

@@ -142,7 +142,7 @@ test('detects the capabilities of this host', async (t) => {
 });
 
 test(
-  'detects installed, updated and removed programs, and runs only those whose version is needed',
+  'detects program changes, and runs a program only if its version is needed',
   { skip: process.platform === 'win32' ? 'shell scripts' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));

@@ -11,7 +11,7 @@ function reader(files: Readonly<Record<string, string | number>>): (file: string
   return (file) => (file in files ? `${files[file]}\n` : '');
 }
 
-test('cgroup v2: the lowest limit counts, including that of a parent slice', () => {
+test('cgroup v2: the lowest limit applies, even if it is set on a parent slice', () => {
   const read = reader({
     '/proc/self/cgroup': '0::/work.slice/skein.service',
     '/sys/fs/cgroup/work.slice/cpu.max': '250000 100000',

@@ -41,7 +41,7 @@ function declared(texts: string[], detected = bare, env = {}): GpuDevice[] {
   return declaredDevices(parseGpus(texts) as DeclaredGpu[], detected, env);
 }
 
-test('nvidia-smi: GPUs have indices, MIG slices have UUIDs, and a GPU in MIG mode does not count', () => {
+test("nvidia-smi: lists GPUs by index, and replaces a MIG-enabled GPU with its slices' UUIDs", () => {
   assert.deepEqual(
     detectedDevices(host, {}).map(({ id, name, memory }) => [id, name, memory]),
     [
@@ -72,7 +72,7 @@ test('a node owns only the devices in its own CUDA_VISIBLE_DEVICES', () => {
     assert.deepEqual(ids(detectedDevices(host, { CUDA_VISIBLE_DEVICES: value })), expected, value);
 });
 
-test('AMD: devices are numbered as ROCm does, and built-in graphics do not count', (t) => {
+test('AMD: device numbers match ROCm, and integrated GPUs are ignored', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'skein-kfd-'));
   t.after(() => rmSync(root, { recursive: true }));
   const write = (path: string, text = ''): void => {
@@ -138,7 +138,7 @@ test('--gpu rejects malformed, duplicate and missing devices', () => {
     assert.throws(() => declared(texts, host), { code: 'OPTION_INVALID', message });
 });
 
-test('NVIDIA devices are selected by index in PCI order, and from 0 in a container', () => {
+test('NVIDIA devices are indexed in PCI order and renumbered from 0 in a container', () => {
   const gpus = declared(['a:id=2', 'a:id=3']);
   const env = { A: 'b', CUDA_VISIBLE_DEVICES: '0', NVIDIA_VISIBLE_DEVICES: 'all' };
   assert.deepEqual(withGpus(env, gpus), {
@@ -175,7 +175,7 @@ test('AMD devices are selected by ROCR_VISIBLE_DEVICES alone', () => {
   assert.deepEqual(gpuOptions('docker', undetected), ['--device=/dev/kfd', '--device=/dev/dri']);
 });
 
-test('a device is not free while a process survives SIGKILL', async () => {
+test('a device stays reserved as long as a killed process is still running', async () => {
   const answers = [false, false, false, true];
   const events: string[] = [];
   await killGpuUsers(

@@ -24,7 +24,7 @@ test('the machine type comes from the chassis or the device tree', async (t) => 
     assert.equal(probeHardware(await folderWith(t, files), '').machineType, expected);
 });
 
-test('the CPU model is one bounded line, or absent', async (t) => {
+test('the CPU model, if known, is a single line of limited length', async (t) => {
   const sys = await folderWith(t, {});
   assert.deepEqual(probeHardware(sys, ' Intel(R)  Xeon(R)\n'), { cpuModel: 'Intel(R) Xeon(R)' });
   assert.equal(probeHardware(sys, 'x'.repeat(9999)).cpuModel?.length, NAME_LENGTH_MAX);

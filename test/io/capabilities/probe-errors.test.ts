@@ -18,7 +18,7 @@ function program(name: string, script: string, shell = '/bin/sh'): string {
   return join(bin, name);
 }
 
-test('a probe reports how a program failed, but not that it is missing', { skip }, async () => {
+test('a probe reports program failures but ignores missing programs', { skip }, async () => {
   const errors: string[] = [];
   const record = (error: string): unknown => errors.push(error);
   for (const file of [
@@ -39,7 +39,7 @@ test('a probe reports how a program failed, but not that it is missing', { skip 
   ]);
 });
 
-test('doctor shows failed probes, and recommends a newer bash than 3.2', { skip }, async () => {
+test('doctor shows failed probes and recommends upgrading bash 3.2', { skip }, async () => {
   const warnings = async (): Promise<string> =>
     (await programChecks([], bin, { git: 'git failed: locked' }))
       .map(({ detail }) => detail)
@@ -54,7 +54,7 @@ test('doctor shows failed probes, and recommends a newer bash than 3.2', { skip 
   assert.doesNotMatch(await warnings(), /bash/);
 });
 
-test('an unreachable host points to Local Network Privacy only on macOS', () => {
+test('the hint for an unreachable host mentions Local Network Privacy only on macOS', () => {
   const address = '/ip4/192.0.2.1/tcp/9000';
   assert.match(explainFailure('no-host', address, '', 'darwin').advice, /Local Network/);
   assert.doesNotMatch(explainFailure('no-host', address, '', 'linux').advice, /Local Network/);

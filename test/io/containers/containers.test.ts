@@ -6,7 +6,7 @@ import { ReportFilter } from '../../../src/executor/drivers/container/report-fil
 import { runArguments } from '../../../src/executor/drivers/container/run-arguments.ts';
 import type { GpuDevice } from '../../../src/records/gpus.ts';
 
-test('short image names are expanded as Docker does', () => {
+test('expands short image names the same way as Docker', () => {
   for (const [name, whole] of Object.entries({
     node: 'docker.io/library/node:latest',
     'node:22': 'docker.io/library/node:22',
@@ -18,7 +18,7 @@ test('short image names are expanded as Docker does', () => {
     assert.equal(expandImageName(name), whole);
 });
 
-test('reports are separated from output, wherever the stream is split', () => {
+test('separates status reports from container output regardless of chunk boundaries', () => {
   const long = `\u001Etoken ${'x'.repeat(200)}\n`;
   const stream = Buffer.from(`a\u001Eto\u001Etoken start 7\nb${long}\u001Etoken exit 0\n\u001Et`);
   for (const size of [1, 2, 5, 13, 100, stream.length]) {

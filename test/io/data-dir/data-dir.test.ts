@@ -167,7 +167,7 @@ test("respects another host's lock on a shared directory, and names its owner", 
   }
 });
 
-test('a stopped process still holds its directory', async (t) => {
+test('a suspended process keeps the lock on its data directory', async (t) => {
   const dataDir = temporaryFolder(t);
   const [starter] = await starters(t, 1);
   await starter!.ask({ type: 'acquire', dataDir });
@@ -175,7 +175,7 @@ test('a stopped process still holds its directory', async (t) => {
   await assert.rejects(acquireDataDir({ dataDir }), isLocked);
 });
 
-test('exactly one of several concurrent starts gets the lock, with or without a stale lock [full]', async (t) => {
+test('exactly one of several nodes starting concurrently gets the lock, even if it is stale [full]', async (t) => {
   const dataDir = temporaryFolder(t);
   let all = await starters(t, 4);
   for (let round = 0; round < 12; round++) {
@@ -193,7 +193,7 @@ test('exactly one of several concurrent starts gets the lock, with or without a 
   }
 });
 
-test('concurrent starts with default options each get a slot [full]', async (t) => {
+test('nodes started concurrently with default options each get their own directory [full]', async (t) => {
   const env = { ...process.env, XDG_DATA_HOME: temporaryFolder(t) };
   const all = await starters(t, 4, env);
   const answers = await Promise.all(all.map((starter) => starter.ask({ type: 'acquire' })));
@@ -201,7 +201,7 @@ test('concurrent starts with default options each get a slot [full]', async (t) 
   assert.deepEqual(new Set(slots), new Set([0, 1, 2, 3]));
 });
 
-test('a path that is too long for a socket address works too', async (t) => {
+test('supports a data directory whose path is too long for a socket address', async (t) => {
   const dataDir = path.join(temporaryFolder(t), 'x'.repeat(150));
   const dir = await acquire(t, { dataDir, env: { XDG_RUNTIME_DIR: temporaryFolder(t) } });
   assert.ok(Buffer.byteLength(dir.socketPath) < 104);
@@ -218,7 +218,7 @@ test('a path that is too long for a socket address works too', async (t) => {
   assert.ok('path' in (await starter!.ask({ type: 'acquire', dataDir })));
 });
 
-test('a directory is locked and reachable at every length near the socket limit', async (t) => {
+test('locking and connecting work for every path length near the socket address limit', async (t) => {
   const parent = temporaryFolder(t);
   const env = { XDG_RUNTIME_DIR: temporaryFolder(t) };
   for (let bytes = Math.max(78, parent.length + 2); bytes <= 110; bytes++) {

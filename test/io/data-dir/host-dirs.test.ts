@@ -28,7 +28,7 @@ async function visit(host: LockHost, dataDir?: string): Promise<DataDir> {
   return dir;
 }
 
-test('each host returns to its own directory, even if an earlier one is free', async (t) => {
+test('each host reuses its own directory, even if a lower-numbered one is free', async (t) => {
   t.after(removeHome);
   const server = { name: 'files', machine: 'f', boot: 'f1', hasLocalDisk: true };
   const slots = [];
@@ -40,7 +40,7 @@ test('each host returns to its own directory, even if an earlier one is free', a
   assert.equal((await visit(server)).slot, 1);
 });
 
-test('a directory on a local disk survives a new host name and machine ID', async (t) => {
+test('a directory on a local disk is reused after the host name and machine ID change', async (t) => {
   t.after(removeHome);
   await visit({ ...anser, hasLocalDisk: true });
   const { slot, warnings } = await visit({ ...branta, hasLocalDisk: true });

@@ -50,7 +50,7 @@ test('does not list directories, sockets or symlinks as files', async () => {
 });
 
 test(
-  'a bounded number of files stays open, and none after close',
+  'limits the number of open files, and releases them all on close',
   { skip: process.platform !== 'linux' && 'counts open files in /proc' },
   async () => {
     const { disk, settle, dispose } = create();
@@ -113,7 +113,7 @@ test('a full or broken disk is reported to the caller', async () => {
   dispose();
 });
 
-test('a write to a file that was deleted meanwhile is not reported as durable', async () => {
+test('a write to a concurrently deleted file is not reported as durable', async () => {
   const { disk, settle, dispose } = create();
   assert.equal(await settle((done) => disk.store('a', 0, bytes('x'), done)), undefined);
   fs.rmSync(path.join(disk.path, 'a'));
@@ -136,7 +136,7 @@ test('a file system without inode counts is not reported as full', () => {
   assert.deepEqual(short, [false, true]);
 });
 
-test('free space is counted in fragments where Node.js reports their size', () => {
+test('calculates free space from the fragment size if Node.js reports it', () => {
   const stats = { type: 0, bsize: 2 ** 20, blocks: 10, bfree: 3, bavail: 2, files: 0, ffree: 0 };
   assert.deepEqual(diskSpaceFromStatfs({ ...stats, frsize: 4096 }), { free: 8192, total: 40_960 });
   for (const without of [stats, { ...stats, frsize: 0 }])

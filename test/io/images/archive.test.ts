@@ -76,7 +76,7 @@ const layouts: Record<string, Files> = {
   'containerd with zstd': ociLayout((layer) => zstdCompressSync(layer)),
 };
 for (const [name, files] of Object.entries(layouts))
-  test(`the archive of ${name} is read`, { skip }, async (t) => {
+  test(`reads the archive of ${name}`, { skip }, async (t) => {
     const image = await saved(t, files);
     assert.equal(image.id, ID);
     for (const content of [CONFIG, ...LAYERS])
@@ -107,7 +107,7 @@ function written(top: string): AsyncIterable<Uint8Array> {
   );
 }
 
-test('a written archive has empty files for the layers that are omitted', { skip }, async () => {
+test('writes omitted layers to the archive as empty files', { skip }, async () => {
   const input = await buffer(written('top'));
   const read = (name: string): string =>
     execFileSync('tar', ['-xO', '-f-', name], { input }).toString();
@@ -136,7 +136,7 @@ test('a layer digest mismatch aborts the archive before the manifest is written'
   assert.doesNotMatch(sent, /manifest\.json/);
 });
 
-test('a layer may have more than 8 GiB', { skip }, async (t) => {
+test('supports layers larger than 8 GiB', { skip }, async (t) => {
   const size = 9 * 1024 ** 3;
   const path = join(scratch(t), 'sparse.tar');
   const file = await open(path, 'w+');

@@ -155,7 +155,7 @@ test('starting with the new key completes a pending rotation', (t) => {
 });
 
 for (const isWritable of [true, false])
-  test(`a start that finishes a rotation ${isWritable ? 'keeps' : 'warns if it cannot keep'} the retired key`, (t) => {
+  test(`finishing a rotation at startup ${isWritable ? 'keeps' : 'warns if it cannot keep'} the retired key`, (t) => {
     const { start, keyFile } = host(t);
     start({ key: A });
     start().keyring.prepare(toB);

@@ -44,7 +44,7 @@ test('a key encodes to one line of 43 characters and round-trips', () => {
   );
 });
 
-test('rejects an invalid key with its source and the reason, without printing it', () => {
+test('the error for an invalid key gives the source and reason, but not the key', () => {
   const good = formatKey(new Uint8Array(32).fill(7));
   const bad: readonly (readonly [string, RegExp])[] = [
     ['', /empty/],
@@ -109,7 +109,7 @@ test('the first start creates an owner-only key file, and later starts read it',
   );
 });
 
-test('a key file that others can read gives a warning with the fix', (t) => {
+test('warns about a key file that other users can read, and suggests a fix', (t) => {
   if (process.platform === 'win32') return t.skip('file modes are not used on Windows');
   const keyFile = join(folder(t), 'cluster.key');
   assert.deepEqual(loadClusterKey({ keyFile }).warnings, []);
@@ -118,7 +118,7 @@ test('a key file that others can read gives a warning with the fix', (t) => {
   assert.match(warning ?? '', /mode 0644.*chmod 600/);
 });
 
-test('a damaged key file is an error that names it, and is left alone', (t) => {
+test('reports a damaged key file by name without modifying it', (t) => {
   const keyFile = join(folder(t), 'cluster.key');
   writeFileSync(keyFile, 'short\n');
   assert.throws(

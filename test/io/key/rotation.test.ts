@@ -113,7 +113,7 @@ async function admits({ transport }: Node, key: string): Promise<boolean> {
   return typeof reply !== 'string';
 }
 
-test('a rotation keeps the connections, and a repeated request changes nothing [full]', async (t) => {
+test('key rotation keeps connections open and is idempotent [full]', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   const request = { ...plain, requestKey: 'once' };
@@ -145,7 +145,7 @@ test('the old key is saved privately before a rotation takes effect', async (t) 
   if (process.platform !== 'win32') assert.equal(statSync(retired).mode & 0o077, 0);
 });
 
-test('a node accepts both keys during a rotation, and no other key [full]', async (t) => {
+test('a node accepts only the old and new keys during a rotation [full]', async (t) => {
   const world = new World(t);
   const a = await world.start('a');
   a.transport.keys.setKeys(pskOf(OLD), pskOf(NEW));
@@ -153,7 +153,7 @@ test('a node accepts both keys during a rotation, and no other key [full]', asyn
   assert.deepEqual(await Promise.all(keys.map((key) => admits(a, key))), [true, true, false]);
 });
 
-test('of two concurrent rotations, one takes effect', async (t) => {
+test('only one of two concurrent rotations takes effect', async (t) => {
   const world = new World(t);
   const [a, b] = await world.three();
   const results = await Promise.allSettled([a.rotator.rotate(plain), b.rotator.rotate(plain)]);
@@ -172,7 +172,7 @@ test('an older node prevents a rotation, even a forced one', async (t) => {
   assert.deepEqual(world.keys, [OLD]);
 });
 
-test('no node switches keys if one cannot store the new key', async (t) => {
+test('no node switches keys unless all nodes can store the new key', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   t.mock.method(c.keyring, 'prepare', () => assert.fail('no space left'));
@@ -183,7 +183,7 @@ test('no node switches keys if one cannot store the new key', async (t) => {
   );
 });
 
-test('a forced rotation disconnects and locks out the node that it leaves out [full]', async (t) => {
+test('a forced rotation disconnects and locks out the excluded node [full]', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   const { keys } = b.transport;
@@ -232,7 +232,7 @@ test('a rotation is undone if its coordinator crashes before deciding [full]', a
   assert.equal((await again[2].rotator.rotate(plain)).nodeCount, 3);
 });
 
-test('a forced rotation replaces one whose coordinator is lost', async (t) => {
+test('a forced rotation replaces a pending rotation that lost its coordinator', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   await crash(c);

@@ -37,7 +37,7 @@ for (const sealerOf of [real, simulated])
     assert.ok(resealed > sealed, 'a merge must prefer the resealed copy');
   });
 
-test('a damaged ciphertext is refused, nonces differ, and the largest value fits', () => {
+test('encryption detects tampering, uses fresh nonces and supports the maximum secret size', () => {
   const sealer = real(first);
   const sealed = sealer.seal('value', 'label');
   assert.notEqual(sealer.seal('value', 'label'), sealed);
@@ -49,7 +49,7 @@ test('a damaged ciphertext is refused, nonces differ, and the largest value fits
   assert.ok(largest.length <= (secretValue.fields['sealed'] as { max: number }).max);
 });
 
-test('the stored format is AES-256-GCM under an HKDF key, as Web Crypto reads it', async () => {
+test('Web Crypto can decrypt a stored value using AES-256-GCM and an HKDF-derived key', async () => {
   const { subtle } = webcrypto;
   const bytes = Buffer.from(real(first).seal('value', 'secrets/A'), 'base64url');
   const material = Buffer.from(first, 'base64url');

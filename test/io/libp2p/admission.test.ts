@@ -17,7 +17,7 @@ import { privateNetwork } from '../../../src/io/libp2p/protector.ts';
 import type { Note } from '../../../src/ports/observer.ts';
 import { makeTransport, pskOf, silence, stopAll, testPsk, until } from './support.ts';
 
-test('a different cluster key prevents the connection and logs the fix', async (t) => {
+test('refuses a peer with a different cluster key and logs how to fix it', async (t) => {
   const notes: Note[] = [];
   const dial = t.mock.method(Connector.prototype, 'dial');
   const a = await makeTransport({}, notes);

@@ -54,7 +54,7 @@ for (const [rate, tripMs, durationMs] of [
     assert.ok(link.now() < durationMs + 10 * tripMs + 500, `ended after ${link.now()} ms`);
   });
 
-test('a fast link stops at the size limit', async () => {
+test('measuring a fast link stops at the size limit', async () => {
   const { bytes } = await pull(new ModelLink(1e9, 1), { durationMs: 1000, bytesMax: 2 ** 20 });
   assert.equal(bytes, 2 ** 20);
 });

@@ -24,7 +24,7 @@ async function clone(t: TestContext, given: Partial<Libp2pTransportInit> = {}) {
 }
 
 for (const way of ['address', 'address with node ID', 'report to the earlier one'] as const) {
-  test(`the later of two clones stops (discovery: ${way})`, async (t) => {
+  test(`the clone that started later shuts down (discovery: ${way})`, async (t) => {
     const first = await clone(t);
     const bootstrap = {
       address: [`127.0.0.1:${first.transport.port}`],

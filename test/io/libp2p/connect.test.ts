@@ -22,7 +22,7 @@ const resetHandshake: Libp2p['dial'] = async (_address, options) => {
   throw new Error('read ECONNRESET');
 };
 
-test('a peer that was connected recently is not reported as having another key', async (t) => {
+test('does not report a key mismatch for a recently connected peer', async (t) => {
   const now = t.mock.method(performance, 'now', () => 0);
   const warn = t.mock.fn();
   const notes = { limited: () => undefined, warn } as unknown as TransportLog;
@@ -41,7 +41,7 @@ test('a peer that was connected recently is not reported as having another key',
   }
 });
 
-test('a peer that is only slow is not reported as having another key', async (t) => {
+test('does not report a key mismatch for a slow peer', async (t) => {
   let now = 0;
   t.mock.method(performance, 'now', () => now);
   for (const [message, nonceMs, failedMs, warnings] of [

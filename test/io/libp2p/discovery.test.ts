@@ -46,7 +46,7 @@ test('announces only the addresses it listens on', async (t) => {
   );
 });
 
-test('bootstrap takes multiaddr, host:port and DNS name, and finds a node that starts later', async (t) => {
+test('bootstraps from a multiaddr, host:port or DNS name, even if the peer starts later', async (t) => {
   const seed = await makeTransport();
   const port = seed.port;
   const forms = [
@@ -87,7 +87,7 @@ test("ignores the node's own address in the bootstrap list, and rejects a malfor
   );
 });
 
-test('a bootstrap node that comes back is found again', async (t) => {
+test('reconnects to a bootstrap node when it comes back online', async (t) => {
   const first = await makeTransport();
   const joiner = await makeTransport({ bootstrap: [`127.0.0.1:${first.port}`] });
   const all: Libp2pTransport[] = [first, joiner];

@@ -64,7 +64,7 @@ test('with buffer reuse, a payload stays valid until the next chunk', () => {
   );
 });
 
-test('garbage yields an error code, bounded buffering and no oversized message', () => {
+test('garbage input yields an error code without exceeding buffer or message size limits', () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 20 }),
@@ -130,7 +130,7 @@ test('rejects an oversized length before buffering', () => {
   );
 });
 
-test('an empty frame and lengths that do not add up are invalid', () => {
+test('rejects empty frames and inconsistent lengths', () => {
   assert.throws(
     () => new FrameParser().push(new Uint8Array(LENGTH_BYTES)),
     (error) => isSkeinError(error, 'FRAME_INVALID'),

@@ -45,7 +45,7 @@ test('replies to a reconnected peer on its new connection while the old one is h
   await until(() => heard.includes('42'), 'it is heard');
 });
 
-test('uses the new connection after redialling an unresponsive one', async (t) => {
+test('uses the new connection after redialling an unresponsive peer', async (t) => {
   const asked = await makeTransport();
   const dials = await makeTransport();
   t.after(() => stopAll([asked, dials]));
@@ -87,7 +87,7 @@ test('answers every concurrent ping so that libp2p keeps the connection open', a
   await Promise.all(Array.from({ length: 8 }, () => asks.services.ping.ping(asked.peerId)));
 });
 
-test('a silent connection is closed, and one that answers its pings stays open [full]', async (t) => {
+test('closes an unresponsive connection but keeps one that answers pings [full]', async (t) => {
   const [hub, silent, healthy] = [
     await makeTransport(),
     await makeTransport(),

@@ -33,7 +33,7 @@ const released = {
   ),
 };
 
-test('a cluster name makes a valid DNS label', () => {
+test('converts a cluster name to a valid DNS label', () => {
   assert.equal(serviceTag('skein'), '_skein-skein._udp.local');
   assert.match(serviceTag('Büro 3. Stock/'.repeat(20)), /^_skein-[a-z0-9-]{1,56}\._udp\.local$/);
 });

@@ -34,7 +34,7 @@ test('a hundred idle nodes send a total of one query per interval', () => {
 });
 
 test(
-  'a burst of queries gets one round of responses a second, which @libp2p/mdns understands [full]',
+  'limits responses to one round per second while staying compatible with @libp2p/mdns [full]',
   { skip: noOwnNetwork },
   () => {
     const { responses, seconds } = inOwnNetwork(

@@ -48,7 +48,7 @@ const hello: Hello = {
   level: 1,
 };
 
-test('a hello round-trips, and fields from later versions are ignored', () => {
+test('a hello message round-trips, and fields from later versions are ignored', () => {
   assert.deepEqual(decodeHello(encodeHello(hello)), hello);
   assert.deepEqual(
     decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v', 2, { more: true }])).bootId,
@@ -56,7 +56,7 @@ test('a hello round-trips, and fields from later versions are ignored', () => {
   );
 });
 
-test('treats a hello without a level as coming from the first release', () => {
+test('treats a hello message without a level as coming from the first release', () => {
   assert.equal(decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v'])).level, 0);
 });
 
@@ -111,7 +111,7 @@ test('a version mismatch names the node to upgrade and the version to install', 
   assert.match(versionAdvice(hello, 'there', undefined), /install the same version on both$/);
 });
 
-test("detects a peer's protocol version without its hello", () => {
+test("detects a peer's protocol version without a hello message", () => {
   const protocols = ['/ipfs/id/1.0.0', '/skein/raft/7', '/skein/work/7'];
   assert.deepEqual(versionsFromIdentify(protocols, 'skein/9.9.9 node/24'), {
     wireVersion: 7,
@@ -190,7 +190,7 @@ test("announces link-local addresses when listening on their family's wildcard a
   assert.deepEqual(told('192.168.1.5'), []);
 });
 
-test("merges a peer's addresses newest first, deduplicated and bounded", () => {
+test("merges a peer's addresses into a bounded list without duplicates, newest first", () => {
   assert.deepEqual(
     mergedAddresses(
       ['/ip4/10.0.0.1/tcp/1'],
@@ -256,7 +256,7 @@ test('classifies dial errors', () => {
   assert.equal(dialFailure('a string', false), 'unreachable');
 });
 
-test('backoff grows from its base to its cap and stays within them', () => {
+test('the backoff delay grows but stays between its minimum and maximum', () => {
   assert.equal(backoffMs(0, 1), REDIAL_BACKOFF_MS);
   assert.equal(backoffMs(100, 1), REDIAL_BACKOFF_MS_MAX);
   fc.assert(

@@ -6,7 +6,7 @@ import test from 'node:test';
 import type { NodeId } from '../../../src/core/lib/ids.ts';
 import { makeTransport, silence, stopAll, until } from './support.ts';
 
-test('a port probe detects a live peer, but not another node on its port', async (t) => {
+test('a port probe distinguishes a live peer from another node on the same port', async (t) => {
   const [asking, busy] = [await makeTransport(), await makeTransport()];
   t.after(() => stopAll([asking, busy]));
   for (const transport of [asking, busy]) transport.start(silence);

@@ -25,7 +25,7 @@ async function boxes(): Promise<
   return made as unknown as readonly [MultiaddrConnection & Inside, MultiaddrConnection & Inside];
 }
 
-test('a write of megabytes reaches the cipher in small pieces and arrives whole', async () => {
+test('a multi-megabyte write is encrypted in small chunks and arrives intact', async () => {
   const [a, b] = await boxes();
   const sizes: number[] = [];
   const cipher = a.outboundXor;

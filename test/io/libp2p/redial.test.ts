@@ -53,7 +53,7 @@ test('detects a closed port on the first probe', async () => {
   assert.deepEqual(await redialled(['other-peer']), { outcome: 'rebooted', dials: 1, afterMs: 0 });
 });
 
-test('probes a dying process again after it drops the connection, and finds it gone', async () => {
+test('detects that a process has exited by probing again after a dropped connection', async () => {
   const answer = await redialled(['unreachable', 'key', 'refused']);
   assert.equal(answer.outcome, 'refused');
   assert.equal(answer.dials, 3);

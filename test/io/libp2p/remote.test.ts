@@ -38,7 +38,7 @@ test('a WebSocket URL survives the conversion to a multiaddr and back', () => {
   assert.throws(() => parseAddress('wss://me:secret@a', 'x'), /"wss:\/\/…@a"/);
 });
 
-test('a node cannot announce a WebSocket that it does not accept', async () => {
+test('a node cannot announce a WebSocket address unless it accepts WebSocket connections', async () => {
   await assert.rejects(makeTransport({ announce: ['wss://a.example'] }), /--transport websocket/);
 });
 
@@ -59,7 +59,7 @@ test('a WebSocket port also accepts TCP, and needs the cluster key [full]', asyn
   );
 });
 
-test('peers that cannot dial each other use a relay, and then another [full]', async (t) => {
+test('peers that cannot dial each other use a relay and fail over to another relay [full]', async (t) => {
   const first = await started(t, {});
   const init = { announce: [await closedAddress()], bootstrap: first.joinAddresses() };
   const received: number[] = [];
@@ -96,7 +96,7 @@ test('a relayed peer is dialled directly as soon as its address is known [full]'
   await until(() => a.linkKindOf?.(b.self) === 'tcp', 'the connection is direct');
 });
 
-test('the wait for a relay ends when a socket connects, and restarts if its handshake fails [full]', async (t) => {
+test('the relay fallback timer stops when a socket connects and restarts if the handshake fails [full]', async (t) => {
   const clock = realClock();
   const waits: { isCancelled: boolean }[] = [];
   const setTimer: typeof clock.setTimer = (ms, callback) => {

@@ -149,7 +149,7 @@ test("forwards libp2p's log at debug level only when enabled", () => {
   silent.newScope('w').error('nothing');
 });
 
-test('a receiver of beacons sends almost nothing back', async (t) => {
+test('a node that receives beacons sends almost no traffic in return', async (t) => {
   const [sender, receiver] = [await makeTransport(), await makeTransport()];
   t.after(() => stopAll([sender, receiver]));
   let answers = 0;

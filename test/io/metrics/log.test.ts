@@ -58,7 +58,7 @@ test('drops entries below the configured log level', () => {
   assert.equal(log([note, { ...note, level: 'debug' }], { level: 'warn' }), '');
 });
 
-test('errors have type, message, stack and code; data cannot overwrite the line', () => {
+test("logs an error's type, message, stack and code, and protects reserved fields", () => {
   const err = new SkeinError('DISK_FAILED', 'no space', { secret: 'x' });
   const line = JSON.parse(
     log([{ ...note, data: { err, time: 'mine', msg: 'mine', level: 9 } }]),
@@ -68,14 +68,14 @@ test('errors have type, message, stack and code; data cannot overwrite the line'
   assert.deepEqual([line.msg, line.level], ['node1 leads', 'info']);
 });
 
-test('a message with % is printed as it is', () => {
+test('a message containing % is printed verbatim', () => {
   assert.equal(
     (JSON.parse(log([{ ...note, message: '100%d %s %o' }])) as { msg: string }).msg,
     '100%d %s %o',
   );
 });
 
-test('secrets are masked by name and by value, however deep', () => {
+test('masks secrets by name and by value at any nesting depth', () => {
   const secret = 'kGx7-secret-key';
   const data = {
     token: 'abc',
@@ -105,12 +105,12 @@ test('pretty logs show time, level, message and key-value pairs, with stacks onl
   assert.ok(log([note], { format: 'pretty', colour: true }).includes('\u001b[36mINFO'));
 });
 
-test('pretty: a field that repeats the message is omitted', () => {
+test('pretty logs omit a field that repeats the message', () => {
   const text = log([{ ...note, data: { why: note.message, term: 4 } }], { format: 'pretty' });
   assert.match(text, /INFO {2}node1 leads term=4\n$/);
 });
 
-test('any data makes one valid line', () => {
+test('arbitrary data is logged as a single valid line', () => {
   const cyclic: Record<string, unknown> = {};
   cyclic['self'] = cyclic;
   const odd = {

@@ -5,7 +5,7 @@ import { ReadyTimes } from '../../../src/io/metrics/ready-times.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer, type TestServer } from '../../http/support.ts';
 
-test('measures the wait of a module without dependencies from submission', () => {
+test('measures wait time from submission for a module without dependencies', () => {
   const times = new ReadyTimes();
   times.submitted('run', 5);
   times.ready('run', 'second', 9);

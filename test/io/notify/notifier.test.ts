@@ -15,7 +15,7 @@ interface ChatBody {
   readonly blocks: readonly { readonly text: { readonly type: string; readonly text: string } }[];
 }
 
-test('a webhook receives suggested commands, and the ID in both a header and the body', async (t) => {
+test('a webhook notification includes suggested commands and repeats its ID in a header', async (t) => {
   const { host, received } = await startWebhook(t);
   assert.deepEqual(await send(`http://me:p%40ss@${host}/hook?a=1`), DELIVERED);
   const { url, headers, body } = received[0]!;
@@ -124,12 +124,12 @@ test('errors do not expose the address or the response text', async (t) => {
   }
 });
 
-test('an endless reply is not read', async (t) => {
+test('does not read an endless response body', async (t) => {
   const { host } = await startWebhook(t, (response) => response.write('x'));
   assert.deepEqual(await send(`http://${host}/`), DELIVERED);
 });
 
-test('a receiver that hangs delays no other, and aborting closes its connection', async (t) => {
+test('a hanging receiver does not delay others, and is disconnected on abort', async (t) => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   const silentHost = await listen(t, silent);
   const { host } = await startWebhook(t);

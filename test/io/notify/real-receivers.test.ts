@@ -20,22 +20,26 @@ function temporaryDirectory(t: TestContext): string {
   return directory;
 }
 
-test('ntfy accepts any title and any length [full]', needsNtfy, async (t) => {
-  const ntfy = await startNtfy(t);
-  const sent = [failure, marked, ...['→', '😀', '"', 'x'].map(filledWith)];
-  for (const notification of sent)
-    assert.deepEqual(await send(`ntfy+http://${ntfy.host}/ops`, notification), DELIVERED);
-  const messages = await ntfy.read('ops');
-  assert.equal(messages.length, sent.length);
-  assert.equal(messages[0]!.title, 'raw → clean failed');
-  assert.match(messages[1]!.message, /^<!channel> <@U1>/);
-  assert.match(messages[2]!.message, /→…\n/);
-  for (const { title, message, sequence_id, content_type, attachment } of messages) {
-    assert.deepEqual([sequence_id, content_type, attachment], [failure.id, undefined, undefined]);
-    assert.match(message, /\nskein logs 019c-run 'load\[1\]'$/);
-    assert.doesNotMatch(title + message, /[\ufffd\u202e]|[^\P{Cc}\n]/u);
-  }
-});
+test(
+  'ntfy accepts notifications with arbitrary titles and lengths [full]',
+  needsNtfy,
+  async (t) => {
+    const ntfy = await startNtfy(t);
+    const sent = [failure, marked, ...['→', '😀', '"', 'x'].map(filledWith)];
+    for (const notification of sent)
+      assert.deepEqual(await send(`ntfy+http://${ntfy.host}/ops`, notification), DELIVERED);
+    const messages = await ntfy.read('ops');
+    assert.equal(messages.length, sent.length);
+    assert.equal(messages[0]!.title, 'raw → clean failed');
+    assert.match(messages[1]!.message, /^<!channel> <@U1>/);
+    assert.match(messages[2]!.message, /→…\n/);
+    for (const { title, message, sequence_id, content_type, attachment } of messages) {
+      assert.deepEqual([sequence_id, content_type, attachment], [failure.id, undefined, undefined]);
+      assert.match(message, /\nskein logs 019c-run 'load\[1\]'$/);
+      assert.doesNotMatch(title + message, /[\ufffd\u202e]|[^\P{Cc}\n]/u);
+    }
+  },
+);
 
 test('ntfy accepts a token or a password [full]', needsNtfy, async (t) => {
   const env = { NTFY_AUTH_FILE: join(temporaryDirectory(t), 'users.db') };

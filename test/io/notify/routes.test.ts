@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { ReceiverListJson } from '../../../src/http/automation/receivers.ts';
 import { accessCluster, OWNER } from '../../http/access-cluster.ts';
 
-test('receivers are validated, replaced and removed, and no reply has their address [full]', async () => {
+test('validates, replaces and removes receivers without exposing their addresses [full]', async () => {
   const { servers } = accessCluster('receivers', 1);
   const call = async (route: string, status: number, payload?: object): Promise<string> => {
     const { statusCode, body } = await servers[0]!(OWNER, route, payload && { payload });

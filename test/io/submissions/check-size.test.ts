@@ -26,7 +26,7 @@ function runWithCommands(count: number, commandLength: number): RunSpec {
   };
 }
 
-test("the largest run fits a cell's limits on parts and bytes", () => {
+test("a maximum-size run stays within a cell's submission limits", () => {
   assert.ok(Math.ceil(RUN_BYTES_MAX / SUBMIT_PART_BYTES) <= PARTS_PER_SUBMIT_MAX);
   assert.ok(SUBMIT_PART_BYTES <= PART_BYTES_MAX && RUN_BYTES_MAX <= SUBMIT_BYTES_MAX);
 });

@@ -104,7 +104,7 @@ test('locates every error, and suggests a command if the pipeline needs local fi
   assert.equal((await check('modules: [')).valid, false);
 });
 
-test('given parameters are checked too, by name', async () => {
+test('validates supplied parameters and reports errors by parameter name', async () => {
   const text = 'params: { crf: { type: integer, max: 51 } }\nmodules: { a: { run: x } }';
   const found = await check(text, { params: { crf: 99 } });
   assert.deepEqual([found.valid, found.params.length], [false, 1]);
@@ -125,7 +125,7 @@ test('distinguishes drained or unresponsive nodes from nodes that lack a require
   assert.equal(await text(all('dead')), 'no node is connected');
 });
 
-test('counts all of 3,000 modules but lists only some [full]', async () => {
+test('counts all 3,000 modules but truncates the list [full]', async () => {
   const lines = Array.from(
     { length: 3000 },
     (_, i) => `  m${i}: { run: x, requires: { labels: [rocket] } }`,

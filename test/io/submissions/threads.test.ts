@@ -30,7 +30,7 @@ const readHere = async (bytes: Uint8Array): Promise<RunSpec> =>
 const withFile =
   'params: { src: { type: file } }\nmodules: { a: { run: a, inputs: { SRC: "${{ params.src }}" } } }\n';
 
-test('a worker thread parses a submission like the main thread [full]', async () => {
+test('a worker thread parses a submission the same way as the main thread [full]', async () => {
   const threads = new SubmissionThreads({ place });
   const bodies: readonly unknown[] = [
     { spec: fakeSpec() },

@@ -72,7 +72,7 @@ test('a full backlog drops its oldest runs', () => {
   assert.deepEqual(node.sends(), ['large']);
 });
 
-test('the standard variables select the URL, or turn tracing off', () => {
+test('the standard environment variables set the export URL or disable tracing', () => {
   const base = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318/otlp/' };
   const cases: readonly (readonly [Record<string, string>, string | undefined, RegExp])[] = [
     [{}, undefined, /^$/],
@@ -100,7 +100,7 @@ test('the standard variables select the URL, or turn tracing off', () => {
   });
 });
 
-test('the sampler variables give a ratio, and invalid values are reported and ignored', () => {
+test('reads the sampling ratio from the environment, and warns about invalid values', () => {
   for (const [sampler, argument, ratio, warning] of [
     ['', '0.1', 1, /^$/],
     ['parentbased_always_on', 'unused', 1, /^$/],
@@ -124,7 +124,7 @@ test('the sampler variables give a ratio, and invalid values are reported and ig
   }
 });
 
-test('the leader sends exactly the runs whose modules got the sampled flag', () => {
+test('the leader exports exactly the runs whose modules were marked as sampled', () => {
   const ids = Array.from({ length: 400 }, (_, at) => `run-${at}`);
   const runs = ids.map(
     (runId) => ({ runId, finishedAt: START, modules: [] }) as unknown as RunRecord,

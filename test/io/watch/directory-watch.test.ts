@@ -30,7 +30,7 @@ async function twoChecks(bench: WatchBench): Promise<void> {
   await bench.after(FORGET_AFTER_MS);
 }
 
-test('a slowly written file starts one run, when it has stopped growing', async (t) => {
+test('a slowly written file starts a single run once it stops growing', async (t) => {
   const bench = new WatchBench(t);
   for (const piece of 'abcd') {
     fs.appendFileSync(bench.at('scan'), piece);
@@ -142,7 +142,7 @@ test('after a restart, a new ctime starts a run only if the content changed', as
   assert.deepEqual(fs.readdirSync(directory), []);
 });
 
-test('a ctime-only edit starts a run, or warns if the node never read the file', async (t) => {
+test('a ctime-only edit starts a run, or causes a warning if the file was never read', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -173,7 +173,7 @@ test('a node warns once about a file that may have been replaced before watching
   assert.match(bench.warnings.join('\n'), /^no run starts for "a" in .*touch a file.*$/);
 });
 
-test('a node does not warn of a new file that another node takes first', async (t) => {
+test('a node does not warn about a new file that another node processes first', async (t) => {
   const bench = new WatchBench(t, { labels: ['share'] });
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -185,7 +185,7 @@ test('a node does not warn of a new file that another node takes first', async (
   assert.deepEqual([bench.runs, bench.warnings], [['a=x'], []]);
 });
 
-test('runs start even if the checksums cannot be kept', async (t) => {
+test('runs start even if the checksums cannot be saved', async (t) => {
   const bench = new WatchBench(t);
   fs.writeFileSync(`${bench.dataDir}/n1`, '');
   bench.write('a');
@@ -213,7 +213,7 @@ for (const [glob, expected] of [
     assert.deepEqual([named, bench.runs, bench.problem], [expected, [], '']);
   });
 
-test('a file that vanishes before it is read starts no run, unless it returns', async (t) => {
+test('a file deleted before it is read starts a run only if it reappears', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   bench.write('b');
@@ -226,7 +226,7 @@ test('a file that vanishes before it is read starts no run, unless it returns', 
   assert.deepEqual(bench.runs, ['b=x', 'a=x']);
 });
 
-test('a file that changes while it is read is read again when it has settled', async (t) => {
+test('a file modified during a read is reread once it stops changing', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a', 'o'.repeat(READ_BYTES + 1));
   fs.utimesSync(bench.at('a'), 1000, 1000);
@@ -256,7 +256,7 @@ test('symlinks are not followed, and unusable names are reported', { skip }, asy
   assert.match(bench.problem, /its name has a backslash/);
 });
 
-test('files wait while the trigger can start no runs, and are not read', async (t) => {
+test('files are not read until the trigger can start runs again', async (t) => {
   const bench = new WatchBench(t);
   for (const name of 'abc') bench.write(name);
   bench.capacity = 0;
@@ -271,7 +271,7 @@ test('files wait while the trigger can start no runs, and are not read', async (
   }
 });
 
-test('an outage loses no file, and a refused file delays no other', async (t) => {
+test('no files are lost during an outage, and a rejected file does not delay others', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   bench.write('b');
@@ -358,7 +358,7 @@ test('a file counts as deleted only after two non-empty listings of the same dir
   assert.deepEqual(bench.runs.toSorted(), ['deleted=x', 'kept=x', 'stray=x']);
 });
 
-test('at the limit of seen files, new files wait until deleted ones are forgotten [full]', async (t) => {
+test('when the file tracking limit is reached, new files wait until deleted files are pruned [full]', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   await bench.settle();

@@ -29,7 +29,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-test('the process runs only while a directory is open, and is replaced if it dies [full]', async (t) => {
+test('the scanner process runs only while a directory is open, and is replaced if it dies [full]', async (t) => {
   const link = new ScannerLink();
   const path = temporaryDirectory(t);
   fs.writeFileSync(join(path, 'a'), 'text');
@@ -48,7 +48,7 @@ test('the process runs only while a directory is open, and is replaced if it die
   await until('the process ends', () => !isRunning(pid));
 });
 
-test('a share is polled, can be unmounted, and blocks nothing when it hangs [full]', async (t) => {
+test('polling a network share does not prevent unmounting, and a hung share blocks nothing [full]', async (t) => {
   if (spawnSync('bindfs', ['--version']).status !== 0) return t.skip('bindfs is not installed');
   const root = temporaryDirectory(t);
   const [server, share] = [join(root, 'server'), join(root, 'share')];

@@ -87,7 +87,7 @@ test('brace patterns support any number of alternatives', () => {
   }
 });
 
-test('patterns match as in GitHub Actions, and quickly', () => {
+test('patterns match efficiently and follow GitHub Actions semantics', () => {
   const names = ['main', 'release/1', 'release/1/fix', 'release/old', 'mainly', 'v1x0', 'v1.0'];
   const selected = (...patterns: string[]) => names.filter((name) => isSelected(patterns, name));
   assert.deepEqual(selected('main', 'v1.*'), ['main', 'v1.0']);
@@ -97,7 +97,7 @@ test('patterns match as in GitHub Actions, and quickly', () => {
   assert.equal(isSelected([`${'*a'.repeat(50)}b`], 'a'.repeat(1000)), false);
 });
 
-test('only mapped fields become parameters, and a missing one is refused', () => {
+test('only mapped fields become parameters, and a missing field is an error', () => {
   const json = { list: [{ id: 7 }], none: null, big: 2 ** 60, other: 'x' };
   const paramsOf = (path: string) => {
     const result = read({ params: { p: path } }, json, 'issues');
@@ -111,7 +111,7 @@ test('only mapped fields become parameters, and a missing one is refused', () =>
   assert.throws(() => paramsOf('big'), /would be rounded/);
 });
 
-test('a payload that is sent as a form is decoded', () => {
+test('decodes a form-encoded payload', () => {
   const payload = JSON.stringify({ ref: 'refs/heads/a+b&c', after });
   const result = readDelivery(plain, {
     headers: { 'x-github-event': 'push', 'content-type': 'application/x-www-form-urlencoded' },
@@ -132,7 +132,7 @@ test('a float such as 1.0 in the payload keeps its type', () => {
   assert.deepEqual(typeof wanted === 'object' && wanted.params, { a: '1.0', b: 1 });
 });
 
-test('a decimal in the payload keeps its digits', () => {
+test('a decimal in the payload keeps its exact digits', () => {
   const wanted = readDelivery(
     { ...plain, params: { a: 'a', b: 'b' } },
     { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 3.10, "b": 3.1}') },

@@ -32,7 +32,7 @@ const verdict = (
   nowMs = signedAtMs,
 ) => verify(provider, secret, { headers, body: Buffer.from(body) }, nowMs);
 
-test('the published examples are valid, and no part of them can be changed', () => {
+test('accepts the published example signatures and rejects any modification', () => {
   const examples: readonly (readonly [
     WebhookProvider,
     typeof github | typeof standard,
@@ -74,7 +74,7 @@ test('Standard Webhooks accepts multiple signatures, but not stale or future tim
   }
 });
 
-test("GitLab's token must be the secret, and an empty secret verifies nothing", () => {
+test('a GitLab token must equal the secret, and an empty secret never matches', () => {
   const token = (given: string, secret = 'tökén') =>
     verdict(
       'gitlab',
