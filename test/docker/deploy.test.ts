@@ -30,7 +30,7 @@ function compose(t: TestContext, file: string, lines: string): { stdout: string;
 }
 
 for (const file of ['host.yml', 'bridge.yml'])
-  test(`${file} needs a key and a name, and gives valid options [full]`, { skip }, (t) => {
+  test(`${file} requires a key and a name, and produces valid options [full]`, { skip }, (t) => {
     assert.match(compose(t, file, '').stderr, /set it in \.env/);
     const filled =
       'SKEIN_KEY=k\nSKEIN_NAME=anser\nMACHINE_ADDRESS=192.168.1.6\nSKEIN_P2P_PORT=9100\n';
@@ -60,7 +60,7 @@ interface StatefulSet {
   };
 }
 
-test('the pods of the StatefulSet have valid options, and name each other', () => {
+test("the StatefulSet's pods have valid options and list each other as peers", () => {
   const { serviceName, replicas, template } = parseAllDocuments(
     readFileSync(join(deploy, 'kubernetes/skein.yaml'), 'utf8'),
   )

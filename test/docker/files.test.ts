@@ -92,14 +92,14 @@ test('every node has valid options', () => {
   }
 });
 
-test('zombies are reaped and the health check of the image is kept', () => {
+test("containers reap zombie processes and keep the image's health check", () => {
   for (const [, { init, healthcheck }] of services) {
     assert.equal(init, true);
     assert.equal('test' in healthcheck || 'disable' in healthcheck, false);
   }
 });
 
-test('the image has two stages, a configurable base, an unprivileged user, volumes and SIGTERM', () => {
+test('the two-stage Dockerfile sets a configurable base, a non-root user, volumes and a stop signal', () => {
   assert.deepEqual(instructions.slice(0, 2), [
     'ARG BASE_IMAGE=node:24-slim',
     'ARG BUILD_IMAGE=${BASE_IMAGE}',
@@ -129,7 +129,7 @@ test('the image has two stages, a configurable base, an unprivileged user, volum
   );
 });
 
-test('.dockerignore admits exactly the paths that the Dockerfile copies', () => {
+test('.dockerignore allows exactly the paths that the Dockerfile copies', () => {
   const ignore = read('.dockerignore')
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'));

@@ -168,7 +168,7 @@ test('commands that use a running node succeed [full]', async (t) => {
   assert.equal(await node.stop(), 0);
 });
 
-test('the pipelines on the pages load and compile', async () => {
+test('the pipelines in the docs load and compile', async () => {
   const pipelines = pages
     .filter(({ file }) => !pipelinePages.includes(file))
     .flatMap(({ blocks }) =>

@@ -11,7 +11,7 @@ const rows = Array.from(
   ([, numbers = '', files = '']) => ({ numbers: numbers.split(', '), files }),
 );
 
-test('the page lists exactly the invariants that the simulator reports', () => {
+test('the docs list exactly the invariants that the simulator reports', () => {
   const reported = globSync('sim/**/*.ts', { cwd: repository }).flatMap((file) =>
     Array.from(
       readFileSync(path.join(repository, file), 'utf8').matchAll(/'([SLT]\d{1,3})'/g),

@@ -38,7 +38,7 @@ test('the simulator accepts every documented command', () => {
     assert.doesNotThrow(() => parseArguments(words(text)), `${file}: ${text}`);
 });
 
-test('the pipeline examples run, and the first prints what the page shows [full]', async (t) => {
+test('the example pipelines run, and the first one prints the documented output [full]', async (t) => {
   const own = shown.filter(({ text }) => text.includes('--pipeline examples/'));
   assert.ok(own.length >= 2);
   const folder = mkdtempSync(path.join(tmpdir(), 'skein-docs-'));

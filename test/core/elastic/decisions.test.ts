@@ -11,7 +11,7 @@ import { nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
 import { parseHours } from '../../../src/options/elastic.ts';
 import type { Sleeper } from '../../../src/records/automation/elastic.ts';
 
-test('hours follow the local clock across midnight and daylight saving time', () => {
+test('time windows follow local time across midnight and daylight saving changes', () => {
   const cases = [
     ['19-07', '2026-01-10T17:59:59Z', false],
     ['19-07', '2026-01-10T18:00:00Z', true],
@@ -57,7 +57,7 @@ function steps(nodes: Record<string, Partial<SleepNode>>, facts: Partial<SleepFa
     .join(', ');
 }
 
-test('nodes go to sleep one at a time, and only once they have no vote, work or sole copy', () => {
+test('nodes go to sleep one at a time, unless they are voters, are busy or hold the only replica', () => {
   const alone = { voters: new Set([a]) };
   const preparing = { b: { phase: 'preparing' } } as const;
   assert.equal(steps({}), 'prepare b');

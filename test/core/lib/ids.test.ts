@@ -24,7 +24,7 @@ test('the compiler rejects mixing different ID types', () => {
   assert.deepEqual([term, run, session, fence], [7, 7, 7, 7]);
 });
 
-test('fences increase within a log entry and across entries', () => {
+test('fencing tokens increase within and across log entries', () => {
   const index: LogIndex = 7;
   const rising = [fenceOf(index, 0), fenceOf(index, 4095), fenceOf(index + 1, 0)];
   assert.deepEqual(rising, [28672, 32767, 32768]);

@@ -56,7 +56,7 @@ test('encoded values that differ in type, order or nesting hash differently', ()
   assert.equal(hashOf(-0), hashOf(0), 'an encoding may lose the sign of zero');
 });
 
-test('a hash of many similar inputs has no collision and flips half of its bits', () => {
+test('similar inputs get distinct hashes that differ in about half their bits', () => {
   const seen = new Set<string>();
   let flipped = 0;
   let before = new Hasher().number(0).digest();
@@ -140,7 +140,7 @@ test('UTF-8 lengths are exact [full]', () => {
   );
 });
 
-test('a UUIDv7 carries its time', () => {
+test('a UUIDv7 encodes its timestamp', () => {
   const key = uuidV7(1_700_000_000_123, new Uint8Array([0xff, 0xee, 0xdd, 1, 2, 3, 4, 5, 6, 7]));
   assert.equal(uuidV7Time(key), 1_700_000_000_123);
   assert.match(key, /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);
@@ -182,7 +182,7 @@ const ranges: readonly (readonly [string, string, boolean])[] = [
 ];
 
 for (const [version, range, expected] of ranges) {
-  test(`version ${version || '(unknown)'} ${expected ? 'fits' : 'does not fit'} ${range}`, () =>
+  test(`version ${version || '(unknown)'} ${expected ? 'satisfies' : 'does not satisfy'} ${range}`, () =>
     assert.equal(versionFits(version, range), expected));
 }
 

@@ -27,7 +27,7 @@ test('every mutant in src has exactly one description in sim', () => {
   assert.deepEqual(names.toSorted(), declared.toSorted());
 });
 
-test('every reducer mutant is named by a test', () => {
+test('every reducer mutant is referenced by a test', () => {
   const tests = globSync('test/core/cell/**/*.test.ts')
     .map((file) => readFileSync(file, 'utf8'))
     .join();

@@ -35,7 +35,7 @@ const table: readonly (readonly [string, SpelledValue])[] = [
 ];
 
 for (const [text, expected] of table)
-  test(`reads ${text}`, () => assert.deepEqual(parseSpelled(text), expected));
+  test(`parses ${text}`, () => assert.deepEqual(parseSpelled(text), expected));
 
 test('treats an unrepresentable number as text', () => {
   assert.deepEqual(
@@ -47,7 +47,7 @@ test('treats an unrepresentable number as text', () => {
   assert.deepEqual(JSON.stringify(['3.10', '01067', '+5'].map(rawNumber)), '[3.10,"01067","+5"]');
 });
 
-test("parses numbers in JavaScript's own format unchanged", () => {
+test('numbers in canonical JavaScript format are parsed unchanged', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = JSON.stringify(value);

@@ -54,7 +54,7 @@ async function search(root: string, pattern: string): Promise<string[]> {
   return found.toSorted();
 }
 
-test('the pattern cases pass for source, its exclusions, hashFiles and watches', async () => {
+test('source patterns, exclusions, hashFiles and file watches pass the shared glob tests', async () => {
   await checkTable({ dot: true }, (pattern) => selectedBy(watchMatcher([pattern])));
   await checkTable({ dot: true }, (pattern) => selectedBy(patternFrom(pattern, '')));
   await checkTable({ dot: true }, (pattern) => selectedBy(hashFilesMatcher([pattern])));
@@ -64,7 +64,7 @@ test('the pattern cases pass for source, its exclusions, hashFiles and watches',
   });
 });
 
-test('the pattern cases pass for outputs, with and without a disk', async (t) => {
+test('output patterns pass the shared glob tests, both in memory and on disk', async (t) => {
   const finder = new OutputFinder(treeOf(t, table.files));
   await checkTable({ dot: false }, (pattern) => selectedBy(globMatcher(globOf(pattern))));
   await checkTable({ dot: false }, async (pattern) => {
@@ -75,7 +75,7 @@ test('the pattern cases pass for outputs, with and without a disk', async (t) =>
   });
 });
 
-test('the pattern cases pass for the Python client', async (t) => {
+test('the Python client passes the shared glob tests', async (t) => {
   if (spawnSync('python3', ['-c', 'import graphlib']).status !== 0)
     return t.skip('Python 3.9 or later is not installed');
   const printed = execFileSync('python3', ['-B', join(import.meta.dirname, 'run_cases.py')], {
@@ -85,7 +85,7 @@ test('the pattern cases pass for the Python client', async (t) => {
   await checkTable({ dot: true }, (pattern) => selected[pattern]!);
 });
 
-test('the pattern cases pass for bash [full]', async (t) => {
+test('bash passes the shared glob tests [full]', async (t) => {
   const options = { cwd: treeOf(t, table.files), env: { ...process.env, LC_ALL: 'C.UTF-8' } };
   const bash = (script: string) => spawnSync('bash', ['-O', 'globstar', '-c', script], options);
   if (bash('[[ é == ? ]]').status !== 0) return t.skip('bash 4 with UTF-8 is not installed');
@@ -109,7 +109,7 @@ test("file search matches Node.js's glob on groups, directories and symlinks", a
     assert.deepEqual(await search(root, pattern), globSync(pattern, { cwd: root }).sort(), pattern);
 });
 
-test('hashFiles takes whole directories, and reads parentheses as text', () => {
+test('hashFiles accepts whole directories and treats parentheses literally', () => {
   const hashed = (...patterns: string[]): string[] => selectedBy(hashFilesMatcher(patterns));
   assert.deepEqual(hashed('s*/l*'), ['src/lib/u.c']);
   assert.deepEqual(hashed('*(1).txt'), ['a(1).txt']);
@@ -119,7 +119,7 @@ test('hashFiles takes whole directories, and reads parentheses as text', () => {
   assert.equal(hashFilesMatcher(['{a,b}/*'])('{a,b}/c'), true);
 });
 
-test('many wildcards match quickly, and huge expansions are refused', () => {
+test('patterns with many wildcards match quickly, and huge expansions are rejected', () => {
   assert.equal(hashFilesMatcher([`${'*a'.repeat(50)}b`])('a'.repeat(255)), false);
   assert.equal(globMatcher(`${'**/a/'.repeat(30)}b/*`)(`${'a/'.repeat(100)}c`), false);
   for (const pattern of ['{1..99999999999}', '{a,b}'.repeat(40)])
@@ -130,7 +130,7 @@ test('the expansion counts of nested brace alternatives are added, not multiplie
   assert.equal(expandBraces('{a{1..999},b{1..999},c{1..999}}').length, 2997);
 });
 
-test('a long range in hashFiles matches exactly its numbers', () => {
+test('a large numeric range in hashFiles matches only the numbers in that range', () => {
   const numbers = Array.from({ length: 2200 }, (_, at) => String(at));
   const names = new Set(numbers.flatMap((text) => [text, text.padStart(4, '0')]));
   for (const range of ['{0..1000}', '{2099..17}', '{0000..1998}', '{0095..2001}', '{1..2000..3}']) {

@@ -50,7 +50,7 @@ function made(): { cell: PlannedCell; run: RunNumber; sessions: SessionId[] } {
   return { cell, run, sessions };
 }
 
-test("only the consumers of an offline node's artifact wait, naming the node until it returns", () => {
+test("only modules that need an offline node's artifact wait for that node", () => {
   const { cell, run, sessions } = made();
   cell.apply({ type: 'sessionExpire', session: sessions[0]!, reason: 'silent' });
   assert.deepEqual(names(cell, cell.claimAll()), ['one', 'none']);

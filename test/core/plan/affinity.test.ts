@@ -66,7 +66,7 @@ function afterBuild(more: ModuleSketch = {}): Bed {
   return bed;
 }
 
-test('a module goes to the node of its dependency, also under a new leader', () => {
+test("a module with affinity runs on its dependency's node, even after a leader change", () => {
   const bed = afterBuild();
   bed.planner.rebuild(bed.state);
   assert.equal(bed.placed(), 'c');
@@ -114,7 +114,7 @@ test('a module with affinity waits for a node that is reserved for a pending Sub
   assert.equal(bed.placed(), '');
 });
 
-test('a module with affinity runs elsewhere when the wait is over', () => {
+test('a module with affinity runs elsewhere once its wait times out', () => {
   const bed = afterBuild();
   bed.occupy('c');
   assert.equal(bed.placed(), '');
@@ -157,7 +157,7 @@ test('affinity prefers the node that ran the dependency, even if it failed or wa
   assert.equal(bed.placed(), 'c');
 });
 
-test('affinity places an item with the upstream item of the same value, or else with any upstream item', () => {
+test('affinity prefers the node of the matching upstream item, falling back to any upstream item', () => {
   const bed = new Bed(
     [module('build', [], over(list('x', 'y'))), follower(over(list('y', 'x', 'z')))],
     4,
@@ -168,7 +168,7 @@ test('affinity places an item with the upstream item of the same value, or else 
   assert.match(bed.placed('test[2]'), /^[bc]$/);
 });
 
-test('an item follows the item that produced its value', () => {
+test('an item with affinity runs on the node that produced its value', () => {
   const bed = new Bed([module('build', [], over(list(1, 2))), follower(over(valueOf(0, 'n')))], 4);
   bed.execute('build[0]', 'c', succeeded({ n: 2 }));
   bed.execute('build[1]', 'b', succeeded({ n: 1 }));

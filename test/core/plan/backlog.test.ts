@@ -13,7 +13,7 @@ const size = (cpu: number, memory = 0): { milliCpu: number; memory: number } => 
   memory,
 });
 
-test('the predicted wait lasts until enough capacity is freed', () => {
+test('predicts how long it takes for enough capacity to become free', () => {
   const running = [
     { inMs: 300, ...size(2, 10) },
     { inMs: 100, ...size(1, 50) },
@@ -43,7 +43,7 @@ test("an overdue module's predicted remaining time equals its overrun", () => {
   );
 });
 
-test('transfer time is missing bytes divided by bandwidth, after transfers in progress', () => {
+test('the transfer estimate accounts for missing bytes, bandwidth and transfers in progress', () => {
   const [near, far, soon] = ['near', 'far', 'soon'].map((name) => nodeId(name)) as [
     NodeId,
     NodeId,

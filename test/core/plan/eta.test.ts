@@ -36,7 +36,7 @@ test('the estimate is the larger of the critical path and the total work per slo
   );
 });
 
-test('the estimate prefers reported progress to elapsed time, and makes no prediction for an overdue module', () => {
+test('the estimate prefers reported progress to elapsed time, and is omitted for overdue modules', () => {
   const { cell, session, run } = learned(4);
   const fence = cell.claim(run.number, 0, session);
   cell.now += 3_000;
@@ -104,7 +104,7 @@ function sweep(slots: number, parallelMax = 0) {
   return { cell, run: cell.state.runs.get(number)!, fences };
 }
 
-test('the progress of running items predicts the items that have not started', () => {
+test('estimates the duration of pending items from the progress of running items', () => {
   for (const { cell, run } of [sweep(2), sweep(16, 2)]) {
     cell.now += 8_000;
     assert.equal(
@@ -114,7 +114,7 @@ test('the progress of running items predicts the items that have not started', (
   }
 });
 
-test('finished items predict the others', () => {
+test('estimates the duration of remaining items from finished items', () => {
   const { cell, run, fences } = sweep(2);
   cell.now += 5_000;
   cell.result(run.number, 2, fences[0]!, took(20_000));

@@ -190,7 +190,7 @@ test('explains the grace period after a timeout', () => {
   );
 });
 
-test('explains the grace period after a cancel, and modules waiting for that CPU', () => {
+test("explains a cancelled module's grace period and why other modules wait for its CPU", () => {
   const at = new Case([module('a')]);
   const session = at.cell.open('x');
   const running = [{ run: at.run, module: 0, fence: at.cell.claim(at.run, 0, session) }];
@@ -255,7 +255,7 @@ test('explains a paused queue, a paused run, and both', () => {
   assert.equal(at.why(0), 'the run has been paused for 3 min');
 });
 
-test("names a mutex's holder, its node and how long it has been held", () => {
+test('shows which module holds a mutex, on which node and for how long', () => {
   const at = new Case([
     module('a', [], mutex('nas')),
     module('b', [], mutex('nas', 'tape')),
@@ -301,7 +301,7 @@ test('explains that the run has reached its max-parallel limit', () => {
   assert.equal(at.why(2), 'the run has reached its max-parallel limit of 2');
 });
 
-test('names the wave behind a barrier and the unfinished modules before it', () => {
+test('shows which wave a barrier blocks and which modules it is waiting for', () => {
   const at = new Case([module('a'), module('b'), module('c', [0]), module('d', [2])], {
     barrier: 'wave',
   });
@@ -553,7 +553,7 @@ test('explains files being fetched, replicated, lost or rebuilt', () => {
   assert.match(at.why(1), /^waiting for split \(ready\)/);
 });
 
-test('advises joining again if an absent node rejects the handshake', () => {
+test('suggests rejoining if an absent node rejects the handshake', () => {
   for (const yields of [false, true]) {
     const mail = new Case([module('mail', [], { effectful: true })]);
     mail.cell.open('a');

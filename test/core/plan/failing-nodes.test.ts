@@ -71,7 +71,7 @@ test('a node that fails modules instantly does not consume the whole queue', () 
   assert.deepEqual(flock.failing, ['a']);
 });
 
-test('probes a failing node with one module at a time, with capped backoff, until one succeeds [full]', () => {
+test('probes a failing node with one module at a time, backing off until a probe succeeds [full]', () => {
   const flock = new Flock({ a: broken, b: well, c: well }, 1);
   flock.add('work', 5_000, 3);
   flock.run(30_000);
@@ -87,7 +87,7 @@ test('probes a failing node with one module at a time, with capped backoff, unti
   assert.ok(flock.on('a') - before >= 8, 'it works as the others do');
 });
 
-test('a broken pipeline does not get any node excluded', () => {
+test('a broken pipeline does not cause any node to be excluded', () => {
   const wrong: Machine = (pipeline) => (pipeline === 'wrong' ? broken(pipeline) : well(pipeline));
   const flock = new Flock({ a: wrong, b: wrong, c: wrong });
   flock.add('wrong', 300);
@@ -112,7 +112,7 @@ test('a node that fails one kind of work still receives other kinds', () => {
   assert.deepEqual([found?.isWhole, [...(found?.failures.keys() ?? [])]], [false, ['python']]);
 });
 
-test('avoids a node for all pipelines if it fails single-module runs of different pipelines', () => {
+test('avoids a node entirely after single-module runs of several pipelines fail on it', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   for (let i = 0; i < 100; i++) {
     flock.add(`job-${i}`, 1);

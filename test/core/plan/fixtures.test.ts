@@ -47,7 +47,7 @@ function recorded(path: string): {
 const seconds = (ms: number): number => ms / 1000;
 
 test(
-  'plans for real workflows lie between the reference lower bound and HLFET, and beat HLFET on average [full]',
+  'plans for real workflows respect the lower bound, and match or beat HLFET [full]',
   { skip },
   (t) => {
     const ratios: number[] = [];
@@ -103,31 +103,27 @@ test(
   },
 );
 
-test(
-  'the graph of the HEFT paper: ten tasks in four waves, scheduled within its bounds on three workers',
-  { skip },
-  () => {
-    const rows = (name: string): number[][] =>
-      read(`heft/canonicalgraph_${name}.csv`)
-        .trim()
-        .split('\n')
-        .slice(1)
-        .map((line) => line.split(',').slice(1).map(Number));
-    const edges = rows('task_connectivity');
-    const times = rows('task_exe_time');
-    const modules = edges.map((_, i) =>
-      module(
-        `T${i}`,
-        edges.flatMap((row, from) => (row[i]! > 0 ? [from] : [])),
-      ),
-    );
-    const durationsMs = Float64Array.from(
-      times,
-      (row) => row.reduce((sum, time) => sum + time, 0) / row.length,
-    );
-    const plan = planSchedule(modules, { workers: 3, slots: 1 }, durationsMs);
-    assert.deepEqual(plan.waves, [[0], [1, 2, 3, 4, 5], [6, 7, 8], [9]]);
-    // Without transfers and with mean times the paper's own makespan (80, with transfers) is not undercut by any machine choice.
-    assert.ok(plan.makespanMs >= plan.lowerBoundMs && plan.makespanMs <= 80, `${plan.makespanMs}`);
-  },
-);
+test('schedules the example graph from the HEFT paper within the expected bounds', { skip }, () => {
+  const rows = (name: string): number[][] =>
+    read(`heft/canonicalgraph_${name}.csv`)
+      .trim()
+      .split('\n')
+      .slice(1)
+      .map((line) => line.split(',').slice(1).map(Number));
+  const edges = rows('task_connectivity');
+  const times = rows('task_exe_time');
+  const modules = edges.map((_, i) =>
+    module(
+      `T${i}`,
+      edges.flatMap((row, from) => (row[i]! > 0 ? [from] : [])),
+    ),
+  );
+  const durationsMs = Float64Array.from(
+    times,
+    (row) => row.reduce((sum, time) => sum + time, 0) / row.length,
+  );
+  const plan = planSchedule(modules, { workers: 3, slots: 1 }, durationsMs);
+  assert.deepEqual(plan.waves, [[0], [1, 2, 3, 4, 5], [6, 7, 8], [9]]);
+  // Without transfers and with mean times the paper's own makespan (80, with transfers) is not undercut by any machine choice.
+  assert.ok(plan.makespanMs >= plan.lowerBoundMs && plan.makespanMs <= 80, `${plan.makespanMs}`);
+});

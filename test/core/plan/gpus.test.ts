@@ -84,7 +84,7 @@ test('a device is busy while the node reports a process on it, even without a cl
   assert.deepEqual(cell.next(), ['g']);
 });
 
-test('a module that lacks only a GPU is not reported as waiting for a full node', () => {
+test('distinguishes waiting for a GPU from waiting for a free slot', () => {
   for (const [slots, text, awaits] of [
     [8, 'the only node, node-a, has too few free GPUs', 'a GPU'],
     [1, 'the only node, node-a, is full', 'a free slot'],
@@ -98,7 +98,7 @@ test('a module that lacks only a GPU is not reported as waiting for a full node'
   }
 });
 
-test('explain names the GPUs that no node has', () => {
+test('the explanation lists GPU requirements that no node meets', () => {
   const cell = new GpuCell([16 * 2 ** 30, 0]);
   const run = cell.submit([module('g', [], wants(2, 2 ** 30))]);
   assert.equal(
@@ -155,7 +155,7 @@ test('reserves CPU for a starved GPU module while the GPU is idle', () => {
   assert.deepEqual(cell.next(), ['train']);
 });
 
-test('a hedge needs a free device on another node', () => {
+test('a hedged execution needs a free GPU on another node', () => {
   const cell = new GpuCell([SMALL_GPU, SMALL_GPU]);
   cell.submit(many('g', 2, { ...wants(1), durationMs: 1000, policy: { hedgeFactor: 2 } }));
   cell.next();
@@ -168,7 +168,7 @@ test('a hedge needs a free device on another node', () => {
   );
 });
 
-test('a dry run counts devices', () => {
+test('a dry run accounts for the number of GPUs', () => {
   const modules = many('g', 4, { ...wants(1), durationMs: 1000 });
   const has = { os: '', arch: '', gpus: [], tools: {}, labels: {}, functions: [] };
   const worker = { slots: 8, has: { ...has, ...gpusOfSizes([SMALL_GPU, SMALL_GPU]) } };

@@ -220,7 +220,7 @@ test('modules beyond the cap on locality waits go to free nodes', () => {
   assert.deepEqual(placed(few.cell, few.sessions.b), []);
 });
 
-test('prefers the faster network, also for inputs that no node has', () => {
+test('prefers the node with the faster network, even if no node has the inputs', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   made(cell, run, 0, sessions.c, 'c', 100 * MIB);
@@ -240,7 +240,7 @@ test('prefers the faster network, also for inputs that no node has', () => {
   );
 });
 
-test('a node that was assigned the same input counts as having it', () => {
+test('an input counts as local to a node that is already due to fetch it', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -254,7 +254,7 @@ test('a node that was assigned the same input counts as having it', () => {
   );
 });
 
-test('a module claimed right after a result runs on the node that produced it', () => {
+test('a module claimed right after its dependency finishes runs on the node that has the output', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   const item: ResultItem = {

@@ -65,7 +65,7 @@ test('losing a node restarts its modules, holds effectful ones, and does not aff
   assert.deepEqual(counts(cell.loss('nobody')), {});
 });
 
-test('predicts the same rebuild of a single-replica artifact chain as the reducer', () => {
+test("the predicted rebuild of single-replica artifacts matches the reducer's behaviour", () => {
   const cell = new Cluster(['a', 'b']);
   const run = cell.submit([
     module('first', [], makes),
@@ -94,7 +94,7 @@ test('predicts the same rebuild of a single-replica artifact chain as the reduce
   );
 });
 
-test('predicts failed runs, waits for the lost node, and artifacts lost from finished runs', () => {
+test('predicts the failures, delays and lost artifacts that losing a node would cause', () => {
   const cell = new Cluster(['a', 'b'], { capabilities: { slots: 100, labels: { scanner: '' } } });
   const run = cell.submit([
     module('pay', [], { ...makes, effectful: true }),

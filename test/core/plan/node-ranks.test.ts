@@ -35,7 +35,7 @@ for (const [policy, expected] of [
   ['round-robin', 'abcabcbc'],
   ['packed', 'aabbbbbb'],
 ] as const)
-  test(`${policy} places modules in the same order, together or one at a time`, () => {
+  test(`the ${policy} policy places modules identically in a batch and one at a time`, () => {
     const [together, apart] = [new Bed(), new Bed()];
     together.choose(policy);
     apart.choose(policy);
@@ -43,7 +43,7 @@ for (const [policy, expected] of [
     assert.equal(Array.from({ length: 8 }, () => apart.place(1)).join(''), expected);
   });
 
-test('packed fills a busy node before an idle one, and the explanation names the policy', () => {
+test('the packed policy fills busy nodes first, and appears in the explanation', () => {
   const bed = new Bed();
   bed.choose('packed');
   bed.claim(bed.submit([module('long')]), 0, offers(bed.state)[2]!.session);

@@ -30,7 +30,7 @@ const units = (first: readonly string[]): string =>
     .toSorted()
     .join();
 
-test('finds a better order than critical path first, and the leader follows it', () => {
+test('the leader uses a better order than critical-path-first when the search finds one', () => {
   const { makespanMs, startsMs } = planSchedule(five(), { workers: 2, slots: 1 });
   assert.equal(makespanMs, 6 * MINUTE_MS);
   const predicted = five().flatMap(({ name }, i) => (startsMs[i] === 0 ? [name] : []));
@@ -132,7 +132,7 @@ test('searched plans are never longer than greedy ones, even with ties and zero 
   assert.ok(shorter >= 5, `${shorter}`);
 });
 
-test('the search is bounded, incremental, and stops when another run arrives', () => {
+test('the search is bounded and incremental, and stops when another run arrives', () => {
   // The last module needs all others, so that no schedule comes near the bound by which the search would end early.
   const wide = Array.from({ length: 5000 }, (_, i) =>
     module(`m${i}`, [], { durationMs: MINUTE_MS + ((i * 7919) % MINUTE_MS) }),

@@ -66,7 +66,7 @@ class Foreseen extends TestCell {
   }
 }
 
-test('claims the next module of a chain on the slot that a pending result frees', () => {
+test('the next module in a chain takes the slot freed by a pending result', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0]), module('c', [1])]);
   cell.grant(cell.plan());
@@ -153,7 +153,7 @@ test('a slot released while its result is pending is freed only once', () => {
   assert.deepEqual(after.names(after.plan()), ['b']);
 });
 
-test('a result with many dependents frees its slot immediately, and unblocks them once applied', () => {
+test('a result with many dependents frees its slot at once, but unblocks them only when applied', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([
     module('wide'),
@@ -249,7 +249,7 @@ test('rejected initial claims block their run only until they settle', () => {
   assert.deepEqual(cell.names(cell.plan()), ['a']);
 });
 
-test("claims a run's first modules right after its Submit, best first, and reserves their capacity", () => {
+test("claims a run's first modules immediately on submission and reserves their capacity", () => {
   const cell = new Foreseen(2);
   const modules = [
     module('a', [], { durationMs: 10 }),

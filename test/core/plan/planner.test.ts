@@ -38,7 +38,7 @@ test('orders modules by longest remaining path, then run age, then file order', 
   assert.deepEqual(names(cell, cell.plan()), ['chain', 'other', 'long', 'last', 'short', 'tie']);
 });
 
-test("uses the declared duration, falling back to the learned duration, the run's average, then 1 s", () => {
+test('takes a duration from the declaration, history or run average, and defaults to 1 s', () => {
   const cell = new PlannedCell();
   const session = cell.open('a', { capabilities: { slots: 10 } });
   const first = cell.submit([module('m')]);
@@ -107,7 +107,7 @@ test('unschedulable modules do not block others', () => {
   assert.deepEqual(names(cell, cell.claimAll()), ['g0', 'g1', 'g2', 'g3']);
 });
 
-test('proposed claims count as taken until they are settled', () => {
+test('proposed claims reserve capacity until they are settled', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 3 } });
   cell.submit(Array.from({ length: 5 }, (_, i) => module(`m${i}`)));
@@ -124,14 +124,14 @@ test('proposed claims count as taken until they are settled', () => {
   );
 });
 
-test('an unproposed plan is rolled back on the next call', () => {
+test('a plan that is never proposed is rolled back on the next call', () => {
   const cell = new PlannedCell();
   cell.open('a');
   cell.submit(Array.from({ length: 9 }, (_, i) => module(`m${i}`)));
   assert.deepEqual(names(cell, cell.plan()), names(cell, cell.plan()));
 });
 
-test('a module that was claimed meanwhile, or whose run ended, is not planned', () => {
+test('skips a module that has since been claimed or whose run has ended', () => {
   const cell = new PlannedCell();
   const session = cell.open('a', { capabilities: { slots: 1 } });
   const run = cell.submit([module('x')]);
@@ -365,7 +365,7 @@ test('drops a run that finishes while it is being scanned', () => {
   assert.deepEqual([cell.planner.busy, cell.planner.queuedCount, cell.plan()], [false, 0, []]);
 });
 
-test('a module that waits for the memory of a drained node is planned on another one', () => {
+test('a module waiting for memory on a drained node is scheduled on another node', () => {
   const GIB = 2 ** 30;
   const cell = new PlannedCell();
   cell.apply({ type: 'level', level: LEVEL });

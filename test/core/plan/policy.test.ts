@@ -81,7 +81,7 @@ test('a new run does not queue behind all ready modules', () => {
   );
 });
 
-test('a starved run gains one priority level every 30 s, and resets when scheduled', () => {
+test('a starved run gains one priority level every 30 s until it is scheduled', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 1 } });
   submit(cell, many(9, 'low'), { priority: 3 });
@@ -96,7 +96,7 @@ test('a starved run gains one priority level every 30 s, and resets when schedul
   assert.deepEqual(names(cell, cell.plan()), ['high0'], 'it was served, so it waits anew');
 });
 
-test('aging does not reorder the modules of a run that has no competitor', () => {
+test("aging does not reorder a run's modules when no other run is competing", () => {
   const firstOf = (others: readonly ModuleSpec[], policy = { priority: 0 }): string[] => {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 1 } });
@@ -239,7 +239,7 @@ test('overdue queues are served in the order they became overdue', () => {
   );
 });
 
-test('fills concurrency limits, and modules waiting for one do not block others', () => {
+test('uses concurrency limits fully without blocking unrelated modules', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 20 } });
   const nas = (max: number): Parameters<typeof module>[2] => ({

@@ -5,7 +5,7 @@ import { planSchedule } from '../../../src/core/plan/preview/schedule.ts';
 import { module } from '../cell/support/cells.ts';
 import { graph } from '../cell/support/random-log.ts';
 
-test('critical path, lower bound and makespan of a small pipeline', () => {
+test('computes the critical path, lower bound and makespan of a small pipeline', () => {
   const modules = [
     module('a', [], { durationMs: 10 }),
     module('b', [0], { durationMs: 30 }),
@@ -45,7 +45,7 @@ test('the lower bound accounts for bottlenecks at the start and end of a graph',
   assert.equal(planSchedule(mirrored, { workers: 2, slots: 2 }).lowerBoundMs, 30);
 });
 
-test('a module takes all its CPU slots from one worker, and is unplaced if no worker is large enough', () => {
+test('a module is placed only if a single worker has enough CPU slots', () => {
   const modules = [
     module('a', [], { durationMs: 10, requires: { cpu: 2 } }),
     module('b', [], { durationMs: 10, requires: { cpu: 2 } }),
@@ -148,7 +148,7 @@ test('an empty pipeline has a makespan of zero', () => {
   );
 });
 
-test('the same pipeline is planned the same way each time', () => {
+test('planning a pipeline is deterministic', () => {
   for (let seed = 0; seed < 20; seed++) {
     const modules = graph(seed);
     assert.deepEqual(
@@ -210,7 +210,7 @@ test('schedules respect the lower bound, dependencies and slot limits, and never
   );
 });
 
-test('large files stay on their producer, and transfers take network time sequentially', () => {
+test('the schedule avoids moving large files, and models transfers as sequential', () => {
   const MB = 1e6;
   const worker = { slots: 1, bytesPerSecond: 100 * MB };
   const chains = [

@@ -42,7 +42,7 @@ function started(sketch: ModuleSketch = slow, slots = 1): { cell: Hedged; run: n
   return { cell, run };
 }
 
-test('hedges after factor × predicted duration, and reports when that is due', () => {
+test('hedges a module after a multiple of its predicted duration, and reports the deadline', () => {
   const { cell, run } = started();
   const at = cell.now + 8_000;
   assert.equal(cell.planner.nextWakeAt(cell.now), at);
@@ -70,7 +70,7 @@ test('hedging needs a declared or learned duration, and at least one second of r
   assert.equal(unasked.planner.nextWakeAt(unasked.now), Infinity);
 });
 
-test('hedges only on another eligible node that is idle after all ready work is placed', () => {
+test('hedging uses only other eligible nodes that would otherwise be idle', () => {
   const { cell, run } = started({ ...slow, requires: { labels: ['gpu'] } });
   cell.now += 60_000;
   assert.deepEqual(cell.hedges(), [], 'the other node does not fit');
@@ -109,7 +109,7 @@ test('does not hedge a finishing, finished or already hedged module, or retry a 
   assert.deepEqual(cell.hedges(), []);
 });
 
-test('both hedged executions count towards max-parallel and capacity, and the survivor is not hedged again', () => {
+test('both executions of a hedged module count towards max-parallel and capacity', () => {
   const cell = new Hedged();
   cell.open('a', { capabilities: { slots: 1 } });
   const tight = cell.submit([module('x', [], slow), module('z')], undefined, 'pipeline', {

@@ -67,7 +67,7 @@ test('a retry prefers the node where the module has failed least often', () => {
   );
 });
 
-test('only the failed module avoids the node, not similar modules', () => {
+test("a module's failure on a node does not make similar modules avoid that node", () => {
   const flock = new Flock('ab');
   assert.equal(flock.goes(), 'a');
   const other = flock.submit([module('y', [], patient), module('z', [], patient)]);
@@ -110,7 +110,7 @@ test('a retry waits a bounded time for another node without blocking other modul
   assert.equal(flock.goes(), 'a', 'nobody knows when there is room elsewhere');
 });
 
-test('a retry does not wait for a node that is ineligible or busy for long', () => {
+test('a retry does not wait for a node that is ineligible or will be busy for a long time', () => {
   const flock = new Flock('ab', patient, 1);
   assert.equal(flock.goes(), 'a');
   flock.submit([module('long', [], { durationMs: 60_000 })]);

@@ -215,7 +215,7 @@ test('removes a leaving member immediately', () => {
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B', leaving: 'B' }), 'A//');
 });
 
-test('a leaving leader proposes a voter set without itself or dead members, then transfers leadership', () => {
+test('a departing leader removes itself and dead members from the voters, then transfers leadership', () => {
   assert.equal(step({ live: 'ABC', voters: 'ABC', leaving: 'A' }), 'B/C/');
   assert.equal(step({ live: 'AB', voters: 'ABC', leaving: 'A', dead: { C: 1000 } }), 'B//');
   assert.equal(step({ live: 'ABCD', voters: 'ABC', standbys: 'D', leaving: 'A' }), 'BCD//');
@@ -290,7 +290,7 @@ test('ranks candidates by host diversity, then fewer flaps, longer uptime and lo
   );
 });
 
-test('every step is legal and keeps live majorities', () => {
+test('every membership change is valid and preserves a live majority', () => {
   const letters = 'ABCDEFG'.split('');
   const some = fc.subarray(letters.slice(1));
   const situation = fc

@@ -92,7 +92,7 @@ test('log queries stay correct after append, truncate and compact', () => {
   );
 });
 
-test('one Append is bounded in entries and bytes, but one large entry always fits', () => {
+test('an Append is limited in entries and bytes, but can always carry one large entry', () => {
   const log = new RaftLog(NO_SNAPSHOT, []);
   log.append(Array.from({ length: 3000 }, (_, i) => entry(i + 1, 1, false)));
   assert.equal(log.batch(1, 3000).length, APPEND_ENTRIES_MAX);

@@ -139,7 +139,7 @@ test('small Appends and replies to earlier heartbeats do not grow the in-flight 
   assert.ok(inflightBytes < INFLIGHT_BYTES_MIN + ENTRY_BYTES_MAX, `${inflightBytes}`);
 });
 
-test('proposals are refused when too large, when empty, and when too much is uncommitted', () => {
+test('rejects oversized or empty proposals, and limits the uncommitted backlog', () => {
   const cell = led();
   const reason = (effects: readonly RaftEffect[]): string =>
     ofType(effects, 'refused')[0]?.reason ?? 'accepted';
@@ -243,7 +243,7 @@ test('a single voter commits and reads on its own', () => {
   assert.equal(cell.raft('A').commitIndex, 3);
 });
 
-test('a member that stepped down waits for 2E before it campaigns', () => {
+test('a member that stepped down waits two election timeouts before campaigning', () => {
   const cell = led();
   cell.step('A', { type: 'stepDown', reason: 'test' });
   for (const id of 'BC') cell.crash(id);

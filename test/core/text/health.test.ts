@@ -57,7 +57,7 @@ const cases: readonly (readonly [Partial<HealthFacts>, string, RegExp?])[] = [
 ];
 
 for (const [facts, expected, advice] of cases)
-  test(`health: ${expected}`, () => {
+  test(`reports health as "${expected}"`, () => {
     const { severity, summary, details } = healthOf({ ...healthy, ...facts });
     assert.equal(`${severity}: ${summary}`, expected);
     if (advice !== undefined) assert.match(details.join(' '), advice);

@@ -55,7 +55,7 @@ async function runNamed(node: TestNode, name: string): Promise<RunJson> {
   return node.get<RunJson>(`/api/v1/runs/${found.runId}`);
 }
 
-scenario('clients of a cluster', { size: 3 }, async (cluster, step) => {
+scenario('client access to a cluster', { size: 3 }, async (cluster, step) => {
   const worker = await cluster.launch('n3', { args: ['--no-vote'] });
   await cluster.ready(cluster.alive, 3);
 

@@ -367,7 +367,7 @@ async function executionOnWorkers(shell: Shell): Promise<void> {
 }
 
 scenario(
-  'the scripts of the compatible APIs pass while the leader is killed',
+  'client scripts for the compatible APIs succeed even if the leader is killed',
   { skip },
   async (cluster, step) => {
     const first = await cluster.launch('n0', { args, bootstrap: [] });

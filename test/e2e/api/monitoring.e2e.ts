@@ -39,7 +39,7 @@ interface Sample {
   readonly value: [number, string];
 }
 
-test('every alert rule has a test, which passes', { skip }, () => {
+test('every alert rule has a passing test', { skip }, () => {
   const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', 'alerts.test.yaml'], {
     cwd: directory,
     encoding: 'utf8',

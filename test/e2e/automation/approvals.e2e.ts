@@ -16,7 +16,7 @@ modules:
     run: test "\${{ needs.gate.outputs.comment }} \${{ needs.scan.outputs.verdict }}" = "go clean"
 `;
 
-scenario('an approval outlives the leader', { size: 3 }, async (cluster) => {
+scenario('an approval survives the loss of the leader', { size: 3 }, async (cluster) => {
   const file = join(cluster.root, 'release.yaml');
   writeFileSync(file, pipeline);
   const follower = new Cli(cluster, ['run', file, '--place-timeout', '1s']);

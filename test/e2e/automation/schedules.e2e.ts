@@ -54,40 +54,44 @@ function timeText(time: number): string {
 }
 
 describe('schedules', { concurrency: true }, () => {
-  scenario('each minute fires once while the leader is killed', { size: 3 }, async (cluster) => {
-    const { next } = await addTrigger(cluster, cluster.node('n0'), '* * * * *', false);
-    const first = Date.parse(next[0]!);
-    // The first leader dies just before it can fire, and the second while it fires.
-    for (const killAt of [first - 100, first + MINUTE_MS + 10]) {
-      await sleepUntil(killAt - 2000);
-      const leader = await cluster.leader();
-      await sleepUntil(killAt);
-      await cluster.kill(leader);
-      await cluster.leader();
-      await cluster.launch(leader.name);
-      await cluster.ready();
-    }
-    const node = await cluster.leader();
-    await until('both minutes have run', async () => {
-      const runs = await runsOn(node);
-      return runs.filter(({ phase }) => phase === 'succeeded').length >= 2;
-    });
-    await sleep(QUIET_MS);
-    await node.ask('POST', '/api/v1/triggers/tick:pause');
-    const runs = await until('all runs have ended', async () => {
-      const all = await runsOn(node);
-      return all.every(({ phase }) => phase === 'succeeded') && all.toReversed();
-    });
-    // A module that was killed with its node runs again, but in the same run.
-    assert.deepEqual(
-      [...new Set(ledgerOf(cluster))].sort(),
-      runs.map(({ runId }, minute) => `${timeText(first + minute * MINUTE_MS)} ${runId}`),
-    );
-    for (const { startedBy } of runs) assert.match(startedBy ?? '', /\btick\b/);
-  });
+  scenario(
+    'a schedule fires exactly once per minute even if the leader is killed',
+    { size: 3 },
+    async (cluster) => {
+      const { next } = await addTrigger(cluster, cluster.node('n0'), '* * * * *', false);
+      const first = Date.parse(next[0]!);
+      // The first leader dies just before it can fire, and the second while it fires.
+      for (const killAt of [first - 100, first + MINUTE_MS + 10]) {
+        await sleepUntil(killAt - 2000);
+        const leader = await cluster.leader();
+        await sleepUntil(killAt);
+        await cluster.kill(leader);
+        await cluster.leader();
+        await cluster.launch(leader.name);
+        await cluster.ready();
+      }
+      const node = await cluster.leader();
+      await until('both minutes have run', async () => {
+        const runs = await runsOn(node);
+        return runs.filter(({ phase }) => phase === 'succeeded').length >= 2;
+      });
+      await sleep(QUIET_MS);
+      await node.ask('POST', '/api/v1/triggers/tick:pause');
+      const runs = await until('all runs have ended', async () => {
+        const all = await runsOn(node);
+        return all.every(({ phase }) => phase === 'succeeded') && all.toReversed();
+      });
+      // A module that was killed with its node runs again, but in the same run.
+      assert.deepEqual(
+        [...new Set(ledgerOf(cluster))].sort(),
+        runs.map(({ runId }, minute) => `${timeText(first + minute * MINUTE_MS)} ${runId}`),
+      );
+      for (const { startedBy } of runs) assert.match(startedBy ?? '', /\btick\b/);
+    },
+  );
 
   test(
-    'an effectful module runs once across a partition of two nodes',
+    'an effectful module runs only once when two nodes are partitioned',
     { skip: lanProblem(), timeout: TEST_MS_MAX },
     () =>
       play({

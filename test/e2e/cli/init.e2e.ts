@@ -51,10 +51,14 @@ scenario('skein init', {}, async (cluster, step, t) => {
     assert.equal((await run('ci', join(cluster.root, 'ci'))).code, 1);
   });
 
-  await t.test('transcode keeps every frame and the audio', { skip: noFfmpeg }, async () => {
-    await initAndRun('transcode');
-    const query = '-v error -show_entries stream=codec_name,nb_frames -of csv=p=0'.split(' ');
-    const streams = execFileSync('ffprobe', [...query, join(results('transcode'), 'video.mp4')]);
-    assert.match(streams.toString(), /^h264,150\naac,/);
-  });
+  await t.test(
+    'the transcode template preserves every frame and the audio',
+    { skip: noFfmpeg },
+    async () => {
+      await initAndRun('transcode');
+      const query = '-v error -show_entries stream=codec_name,nb_frames -of csv=p=0'.split(' ');
+      const streams = execFileSync('ffprobe', [...query, join(results('transcode'), 'video.mp4')]);
+      assert.match(streams.toString(), /^h264,150\naac,/);
+    },
+  );
 });

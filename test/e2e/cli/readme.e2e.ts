@@ -22,28 +22,32 @@ async function statusAfterLogin(link: string): Promise<number> {
   return (await fetch(`${origin}/api/v1/status`, { headers: { cookie } })).status;
 }
 
-scenario('the demo survives its leader, and its link opens the web UI', {}, async (cluster) => {
-  const demo = spawnTied('npm', ['run', '--no-update-notifier', 'demo'], {
-    ...cluster.environmentOf('demo'),
-    PATH: process.env['PATH'],
-    TMPDIR: cluster.root,
-    // The demo must ignore the settings of the user's own nodes.
-    SKEIN_BOOTSTRAP: '/not/an/address',
-  });
-  const closed = once(demo, 'close');
-  let output = '';
-  let status: number | undefined;
-  demo.stderr!.setEncoding('utf8').on('data', (text: string) => (output += text));
-  for await (const line of createInterface({ input: demo.stdout! })) {
-    output += `${line}\n`;
-    const link = /web UI: (\S+)/.exec(line)?.[1];
-    if (link !== undefined) status = await statusAfterLogin(link);
-  }
-  await closed;
-  assert.equal(demo.exitCode, 0, output);
-  assert.match(output, /kill -9[^]*No result was lost or recorded twice/);
-  assert.equal(status, 200);
-});
+scenario(
+  'the demo survives the loss of its leader, and its link opens the web UI',
+  {},
+  async (cluster) => {
+    const demo = spawnTied('npm', ['run', '--no-update-notifier', 'demo'], {
+      ...cluster.environmentOf('demo'),
+      PATH: process.env['PATH'],
+      TMPDIR: cluster.root,
+      // The demo must ignore the settings of the user's own nodes.
+      SKEIN_BOOTSTRAP: '/not/an/address',
+    });
+    const closed = once(demo, 'close');
+    let output = '';
+    let status: number | undefined;
+    demo.stderr!.setEncoding('utf8').on('data', (text: string) => (output += text));
+    for await (const line of createInterface({ input: demo.stdout! })) {
+      output += `${line}\n`;
+      const link = /web UI: (\S+)/.exec(line)?.[1];
+      if (link !== undefined) status = await statusAfterLogin(link);
+    }
+    await closed;
+    assert.equal(demo.exitCode, 0, output);
+    assert.match(output, /kill -9[^]*No result was lost or recorded twice/);
+    assert.equal(status, 200);
+  },
+);
 
 scenario("the README's commands", { size: 1 }, async (cluster, step) => {
   const { blocks, prose } = pages.find(({ file }) => file === 'README.md')!;

@@ -25,7 +25,7 @@ function damage(dataDir: string): void {
   assert.notEqual(readOfflineLog(dataDir).damaged, '');
 }
 
-scenario('a log damaged in the middle', { size: 3 }, async (cluster, step) => {
+scenario('recovery from corruption in the middle of a log', { size: 3 }, async (cluster, step) => {
   const first = await cluster.submit(cluster.node('n0'), layers(cluster.ledger, 6, 4, 0.05));
   await cluster.final(first);
   const leader = await cluster.leader();

@@ -51,7 +51,7 @@ async function isTroubled(node: TestNode): Promise<boolean> {
   return troubles.some(({ code, name }) => code === 'disk-full' && name === node.name);
 }
 
-scenario('a full disk', { profile: 'default' }, async (cluster, step, t) => {
+scenario('running a node on a full disk', { profile: 'default' }, async (cluster, step, t) => {
   const disk = smallDisk();
   if (disk === undefined) return t.skip('mounting a small disk needs root');
   t.after(() => {

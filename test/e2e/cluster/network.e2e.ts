@@ -69,7 +69,7 @@ function multicastProblem(): Promise<string | undefined> {
 }
 
 scenario(
-  'two nodes started without any option find each other by mDNS',
+  'two nodes with default options discover each other through mDNS',
   {},
   async (cluster, _step, t) => {
     const { prefix, holder } = await ownNetwork(`${cluster.mark}/network`);

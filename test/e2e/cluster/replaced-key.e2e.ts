@@ -16,7 +16,7 @@ const FOURTH = formatKey(new Uint8Array(32).fill(4));
 const WATCH_MS = 5000;
 const USES_SECRET = `modules: { a: { secrets: [TOKEN], run: 'test "$TOKEN" = swordfish' } }`;
 
-scenario('a replaced cluster key', { size: 2 }, async (cluster, step) => {
+scenario('replacing the cluster key', { size: 2 }, async (cluster, step) => {
   const [pipeline, backup] = [join(cluster.root, 'pipeline.yaml'), join(cluster.root, 'backup')];
   const cli = async (node: string, args: readonly string[], succeeds = true): Promise<string> => {
     const result = await runCli(cluster, [...args, '--data-dir', cluster.dataDir(node)], {

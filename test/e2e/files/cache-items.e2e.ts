@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
 
-scenario('cache per item', { size: 1, slots: 2 }, async (cluster, step) => {
+scenario('per-item result caching', { size: 1, slots: 2 }, async (cluster, step) => {
   const root = join(cluster.root, 'project');
   const ledger = join(cluster.root, 'ledger');
   const write = (name: string, text: string): void => {

@@ -9,7 +9,7 @@ import { script } from '../support/test-node.ts';
 /** The digest and the flag that follow the code in its file. */
 const TRAILER_BYTES = 21;
 
-scenario('the cached code of a node', {}, async (cluster, step) => {
+scenario("a node's V8 code cache", {}, async (cluster, step) => {
   const env = { XDG_CACHE_HOME: join(cluster.root, 'cache') };
   const start = async (): Promise<void> => {
     await cluster.launch('n0', { bootstrap: [], env });

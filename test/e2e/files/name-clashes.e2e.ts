@@ -19,7 +19,7 @@ modules:
   MAKE: { run: printf 5 > f; mkdir e; printf 6 > e/f, outputs: { one: f, ONE: e/f } }
 `;
 
-scenario('names that differ in case', { size: 1, skip }, async (cluster, step, t) => {
+scenario('file names that differ only in case', { size: 1, skip }, async (cluster, step, t) => {
   const cwd = foldingDirectory()!;
   const env = {
     ...cluster.environmentOf('cli'),

@@ -81,7 +81,7 @@ async function untilRunning(path: string, module: string): Promise<void> {
 }
 
 test(
-  'compose: a run finishes although node1 is killed, and node1 rejoins',
+  'under Docker Compose, a run survives a killed node, which then rejoins',
   { skip: await reasonToSkip(), timeout: 2 * BUILD_MS },
   async () => {
     try {

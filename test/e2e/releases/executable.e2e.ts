@@ -51,7 +51,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
   writeFileSync(join(work, 'pipeline.yaml'), PIPELINE);
   writeFileSync(join(work, 'double.ts'), FUNCTION);
 
-  await t.test('concurrent first starts all succeed', async () => {
+  await t.test('several instances can start concurrently on first use', async () => {
     const starts = Array.from({ length: 5 }, () => skein(['version'], { PATH: '' }));
     for (const { stdout, stderr } of await Promise.all(starts))
       assert.match(stderr + stdout, /^skein \d/);
@@ -68,7 +68,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     });
   });
 
-  await t.test('hints name the executable', async () => {
+  await t.test("hints use the executable's actual name", async () => {
     await assert.rejects(skein(['status']), { code: 3, stderr: /`\.\.\/skein-x[ `]/ });
   });
 
@@ -83,7 +83,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     await event('leader-elected');
     const api = ['--api', String(started['httpsUrl'])];
 
-    await t.test('the join line names the executable', () => {
+    await t.test("the printed join command uses the executable's path", () => {
       assert.ok(String(started['join']).startsWith(`${executable} `), String(started['join']));
     });
 
@@ -101,16 +101,19 @@ test('the single executable works without Node.js', { skip }, async (t) => {
       });
     });
 
-    await t.test('a function and a command run, submitted over pinned HTTPS', async () => {
-      const pin = ['--tls-fingerprint', String(started['tlsFingerprint'])];
-      const { stdout } = await skein(['run', '--logs', 'pipeline.yaml', ...api, ...pin]);
-      assert.match(stdout, /it is 42/);
-      assert.match(stdout, /double\.ts:2/);
-      await assert.rejects(skein(['status', ...api], { SKEIN_TLS_FINGERPRINT: '0'.repeat(64) }), {
-        code: 3,
-        stderr: /does not match the pinned fingerprint.*\nhint: Either/,
-      });
-    });
+    await t.test(
+      'runs a function and a command submitted over HTTPS with a pinned certificate',
+      async () => {
+        const pin = ['--tls-fingerprint', String(started['tlsFingerprint'])];
+        const { stdout } = await skein(['run', '--logs', 'pipeline.yaml', ...api, ...pin]);
+        assert.match(stdout, /it is 42/);
+        assert.match(stdout, /double\.ts:2/);
+        await assert.rejects(skein(['status', ...api], { SKEIN_TLS_FINGERPRINT: '0'.repeat(64) }), {
+          code: 3,
+          stderr: /does not match the pinned fingerprint.*\nhint: Either/,
+        });
+      },
+    );
   } finally {
     node.kill('SIGTERM');
     assert.deepEqual(await exited, [0, null]);

@@ -26,7 +26,7 @@ async function onMac(t: TestContext, ...command: string[]): Promise<string> {
   return output;
 }
 
-test('the Mac stand-in reproduces differences between macOS and Linux', { skip }, async (t) => {
+test('the simulated Mac reproduces differences between macOS and Linux', { skip }, async (t) => {
   const script = `
     env -i /usr/local/bin/node -p process.platform
     id -u
@@ -51,7 +51,7 @@ for (const [what, file] of [
   ['the locks of data directories', 'test/io/data-dir/data-dir.test.ts'],
   ['cancels and timeouts', 'test/executor/process/process-tree.test.ts'],
 ] as const)
-  test(`${what} work on the Mac stand-in`, { skip }, async (t) => {
+  test(`${what} work on the simulated Mac`, { skip }, async (t) => {
     const output = await onMac(t, 'node', 'test/e2e.ts', file);
     const { counts, skipReasons } = parseResults(output);
     assert.ok((counts.get('pass') ?? 0) > 0, output);

@@ -73,7 +73,7 @@ for (const [commit, successesMin] of Object.entries(SUCCESSES_MIN))
     assert.ok(successes >= successesMin, `only ${successes} pipelines succeeded`);
   });
 
-test('the comparison notices a changed phase, name, value, log or artifact', options, async () => {
+test('the comparison detects a changed phase, name, value, log or artifact', options, async () => {
   const sampleWith = (word: string): Sample => {
     const text = `modules:
       make: { run: 'echo x=${word} | tee -a "$SKEIN_OUTPUT" file', outputs: { out: file } }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
-scenario('failed probes', { size: 1 }, async (cluster, step) => {
+scenario('reporting failed tool probes', { size: 1 }, async (cluster, step) => {
   const leader = await cluster.leader();
   const bin = `${cluster.dataDir('broken')}-bin`;
   const program = (name: string, script: string): void =>

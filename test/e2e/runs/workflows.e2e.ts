@@ -140,7 +140,7 @@ function writePipelines(folder: string): string {
   return all;
 }
 
-scenario('workflows of other systems', { skip, slots: 8 }, async (cluster) => {
+scenario('workflows imported from other systems', { skip, slots: 8 }, async (cluster) => {
   const bin = join(cluster.root, 'bin');
   const folder = join(cluster.root, 'project');
   for (const name of tools) write(join(bin, name), tool);

@@ -17,7 +17,7 @@ const sweep = {
   },
 };
 
-scenario('the results of a sweep', { size: 1, skip: noBrowser }, async (cluster, step) => {
+scenario('web UI: parameter sweep results', { size: 1, skip: noBrowser }, async (cluster, step) => {
   const [node] = cluster.alive as [TestNode];
   const runId = await cluster.submit(node, {
     ledger: cluster.ledger,

@@ -64,7 +64,7 @@ function click(page: Page, name: string): Promise<void> {
   return page.getByRole('button', { name, exact: true }).click();
 }
 
-scenario('new run, schedules and settings', { skip: noBrowser }, async (cluster, step) => {
+scenario('web UI: new runs, schedules and settings', { skip: noBrowser }, async (cluster, step) => {
   // With this variable, local browsers must log in too, so they can have a lesser role.
   const node = await cluster.launch('n0', { env: { SKEIN_HTTP_TOKEN: 'secret-of-this-test' } });
   await cluster.ready();

@@ -231,7 +231,7 @@ function unkillableCases(): Case[] {
 }
 
 test(
-  "a driver's sweep runs at startup, and before the death of a supervisor is reported",
+  'a driver cleans up orphans at startup and before a supervisor crash is reported',
   { skip: needsProc },
   async (t) => {
     const prefixes: string[] = [];

@@ -184,7 +184,7 @@ test('saves and restores caches for functions [full]', async (t) => {
   assert.deepEqual((await run(bundled(source, 'go', { caches: [cache()] }))).values, { was: true });
 });
 
-test('cache keys derive from parameters, environment variables and files, and an unmatched hashFiles is empty', () => {
+test('cache keys can depend on parameters, environment variables and file hashes', () => {
   const file = (path: string, cid: string): ExecutionInput['files'][number] => ({
     path,
     cid: cid as Cid,

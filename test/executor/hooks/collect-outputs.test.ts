@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path';
 import test from 'node:test';
 import { collectOutputs } from '../../../src/executor/hooks/outputs.ts';
 
-test('collects the right content for every name of a linked file', async (t) => {
+test('collects the correct content for every link to a file', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-links-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -55,7 +55,7 @@ test('a directory output includes all its contents, even files that patterns ski
   );
 });
 
-test('an optional output may be missing, but other errors still fail it', async (t) => {
+test('an optional output may be missing, but other output errors still cause a failure', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-optional-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -89,7 +89,7 @@ test('suggests the likely path for an output that matches nothing', async (t) =>
     });
 });
 
-test('more files than one message can list are refused before any of them is moved [full]', async (t) => {
+test('rejects an oversized file list before moving any files [full]', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-many-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');

@@ -55,7 +55,7 @@ test('beforeStart hooks run in order, merge variables and stop when the executio
   assert.deepEqual(steps, ['closed']);
 });
 
-test('an afterExit error fails a successful execution, but is ignored after a failure so that later hooks run', async (t) => {
+test('an afterExit error fails a successful execution, but is ignored if the execution already failed', async (t) => {
   const seen: boolean[] = [];
   const files = filesWith(
     t,

@@ -9,7 +9,7 @@ import { bench, command } from '../harness.ts';
 
 const set = 'echo machine=vm-7 >> "$SKEIN_OUTPUT"';
 
-test('values are reported after an exit code, a signal and an invalid entry', async (t) => {
+test('output values are reported despite a non-zero exit, a signal or an invalid entry', async (t) => {
   const { run } = bench(t);
   for (const [rest, code] of [
     ['exit 3', 'MODULE_EXIT'],
@@ -23,7 +23,7 @@ test('values are reported after an exit code, a signal and an invalid entry', as
   assert.deepEqual((await run(command('exit 1'))).values, {});
 });
 
-test('values are reported after a timeout and a cancel [full]', async (t) => {
+test('output values are reported after a timeout or cancellation [full]', async (t) => {
   const { run, executor } = bench(t);
   for (const code of ['MODULE_TIMEOUT', 'MODULE_CANCELLED'] as const) {
     const ready = join(await folderWith(t, {}), 'ready');

@@ -76,7 +76,7 @@ async function text(lab: Lab, outcome: Outcome, output: string): Promise<string>
   return Buffer.concat(await content.toArray()).toString();
 }
 
-test('a path gives a file, a pattern gives a list of files with their paths', async (t) => {
+test('an output path produces one file, and a pattern produces a file list', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     `mkdir -p out/deep; printf a > out/a; printf bb > 'out/deep/b c'; printf ü > "out/$(printf 'new\\nline ü')"; printf log > log; printf '#!/bin/sh' > tool; chmod +x tool`,
@@ -127,7 +127,7 @@ test('deduplicates identical content and identical file lists [full]', async (t)
   assert.equal(one.node.list().length, 4, 'the bytes, the list, and the times of both');
 });
 
-test('inputs are at the paths in their environment variables, and writes never change the blob [full]', async (t) => {
+test('environment variables point to the inputs, and writing to an input never changes its blob [full]', async (t) => {
   const one = lab(t);
   const big = await put(one.store, 'big', new Uint8Array(600_000).fill(7));
   const small = await put(one.store, 'deep/with space', 'small');
@@ -222,7 +222,7 @@ test("a Python executor's large pickle is shared without a warning", async (t) =
   assert.deepEqual(await place('OTHER', new Placer(false)), [false, '']);
 });
 
-test('rejects names that are invalid on Windows only on Windows', async (t) => {
+test('enforces Windows file name restrictions only on Windows', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-names-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const source = join(folder, 'source');
@@ -426,7 +426,7 @@ test('preserves empty files, sparse files and names with special characters [ful
   assert.equal(back.tail.replaceAll(' ', ''), `${names.length + 1}\n5242883\nend`);
 });
 
-test('a file that is larger than any blob is refused before it is read', async (t) => {
+test('rejects a file over the blob size limit without reading it', async (t) => {
   const one = lab(t);
   const file = join(one.folder, 'huge');
   writeFileSync(file, '');
@@ -651,7 +651,7 @@ test('a module can be cancelled while its outputs are being stored [full]', asyn
   assert.equal((await outcome).error?.code, 'MODULE_CANCELLED');
 });
 
-test('stores an output file without read or write permission', async (t) => {
+test('stores an output file that has no read or write permission', async (t) => {
   const one = lab(t);
   const file = join(one.folder, 'locked');
   writeFileSync(file, 'x');
@@ -704,7 +704,7 @@ test('writes nothing to the working directory of a finished module', async (t) =
   assert.ok(!readdirSync(join(folder, 'in')).includes('B'));
 });
 
-test('late log output does not collect the files twice [full]', async (t) => {
+test('late log output does not cause files to be collected twice [full]', async (t) => {
   const outcome = await lab(t).execute('mkdir f && cd f && seq 8000 | xargs touch; sleep 0.1 &', {
     outputs: [{ name: 'f', pattern: 'f' }],
   });

@@ -87,7 +87,7 @@ test('a live reader gets whole characters across file boundaries', async (t) => 
   await log.finish();
 });
 
-test('output over the limit keeps its head, a marker line and a line-aligned tail [full]', async (t) => {
+test('oversized output is truncated to its head, a marker and its last whole lines [full]', async (t) => {
   await fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 2049, max: 40_000 }),
@@ -157,7 +157,7 @@ test('a live log can be read from any offset, and reports truncated ranges', asy
   await log.finish();
 });
 
-test('a disk write error ends the log but not the output', async (t) => {
+test('output continues after a disk error stops writes to the log file', async (t) => {
   const log = new OutputLog(
     join(temporaryFolder(t), 'no', 'such', 'folder', 'l1'),
     () => undefined,
@@ -175,7 +175,7 @@ function marksIn(index: string): LogMark[] {
   return reader.marks;
 }
 
-test('steps add nothing to the output, and a short index needs no file', (t) => {
+test('step markers do not alter the output, and a short log index needs no file', (t) => {
   const { log, folder } = bed(t);
   const end = { result: 'failure', exitCode: 2, durationMs: 5 } as const;
   const forged = '0 0 ["forged"]\n';
@@ -193,7 +193,7 @@ test('steps add nothing to the output, and a short index needs no file', (t) => 
   );
 });
 
-test('a long index is a file that can be read live, and counts the output before truncation', async (t) => {
+test('a long log index can be read live from a file, and keeps pre-truncation offsets', async (t) => {
   const { log, live } = bed(t);
   log.beginStep('silent');
   const liveIndex = async (): Promise<string> =>

@@ -13,7 +13,7 @@ import {
 import { baseEnvironment, mergeEnvironments } from '../../../src/executor/shared/environment.ts';
 import { invocationOf, programFileNames } from '../../../src/executor/shared/search-path.ts';
 
-test('names of environment variables ignore case on Windows only', () => {
+test('environment variable names are case-insensitive only on Windows', () => {
   const env = { Path: 'C:\\bin', skein_key: 'secret', windir: 'C:\\Windows' };
   assert.deepEqual(baseEnvironment(env, 'win32'), {
     PATH: 'C:\\bin',
@@ -29,7 +29,7 @@ test('names of environment variables ignore case on Windows only', () => {
   assert.deepEqual(shellPaths({ A: '/a\\b' }, 'linux'), { A: '/a\\b' });
 });
 
-test("the shell is Git's bash and never that of WSL", () => {
+test("uses Git Bash as the shell, never WSL's bash", () => {
   const files = [
     'C:\\Windows\\System32\\bash.exe',
     'C:\\Local\\WindowsApps\\bash.exe',
@@ -57,7 +57,7 @@ test('tools are found by PATHEXT, and batch files run through cmd.exe', () => {
   assert.deepEqual(args, ['/d', '/s', '/c', '""C:\\a b\\npm.CMD" --version"']);
 });
 
-test('process lists are parsed, and an error message is not an empty list', () => {
+test('parses process lists, and does not mistake an error message for an empty list', () => {
   const wmic =
     'CreationDate  ParentProcessId  ProcessId\n   0  4\n20260301143000.250999+060  4  88  \n';
   assert.deepEqual(parseWindowsProcesses(wmic), [
@@ -114,7 +114,7 @@ test('descendants are killed, but not the children of an earlier process with th
   assert.deepEqual(state.alive(), [20, 21]);
 });
 
-test('programs that bash started are killed although their Windows parent is gone', async () => {
+test('kills programs started by bash even if their Windows parent process has exited', async () => {
   const { state, kill } = system([
     [10, 1, 1000],
     [12, 99, 1200],
@@ -132,7 +132,7 @@ test('programs that bash started are killed although their Windows parent is gon
   assert.deepEqual(state.alive(), [30]);
 });
 
-test('a child that starts during the kill dies, and a process that reuses a killed ID survives', async () => {
+test('kills a child spawned during termination, but spares a process that reuses a PID', async () => {
   const { state, kill } = system([
     [10, 1, 1000],
     [11, 10, 1100],
@@ -149,7 +149,7 @@ test('a child that starts during the kill dies, and a process that reuses a kill
   assert.deepEqual(state.alive(), [11, 13]);
 });
 
-test('the orphans of a root that has just exited are killed, and its ID is then forgotten', async () => {
+test('kills the orphans of a root process that just exited, then stops tracking its PID', async () => {
   const { state, child, kill } = system([
     [11, 10, 1100],
     [10, 1, 2001],
@@ -161,7 +161,7 @@ test('the orphans of a root that has just exited are killed, and its ID is then 
   assert.equal(await kill(), true);
 });
 
-test('without a process list, taskkill is used and the result is uncertain', async () => {
+test('falls back to taskkill without a process list, and reports the result as uncertain', async () => {
   const { state, kill } = system([[10, 1, 1000]]);
   state.canList = false;
   assert.equal(await kill(), false);

@@ -17,7 +17,7 @@ function masked(values: readonly string[], ...chunks: (string | Uint8Array)[]): 
   return Buffer.concat([...parts, stream.end()]).toString();
 }
 
-test('however output is split, exactly the bytes of all matches are masked [both]', () => {
+test('masks exactly the matching bytes, regardless of how the output is chunked [both]', () => {
   const word = (minLength: number, maxLength: number) =>
     fc.string({ unit: fc.constantFrom('a', 'b', '.'), minLength, maxLength });
   const property = fc.property(
@@ -41,7 +41,7 @@ test('buffers only output that could be the start of a secret', () => {
   assert.deepEqual(['...', 'a p@s', 't\n', 'c\n'].map(write), ['...', 'a ', 'p@st\n', 'c\n']);
 });
 
-test('base64 is masked at every alignment, wrapped at any place and split at any byte', () => {
+test('masks base64-encoded secrets regardless of alignment, line wrapping and chunking', () => {
   const long = 'correct horse battery staple '.repeat(3);
   for (const lineBreak of ['\n', '\r\n'])
     for (let before = 0; before < 60; before++) {
@@ -53,7 +53,7 @@ test('base64 is masked at every alignment, wrapped at any place and split at any
     }
 });
 
-test('a value of several lines is masked as a whole and by line, except for short lines', () => {
+test('masks a multi-line secret both whole and line by line, except for short lines', () => {
   const key = '{\n  "key": "swordfish"\n}';
   assert.equal(masked([key], `<${key}> { } "key": "swordfish"`), '<***> { } ***');
 });
@@ -66,7 +66,7 @@ test('masks a truncated secret in a message', () => {
 const hasPython = spawnSync('python3', ['-V']).status === 0;
 
 test(
-  'the forms that real encoders print are masked [full]',
+  'masks secrets in the output of real encoding tools [full]',
   { skip: !hasPython && 'python3 is not installed' },
   async (t) => {
     const script = `
@@ -89,7 +89,7 @@ test('an output value with a secret fails the module, and is not stored', async 
   }
 });
 
-test('progress, and the last lines of a failed step, are masked [full]', async (t) => {
+test("masks secrets in progress reports and in a failed step's last lines [full]", async (t) => {
   const { run, executor } = bench(t);
   const slow = command('echo "50% with $S" >> "$SKEIN_PROGRESS"; sleep 60', given);
   const ended = run(slow);

@@ -10,7 +10,7 @@ function tailOf(...chunks: (string | Uint8Array)[]): string {
   return tail.text();
 }
 
-test('keeps output within the limit unchanged', () => {
+test('leaves output unchanged if it is within the limit', () => {
   assert.equal(tailOf(), '');
   assert.equal(tailOf('\u001b[31mred\u001b[0m\n', 'ünï\n'), '\u001b[31mred\u001b[0m\nünï\n');
 });

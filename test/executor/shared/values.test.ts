@@ -17,7 +17,7 @@ function refused(returned: unknown): string {
   return result.message;
 }
 
-test('an object maps to values by key, other JSON to "value", and undefined to none', () => {
+test('converts returned objects, other JSON values and undefined to output values', () => {
   assert.deepEqual(kept(undefined), {});
   assert.deepEqual(kept({ a: 1, b: undefined, c: [1, { d: null }] }), {
     a: 1,
@@ -58,7 +58,7 @@ test('replaces lone surrogates so that all replicas store the same value', () =>
   });
 });
 
-test('any final message of an execution becomes an outcome within the limits', () => {
+test("an execution's outcome stays within the limits, whatever its final message contains", () => {
   const head = fc.oneof(
     fc.json(),
     fc.string(),

@@ -101,7 +101,7 @@ test('items depend on the whole file list if per-file digests do not fit in the 
   assert.notEqual(first, second, 'which file it is counts all the same');
 });
 
-test('limits a run to as many modules as a finished run can store [full]', () => {
+test("limits a run's module count so that the finished run can be stored [full]", () => {
   const cell = new TestCell();
   const values = Array.from({ length: 10_000 }, () => 0);
   const run = cell.submit(

@@ -129,7 +129,7 @@ test('accepts valid foreach lists and rejects invalid ones', () => {
   }
 });
 
-test('foreach preserves number formatting, and hashes 3.10 and 3.1 differently if `noted` is set', () => {
+test('foreach preserves number formatting, and can hash 3.10 and 3.1 differently', () => {
   const items = (value: string, more: ModuleSketch): readonly [unknown[], string[]] => {
     const { cell, run } = listed(value, more);
     const records = cell.state.runs.get(run)!.modules.slice(2);
@@ -207,7 +207,7 @@ test('without fail-fast, the other items finish before the module fails', () => 
   assert.equal(cell.state.runs.get(run)!.reason, 'b[0] failed: MODULE_EXIT, and 1 more');
 });
 
-test('POISON fails an item like any other error', () => {
+test('a POISON error fails an item like any other error', () => {
   const { cell, run } = listed([1, 2]);
   for (let loss = 0; loss < 3; loss++) {
     const session = cell.open(`victim${loss}`);
@@ -228,7 +228,7 @@ test('an item that fails after repeated node losses cancels its sibling on the s
   assert.deepEqual(phases(cell, run), ['a succeeded', 'b failed', 'b[0] failed', 'b[1] cancelled']);
 });
 
-test('max-parallel counts the items of one module', () => {
+test('max-parallel limits how many items of a module run at once', () => {
   const { cell, run, session } = listed([1, 2, 3], over(valueOf(0), { parallelMax: 2 }));
   const first = cell.claim(run, 2, session);
   assert.ok(first > 0 && cell.claim(run, 4, session) > 0);
@@ -247,7 +247,7 @@ test('a restored claim may exceed max-parallel', () => {
   assert.deepEqual([cell.module(run, 2).phase, cell.module(run, 3).phase], ['claimed', 'claimed']);
 });
 
-test('cancel ends all items, and pause blocks new claims', () => {
+test('cancelling a run ends all its items, and pausing it blocks new claims', () => {
   const { cell, run, session } = listed([1, 2]);
   cell.apply({ type: 'runPause', run, on: true, reason: '' });
   assert.equal(cell.claim(run, 2, session), 0);
@@ -376,7 +376,7 @@ test("each file is an item, and changing a file affects only that item's inputs"
   );
 });
 
-test('rejects a result without the digests of its list', () => {
+test('rejects a result that lacks the digests for its file list', () => {
   for (const digests of [
     undefined,
     {},
@@ -480,7 +480,7 @@ test("foreach iterates over the concatenated file lists of another module's item
   assert.equal(hashes[0], hashes[2]);
 });
 
-test('a cell restored during a foreach continues identically', () => {
+test('a cell restored in the middle of a foreach behaves like the original', () => {
   const { cell, run, session } = overFiles(
     [file('out/1'), file('out/2'), file('out/3')],
     over({ type: 'files', module: 0, output: 'parts' }, { parallelMax: 2 }),

@@ -44,7 +44,7 @@ function cellOver(names: string): { cell: TestCell; run: RunNumber; session: num
   return { cell, run, session };
 }
 
-test('file item names include directories only to disambiguate, and keep their suffix', () => {
+test('file items get short, unambiguous names that keep the file extension', () => {
   assert.equal(fileNames(['a/x.mov', 'b/x.mov', 'b/holiday.mov']), 'a/x.mov\nb/x.mov\nholiday.mov');
   assert.equal(fileNames(['a\nb\t c.txt']), 'a b c.txt');
   assert.equal(fileNames([`${'x'.repeat(200)}.mov`]), `…${'x'.repeat(75)}.mov`);
@@ -75,7 +75,7 @@ test('discards item names that do not match their files', () => {
   assert.deepEqual(titles(cell, run), ['encode[0]', 'encode[1]']);
 });
 
-test('items with equal values get distinct names, and a long list keeps its names after the run', () => {
+test('duplicate items get distinct names, and item names in a long list outlast the run', () => {
   const values = Array.from({ length: 3000 }, (_, at) =>
     at < 2 ? 'same' : `${at} ${'y'.repeat(40)}`,
   );
@@ -87,7 +87,7 @@ test('items with equal values get distinct names, and a long list keeps its name
   assert.equal(itemName(modules[3000]!), `2999 ${'y'.repeat(27)}`);
 });
 
-test('a file item is also found by a longer path, unless that is ambiguous', () => {
+test('a file item can be looked up by a longer path if the match is unique', () => {
   const { cell, run, session } = cellOver('x.txt\na/x.txt\ny z.txt');
   const found = (): unknown[] =>
     ['encode (b/y z.txt)', 'encode (in/a/x.txt)', 'encode (c/x.txt)', 'other (b/y z.txt)'].map(

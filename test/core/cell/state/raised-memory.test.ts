@@ -22,7 +22,7 @@ function cellWith(): TestCell {
   return cell;
 }
 
-test('each retry after an out-of-memory kill requests more, up to the largest eligible node', () => {
+test('each out-of-memory retry requests more memory, up to the size of the largest eligible node', () => {
   const cell = cellWith();
   const [small, large] = cell.state.sessions.keys();
   const run = cell.submit([

@@ -26,7 +26,7 @@ const values = (table: Table): string[][] =>
     versions.map(({ value }) => JSON.parse(value)[0]),
   );
 
-test('four copies converge, keep every deletion, and lose no edit without a conflict', () => {
+test('four table replicas converge without losing deletions or silently dropping edits', () => {
   const action = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'merge'), fc.nat(3), fc.nat(3));
   fc.assert(
     fc.property(fc.array(action, { maxLength: 30, size: 'max' }), (actions) => {
@@ -73,7 +73,7 @@ test('the edit with more writes wins, and the next write resolves the conflict p
   assert.deepEqual(values(here), [['resolved']]);
 });
 
-test('a merge keeps both rows with the same key, and a later write must specify the row', () => {
+test('a merge keeps both conflicting rows, and a later write must choose between them', () => {
   const [here, there] = [emptyTable(), emptyTable()];
   set(here, 'here');
   set(there, 'there');
@@ -115,7 +115,7 @@ function pausedSides(level = LEVEL): [TestCell, TestCell] {
   return [first, copyOf(second)];
 }
 
-test('a resume on either side survives a merge unless the other side paused again', () => {
+test('a resume survives a merge unless the other cell was paused again', () => {
   for (const isReversed of [false, true])
     for (const isPausedAgain of [false, true]) {
       const [resumed, other] = pausedSides();
@@ -144,7 +144,7 @@ test('pauses and drains migrated from level 4 stay cleared after a merge', () =>
   isWhole(second);
 });
 
-test('a cell closes only when the merge target has its rows, and accepts none afterwards', () => {
+test('a cell closes only after its rows reach the merge target, then rejects writes', () => {
   const senior = cellId('ffff');
   const cell = founded();
   cell.apply({ type: 'nodeDrain', node: a, on: true });
@@ -160,7 +160,7 @@ test('a cell closes only when the merge target has its rows, and accepts none af
   assert.equal(empty.refusal({ type: 'queuePause', on: true, reason: '' }), 'CELL_CLOSED');
 });
 
-test('an unknown table, a wrong key and a wrong value are refused and change nothing', () => {
+test('rejects writes with an unknown table, an invalid key or an invalid value', () => {
   const cell = founded();
   const good = { type: 'put', table: 'pauses', key: 'queue', row: '', value: '["why"]' } as const;
   const long = JSON.stringify(['x'.repeat(241)]);
@@ -184,7 +184,7 @@ test('ignores a pause that is resent after the resume, even in the merge target'
   }
 });
 
-test('write ids and tombstones are bounded', () => {
+test('the number of stored write IDs and tombstones is bounded', () => {
   const cell = founded();
   const { tombstones } = cell.state.tables.drains;
   for (let at = 0; at < TOMBSTONES_MAX - 10; at++) tombstones.add(String(at));

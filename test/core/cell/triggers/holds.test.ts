@@ -58,7 +58,7 @@ function restored(
   return { bed, state, triggers, offer };
 }
 
-test('after a restore, the run for a missed time is held without blocking the next scheduled run', () => {
+test('after a restore, a missed scheduled run is held without blocking the next one', () => {
   const groups = [false, true].map((cancelInProgress) => ({
     concurrency: { group: 'g', cancelInProgress, queue: 'single' } as const,
   }));
@@ -104,7 +104,7 @@ test('holds the run for a file that predates a restore or is copied back soon af
     );
 });
 
-test('runs for held files replace no other run and do not count against the file limit', () => {
+test('held file-trigger runs neither replace other runs nor count towards the file limit', () => {
   const concurrency = { group: 'g', cancelInProgress: true, queue: 'single' } as const;
   const { bed, state, offer } = restored(
     { files, overlap: 'replace' },

@@ -72,7 +72,7 @@ function fire(cell: TestCell, path: string, place = HERE, digest = digestOf(path
   return reply.type === 'skipped' ? reply.reason : reply.type;
 }
 
-test('a file stays seen without its request key and history, after an edit and a restore', () => {
+test('a trigger remembers seen files across edits, restores and loss of history', () => {
   const { cell } = withTrigger();
   assert.deepEqual([fire(cell, 'a'), fire(cell, 'a', THERE)], ['fired', 'duplicate']);
   put(cell, { path: '/elsewhere' });
@@ -130,7 +130,7 @@ test('forgetting files affects only the given location, and a resent request has
   assert.deepEqual(seenIn(cell.state, row, HERE), [digestOf('a')]);
 });
 
-test('a trigger refuses new files at its limit of seen files', () => {
+test('a trigger rejects new files once its list of seen files is full', () => {
   const { cell, row } = withTrigger();
   const entries = `${'0'.repeat(16)}:${HERE},`.repeat(SEEN_FILES_MAX - 1);
   const version = { id: '', count: 1, value: JSON.stringify([entries]), replaced: [] };
@@ -142,7 +142,7 @@ test('a trigger refuses new files at its limit of seen files', () => {
   assert.equal(fileAdmission(cell.state, { trigger: row, digests: [] }).capacity, 0);
 });
 
-test('the number of file triggers is limited, and those that exist can be edited', () => {
+test('existing file triggers can still be edited when the trigger limit is reached', () => {
   const { cell } = withTrigger();
   for (let at = 1; at < FILE_TRIGGERS_MAX; at++) assert.equal(put(cell, {}, `t${at}`).type, 'ok');
   assert.equal(put(cell, {}, 'one more').type, 'error');

@@ -65,13 +65,13 @@ function waiting(modules = release, outcome = succeeded()): { cell: Files; run: 
   return { cell, run };
 }
 
-test('times are formatted as Date formats them', () => {
+test("time formatting matches JavaScript's Date", () => {
   for (let ms = 0; ms < 2 ** 43; ms = ms * 1.01 + 86_399_000)
     assert.equal(isoTime(ms), new Date(ms).toISOString().replace(/\.\d+/, ''));
   assert.equal(isoTime(Date.UTC(2028, 1, 29, 23, 59, 59)), '2028-02-29T23:59:59Z');
 });
 
-test('an approval cannot be claimed or given early, and its answer becomes its outputs', () => {
+test('an approval cannot be claimed or answered early, and outputs the answer', () => {
   const cell = newCell();
   const run = submit(cell, release);
   assert.match(answer(cell, run, 'approve'), /^WAIT_NOT_OPEN .* not waiting for approval yet/);
@@ -119,7 +119,7 @@ test('buffers an early event for each waiting module, and discards it for skippe
   assert.equal(cell.module(run, 2).outcome?.values['n'], '1');
 });
 
-test('a wait expires only if it has a duration or timeout, and otherwise lets the cell go idle', () => {
+test('a wait expires only if it has a duration or a timeout', () => {
   const cell = newCell();
   const pause = waitModule('pause', [], { kind: 'duration', durationMs: 1000 });
   const run = submit(cell, [waitModule('gate', []), pause, waitModule('late', [], {}, 2000)]);
@@ -156,7 +156,7 @@ test('a wait does not begin during a pause, before its wave, or if its condition
   assert.equal(cell.module(run, 3).phase, 'skipped');
 });
 
-test('a run awaiting approval blocks its concurrency group, and queued runs report it as the cause', () => {
+test('a run awaiting approval is reported as blocking its concurrency group', () => {
   const cell = newCell();
   const concurrency = { group: 'prod', cancelInProgress: false, queue: 'single' } as const;
   const [holder, second, third] = [1, 2, 3].map(() => {
@@ -220,7 +220,7 @@ test('a run fails if rebuilt inputs would bypass its approval', () => {
   assert.match(cell.state.runs.get(run)!.reason, /would bypass the approval gate/);
 });
 
-test("a rebuild reports a bypassed approval only if a running module's retry would skip the approval", () => {
+test('a rebuild reports an approval as bypassed only if a retry would skip it', () => {
   for (const needs of [
     [0, 2],
     [0, 1],
@@ -278,7 +278,7 @@ function parted(cell: TestCell): TestCell {
   return other;
 }
 
-test('a partition side that may not run effectful modules rejects approvals and suspends their timeouts', () => {
+test('approvals are suspended on the side of a partition that cannot run effectful modules', () => {
   const { cell, run } = waiting([release[0]!, waitModule('gate', [0], {}, 1000), release[2]!]);
   const other = parted(cell);
   assert.match(answer(other, run, 'approve'), /^WAIT_NOT_OPEN .* partitioned/);
@@ -349,7 +349,7 @@ test('a merge imports an early event, but not an approval given for different in
   assert.equal(other.module(run, 2).phase, 'cancelled');
 });
 
-test('a rejection on one side overrides an approval on the other side in a merge', () => {
+test('when cells merge, a rejection overrides an approval', () => {
   for (const isTargetRejecting of [true, false]) {
     const { cell, run } = waiting();
     const other = parted(cell);

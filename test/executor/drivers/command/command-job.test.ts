@@ -93,7 +93,7 @@ test('a running or finished command cannot be started again', async (t) => {
   assert.throws(() => job.start('{}'), /transition from ended to preparing/);
 });
 
-test('a command that is cancelled before its start has no process', async (t) => {
+test('a command that is cancelled before it starts never spawns a process', async (t) => {
   const { job, ended } = lab(t, 'true');
   job.cancel('now', 'MODULE_FENCED');
   assert.equal((await ended).code, 'MODULE_FENCED');
@@ -167,7 +167,7 @@ function watched(t: TestContext): { watch: MemoryWatch; looked: string; counter:
   return { watch, looked, counter };
 }
 
-test('the memory of all processes of a command is measured [full]', async (t) => {
+test("measures memory use across all of a command's processes [full]", async (t) => {
   const { watch, looked } = watched(t);
   const { job, ended } = lab(t, `${hungry} ${hungry} ${looked}`, {}, watch);
   job.start('{}');

@@ -9,7 +9,7 @@ import { succeededNeed } from '../../../../src/core/cell/state/dependency-result
 import { asScriptFile } from '../../../../src/pipeline/fields/module/action/shebang.ts';
 import { bench, command, onlyPipesIn, temporaryFolder, until } from '../../harness.ts';
 
-test('a command receives its environment, and returns values, log tail and exit code', async (t) => {
+test('a command receives its environment, and returns its values, log tail and exit code', async (t) => {
   const { run } = bench(t);
   const script = `
     echo "out $GREETING" ; echo err >&2 ; echo again
@@ -68,7 +68,7 @@ const scriptNotExecuted: readonly (readonly [string, RegExp])[] = [
 ];
 
 for (const [script, says] of scriptNotExecuted)
-  test(`a script that cannot be executed: ${JSON.stringify(script)}`, async (t) => {
+  test(`reports a script that cannot be executed: ${JSON.stringify(script)}`, async (t) => {
     const { run } = bench(t);
     const { error, tail } = await run(command(script));
     assert.match(error?.message ?? '', says, tail);
@@ -176,7 +176,7 @@ test('a command that cannot start fails with a reason', async (t) => {
 });
 
 test(
-  'commands have the soft limit of open files with which the node was started',
+  "commands inherit the node's original soft limit on open files",
   { skip: process.platform === 'linux' ? false : 'needs /proc' },
   (t) => {
     const program = `

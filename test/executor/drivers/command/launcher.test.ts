@@ -204,7 +204,7 @@ test('kills leftover processes, even unmarked orphans [full]', { skip }, async (
 });
 
 test(
-  'a command can be cancelled gracefully or immediately, and fenced [full]',
+  'a command can be cancelled gracefully, cancelled immediately or fenced [full]',
   { skip },
   async (t) => {
     const lab = bench(t, { graceMs: 60_000 });
@@ -248,7 +248,7 @@ test('stops a command whose process has not started yet [full]', { skip }, async
 
 for (const victim of ['supervisor', 'launcher'])
   test(
-    `killing the ${victim} leaves no processes, and the commands report it [full]`,
+    `killing the ${victim} is reported by its commands and leaves no processes behind [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t);
@@ -339,27 +339,31 @@ test('commands do not wait when all launchers are busy [full]', { skip }, async 
   assert.equal(launchersOf(executor.supervisorPid).length, 2);
 });
 
-test('tries a broken Perl once, then runs without launchers [full]', { skip }, async (t) => {
-  const { file, pids } = pidFile(t);
-  const perl = join(temporaryFolder(t), 'perl');
-  writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
-  const signals = { receivedSince: () => false };
-  const launchers = new Launchers({
-    perl,
-    countMax: 9,
-    mark: 'm',
-    signals,
-    onLost: () => assert.fail(),
-  });
-  const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
-  await launchers.prepare();
-  assert.equal(launchers.prepare(), undefined);
-  assert.equal(
-    launchers.launch(request, () => assert.fail()),
-    undefined,
-  );
-  assert.equal(pids().length, 1);
-});
+test(
+  'stops using launchers after one attempt with a broken Perl installation [full]',
+  { skip },
+  async (t) => {
+    const { file, pids } = pidFile(t);
+    const perl = join(temporaryFolder(t), 'perl');
+    writeFileSync(perl, `#!/bin/sh\necho $$ >> ${file}\nexit 1\n`, { mode: 0o700 });
+    const signals = { receivedSince: () => false };
+    const launchers = new Launchers({
+      perl,
+      countMax: 9,
+      mark: 'm',
+      signals,
+      onLost: () => assert.fail(),
+    });
+    const request = { argv: ['/bin/true'], env: {}, cwd: '/', output: '/dev/null' };
+    await launchers.prepare();
+    assert.equal(launchers.prepare(), undefined);
+    assert.equal(
+      launchers.launch(request, () => assert.fail()),
+      undefined,
+    );
+    assert.equal(pids().length, 1);
+  },
+);
 
 test('a Perl built for another architecture makes no raw system calls', { skip }, () => {
   const printedBy = (program: string): string | undefined =>

@@ -63,16 +63,20 @@ test('steps and services share one sandbox [full]', { skip }, async (t) => {
   for (const name of ['service', 'step']) assert.equal(existsSync(join(outside, name)), false);
 });
 
-test('the next step waits for the trap of a step that timed out [full]', { skip }, async (t) => {
-  const { outcome } = await run(t, {
-    steps: [
-      {
-        run: "trap 'sleep 0.5; echo done > ~/trap; exit 1' TERM; sleep 600 & wait",
-        'timeout-minutes': 0.03,
-        'continue-on-error': true,
-      },
-      { run: 'echo "trap=$(cat ~/trap)" >> "$SKEIN_OUTPUT"' },
-    ],
-  });
-  assert.deepEqual(outcome.values, { trap: 'done' }, outcome.tail);
-});
+test(
+  "the next step waits for a timed-out step's trap handler to finish [full]",
+  { skip },
+  async (t) => {
+    const { outcome } = await run(t, {
+      steps: [
+        {
+          run: "trap 'sleep 0.5; echo done > ~/trap; exit 1' TERM; sleep 600 & wait",
+          'timeout-minutes': 0.03,
+          'continue-on-error': true,
+        },
+        { run: 'echo "trap=$(cat ~/trap)" >> "$SKEIN_OUTPUT"' },
+      ],
+    });
+    assert.deepEqual(outcome.values, { trap: 'done' }, outcome.tail);
+  },
+);

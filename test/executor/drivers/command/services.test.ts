@@ -47,7 +47,7 @@ function waiting(name: string, onTerm = 'exit'): object {
   };
 }
 
-test('the stored text decodes to the services that were written', async () => {
+test('service definitions survive an encoding round trip', async () => {
   const { spec } = await compiled({
     'working-directory': 'a "b"; $c',
     services: { db: { run: 'serve', port: 'P', timeout: '9s' }, 'x.y': { run: 'x', ready: 'y' } },
@@ -67,7 +67,7 @@ test('the stored text decodes to the services that were written', async () => {
   assert.deepEqual(decodeServices(older), { ...older, services: [] });
 });
 
-test('services are not jobs of the shell, print to their own log, and stop in reverse order', async (t) => {
+test('services run outside shell job control, have their own logs and stop in reverse order', async (t) => {
   const { ended, read } = await lab(t, {
     services: {
       first: waiting('first', 'echo bye; echo first >> "$D/order"; exit'),
@@ -163,7 +163,7 @@ test("services write to the module's log if the cell does not support service lo
   assert.match((await bench(t).run({ ...started, sharesServiceLogs: true })).tail, /^ok\n.*bye\n/s);
 });
 
-test('a service that exits before it is ready fails the module with its last lines [full]', async (t) => {
+test('a service that exits before it is ready fails the module, and its last output is shown [full]', async (t) => {
   const { ended, read } = await lab(t, {
     services: { up: waiting('up'), db: { run: 'seq 30; exit 3', ready: 'sleep 600' } },
     run: 'echo never',

@@ -35,7 +35,7 @@ function compared(command: string) {
 }
 
 test(
-  "name, arguments, options, line numbers and errors match the shell's -c mode",
+  "the script name, arguments, options, line numbers and errors match the shell's -c mode",
   { skip },
   () => {
     for (const command of [
@@ -60,7 +60,7 @@ test(
   },
 );
 
-test('a single program replaces the shell, so its signal is reported', { skip }, () => {
+test('a single-program command replaces the shell, so a fatal signal is reported', { skip }, () => {
   const program = join(folder, 'die');
   writeFileSync(program, '#!/bin/sh\nkill -KILL $$\n', { mode: 0o700 });
   const { args, signal } = compared(`${program} --now\n`);
@@ -114,7 +114,7 @@ test('runs a command of any length, and rejects one with a NUL byte', { skip }, 
 });
 
 test(
-  'falls back to sh without bash',
+  'falls back to sh if bash is unavailable',
   { skip: process.platform === 'win32' && 'there is no sh' },
   () => {
     const sh: Shell = { name: 'sh', path: '/bin/sh', arguments: ['-e'] };

@@ -149,7 +149,7 @@ function sent(used: readonly string[] = []): {
   };
 }
 
-test('sends each bundle once, and again if it is missing', () => {
+test('sends each bundle once, and resends it only if it goes missing', () => {
   const { bundles, said, ensure } = sent();
   for (const name of ['a', 'b', 'a']) ensure(name, name === 'b' ? 7 : undefined);
   assert.deepEqual(said, ['bundle a', 'bundle b /blobs/b']);

@@ -92,7 +92,7 @@ for (const [name, { skip, call, ...code }] of Object.entries(languages))
     },
   );
 
-test('a read in a forked Python process counts [full]', { skip: lacksPython }, async (t) => {
+test('tracks context reads in a forked Python process [full]', { skip: lacksPython }, async (t) => {
   const source = 'import os\ndef f(ctx):\n    os.wait() if os.fork() else os._exit(len(ctx.needs))';
   assert.equal(readsOf(await bench(t).run(python(source, 'f', cachedItem('')))), 'needs');
 });

@@ -22,7 +22,7 @@ export function deeper(): void {
 }
 `;
 
-test('a stack names the source file, its line and column', async (t) => {
+test('a stack trace shows the source file, line and column', async (t) => {
   const folder = realpathSync(temporaryFolder(t));
   mkdirSync(join(folder, 'lib'));
   writeFileSync(join(folder, 'steps.ts'), STEPS);

@@ -57,10 +57,13 @@ def f(ctx):
   },
 );
 
-test('inputs, file items, checkpoints and artifacts work [full]', { skip }, async (t) => {
-  const blobs = blobStore(t);
-  const { run } = bench(t, { files: blobs });
-  const source = `
+test(
+  'Python functions support inputs, file items, checkpoints and artifacts [full]',
+  { skip },
+  async (t) => {
+    const blobs = blobStore(t);
+    const { run } = bench(t, { files: blobs });
+    const source = `
 import os
 from pathlib import Path
 def f(ctx):
@@ -69,22 +72,23 @@ def f(ctx):
     return [os.getcwd() == ctx.work_dir, os.environ["DATA"] == ctx.inputs["DATA"], list(ctx.inputs), ctx.item_file.stem]
 def plain(ctx): return [os.environ.get("DATA"), os.path.isdir(os.getcwd())]
 `;
-  const { files } = await inputOf(blobs, { 'clip.mov': 'b', epoch: 'c' });
-  const outcome = await run(
-    python(source, 'f', {
-      inputs: [await inputOf(blobs, { 'a.txt': 'a' }, 'DATA')],
-      item: { index: 0, value: 'clip.mov', file: files[0]! },
-      checkpoint: [files[1]!],
-      spec: {
-        checkpoint: { folder: 'state', everyMs: 60_000 },
-        files: { inputs: [], outputs: [{ name: 'out', pattern: 'out.txt' }] },
-      },
-    }),
-  );
-  assert.deepEqual(outputsOf(outcome), { value: [true, true, ['DATA'], 'clip'] });
-  assert.equal(outcome.files?.['out']?.size, 3);
-  assert.deepEqual(outputsOf(await run(python(source, 'plain'))), { value: [null, true] });
-});
+    const { files } = await inputOf(blobs, { 'clip.mov': 'b', epoch: 'c' });
+    const outcome = await run(
+      python(source, 'f', {
+        inputs: [await inputOf(blobs, { 'a.txt': 'a' }, 'DATA')],
+        item: { index: 0, value: 'clip.mov', file: files[0]! },
+        checkpoint: [files[1]!],
+        spec: {
+          checkpoint: { folder: 'state', everyMs: 60_000 },
+          files: { inputs: [], outputs: [{ name: 'out', pattern: 'out.txt' }] },
+        },
+      }),
+    );
+    assert.deepEqual(outputsOf(outcome), { value: [true, true, ['DATA'], 'clip'] });
+    assert.equal(outcome.files?.['out']?.size, 3);
+    assert.deepEqual(outputsOf(await run(python(source, 'plain'))), { value: [null, true] });
+  },
+);
 
 const EVALUATE = `
 import dataclasses, datetime, enum, pathlib
@@ -279,34 +283,38 @@ for (const [version, interpreter, reason] of [
       );
   };
 
-  test(`${version}: failures name the user's lines [full]`, { skip: reason }, async (t) => {
-    const call = callerOf(t);
-    const raised = await call('raises');
-    assert.equal(raised.error?.code, 'MODULE_THREW');
-    assert.equal(
-      raised.error.message,
-      'ValueError: too small\n  File "steps.py", line 5, in raises\n  File "lib/check.py", line 3, in check',
-    );
-    assert.match(
-      raised.tail,
-      /^Traceback .*\n {2}File "steps.py", line 5, in raises\n {4}check\(0\)/,
-    );
-    const rejected = await call('later', 0);
-    assert.match(rejected.tail, /^Traceback .*\n {2}File "steps.py", line 9, in later/);
+  test(
+    `${version}: errors point to lines in the user's code [full]`,
+    { skip: reason },
+    async (t) => {
+      const call = callerOf(t);
+      const raised = await call('raises');
+      assert.equal(raised.error?.code, 'MODULE_THREW');
+      assert.equal(
+        raised.error.message,
+        'ValueError: too small\n  File "steps.py", line 5, in raises\n  File "lib/check.py", line 3, in check',
+      );
+      assert.match(
+        raised.tail,
+        /^Traceback .*\n {2}File "steps.py", line 5, in raises\n {4}check\(0\)/,
+      );
+      const rejected = await call('later', 0);
+      assert.match(rejected.tail, /^Traceback .*\n {2}File "steps.py", line 9, in later/);
 
-    const exited = await call('exits', 3);
-    assert.deepEqual([exited.error?.code, exited.exitCode], ['MODULE_EXIT', 3]);
-    assert.match((await call('exits', 'no data')).error?.message ?? '', /sys\.exit\('no data'\)/);
-    assert.deepEqual(outputsOf(await call('exits', 0)), {});
+      const exited = await call('exits', 3);
+      assert.deepEqual([exited.error?.code, exited.exitCode], ['MODULE_EXIT', 3]);
+      assert.match((await call('exits', 'no data')).error?.message ?? '', /sys\.exit\('no data'\)/);
+      assert.deepEqual(outputsOf(await call('exits', 0)), {});
 
-    const crashed = await call('crashes');
-    assert.match(crashed.error?.message ?? '', /killed by SIGSEGV/);
-    assert.match(crashed.tail, /steps\.py", line 12 in crashes/);
-    assert.match(
-      (await call('rases')).error?.message ?? '',
-      /no function "rases"; it has .*raises/,
-    );
-  });
+      const crashed = await call('crashes');
+      assert.match(crashed.error?.message ?? '', /killed by SIGSEGV/);
+      assert.match(crashed.tail, /steps\.py", line 12 in crashes/);
+      assert.match(
+        (await call('rases')).error?.message ?? '',
+        /no function "rases"; it has .*raises/,
+      );
+    },
+  );
 
   test(
     `${version}: any callable runs, and may use multiprocessing [full]`,
@@ -323,7 +331,7 @@ for (const [version, interpreter, reason] of [
   );
 }
 
-test('a file that cannot be imported fails with its line [full]', { skip }, async (t) => {
+test('an import error reports the failing line [full]', { skip }, async (t) => {
   const { run } = bench(t);
   for (const [source, message] of [
     ['\nimport not_installed', /No module named 'not_installed'\n {2}File "steps.py", line 2/],
@@ -339,7 +347,7 @@ test('a file that cannot be imported fails with its line [full]', { skip }, asyn
 });
 
 test(
-  'packages, and files named like a standard module, are imported [full]',
+  'imports packages and files that share a name with a standard module [full]',
   { skip },
   async (t) => {
     const { run } = bench(t);
@@ -395,7 +403,7 @@ def fine(ctx): return ctx.cancelled
   }
 });
 
-test('the latest progress arrives while the function is busy [full]', { skip }, async (t) => {
+test('reports the latest progress while the function is busy [full]', { skip }, async (t) => {
   const source = `
 def f(ctx):
     for step in range(20000): ctx.progress(step / 40000, "loading")

@@ -152,7 +152,7 @@ test('warm processes are isolated [full]', async (t) => {
   );
 
   await t.test(
-    "an executor's process keeps its GPU until another module gets it",
+    "a Python executor's process keeps its GPU until the GPU is reassigned",
     { skip },
     async () => {
       const call = (id: string, devices = gpus('0')) =>

@@ -32,7 +32,7 @@ test('a result waits no longer than the limit, even if new calls keep arriving',
   assert.deepEqual(reported, [1, 2]);
 });
 
-test('a quick call does not wait for a slow one, nor a slow call for a quick one', (t) => {
+test("quick calls and slow calls do not delay each other's results", (t) => {
   const { batch, reported, end } = calls(t, 1, 2);
   t.mock.timers.tick(HOLD_MS);
   batch.begin(3);

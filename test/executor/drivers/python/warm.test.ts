@@ -55,7 +55,7 @@ test('the number of warm processes is bounded [full]', { skip }, async (t) => {
   assert.deepEqual(pids.filter(lives), pids.slice(2));
 });
 
-test('a process with a GPU is gone when its module ends [full]', { skip }, async (t) => {
+test('a process that uses a GPU exits when its module ends [full]', { skip }, async (t) => {
   const { run } = bench(t);
   const gpu: GpuDevice = { name: 'T4', memory: 0, vendor: 'nvidia', id: '1', uuid: '', path: '' };
   const { pid, seen } = outputsOf(await run(python(AT_IMPORT, 'f', { gpus: [gpu] })));
@@ -74,10 +74,13 @@ test('an edited sibling module is imported again [full]', { skip }, async (t) =>
   }
 });
 
-test('source files are importable, stay warm, and are never stale [full]', { skip }, async (t) => {
-  const blobs = blobStore(t);
-  const { run } = bench(t, { files: blobs });
-  const steps = `
+test(
+  'imported source files stay loaded between calls but are never stale [full]',
+  { skip },
+  async (t) => {
+    const blobs = blobStore(t);
+    const { run } = bench(t, { files: blobs });
+    const steps = `
 import importlib, os, model
 from pathlib import Path
 HERE = Path(__file__).resolve().parent
@@ -87,30 +90,31 @@ def f(ctx):
     Path("small.txt").write_text("changed by an earlier call")
     return {"pid": os.getpid(), "found": [model.N, lazy.NAME, data]}
 `;
-  const call = async (version: number, value: string) => {
-    const source = await inputOf(blobs, {
-      'steps.py': steps,
-      'src/model/__init__.py': `N = ${version}`,
-      'src/model/a.py': 'NAME = "a"',
-      'src/model/b.py': 'NAME = "b"',
-      'small.txt': 's',
-      'large.txt': 'l'.repeat(2 ** 20 + 1),
-    });
-    const item = { index: 0, value, file: null };
-    const options = { inputs: [source], item, env: { PYTHONPATH: 'src' } };
-    const { pid, found } = outputsOf(await run(python(steps, 'f', options)));
-    assert.deepEqual(found, [version, value, 'sl']);
-    return pid;
-  };
-  const first = await call(1, 'a');
-  assert.equal(await call(1, 'b'), first);
-  assert.notEqual(await call(2, 'a'), first);
+    const call = async (version: number, value: string) => {
+      const source = await inputOf(blobs, {
+        'steps.py': steps,
+        'src/model/__init__.py': `N = ${version}`,
+        'src/model/a.py': 'NAME = "a"',
+        'src/model/b.py': 'NAME = "b"',
+        'small.txt': 's',
+        'large.txt': 'l'.repeat(2 ** 20 + 1),
+      });
+      const item = { index: 0, value, file: null };
+      const options = { inputs: [source], item, env: { PYTHONPATH: 'src' } };
+      const { pid, found } = outputsOf(await run(python(steps, 'f', options)));
+      assert.deepEqual(found, [version, value, 'sl']);
+      return pid;
+    };
+    const first = await call(1, 'a');
+    assert.equal(await call(1, 'b'), first);
+    assert.notEqual(await call(2, 'a'), first);
 
-  // The bundle wins over a source file of the same name, and the other source files are importable.
-  const inputs = [await inputOf(blobs, { 'steps.py': 'f = lambda ctx: 0', 'other.py': 'N = 5' })];
-  const outcome = await run(python('import other\nf = lambda ctx: other.N', 'f', { inputs }));
-  assert.deepEqual(outputsOf(outcome), { value: 5 });
-});
+    // The bundle wins over a source file of the same name, and the other source files are importable.
+    const inputs = [await inputOf(blobs, { 'steps.py': 'f = lambda ctx: 0', 'other.py': 'N = 5' })];
+    const outcome = await run(python('import other\nf = lambda ctx: other.N', 'f', { inputs }));
+    assert.deepEqual(outputsOf(outcome), { value: 5 });
+  },
+);
 
 test(
   "does not reuse imports or workers tied to an earlier call's directory [full]",

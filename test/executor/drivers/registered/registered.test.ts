@@ -87,7 +87,7 @@ test('reports the failures of registered functions', async (t) => {
   );
 });
 
-test('runs thousands of concurrent calls once each without starving the event loop', async (t) => {
+test('runs each of thousands of concurrent calls once without starving the event loop', async (t) => {
   const { run, executor } = bench(t, {
     registered: {
       spin: () => {

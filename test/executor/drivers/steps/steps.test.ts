@@ -78,7 +78,7 @@ test('steps share files, outputs, environment variables and PATH, but not shell 
   assert.deepEqual(outcome.values, { code: '$(touch hit); "', text: 'a\nb', last: '2' });
 });
 
-test('the first failing step decides the result, and conditions select the later ones [full]', async (t) => {
+test('the first failing step determines the result, and conditions decide which later steps run [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const outcome = await outcomeOf(`
     steps:
@@ -103,7 +103,7 @@ test('the first failing step decides the result, and conditions select the later
   assert.deepEqual(outcome.values, { x: '1' });
 });
 
-test('output-values selects the values, and hashFiles sees what earlier steps wrote [full]', async (t) => {
+test('`output-values` selects step outputs, and hashFiles sees files from earlier steps [full]', async (t) => {
   const { outcomeOf } = scene(t);
   const outcome = await outcomeOf(`
     steps:
@@ -115,7 +115,7 @@ test('output-values selects the values, and hashFiles sees what earlier steps wr
   assert.deepEqual(outcome.values, { digest: digest.digest('hex') });
 });
 
-test('an empty hashFiles is reported, except in a condition [full]', async (t) => {
+test('warns when hashFiles matches no files, except in a condition [full]', async (t) => {
   const { remark } = await scene(t).outcomeOf(`
     steps:
       - { if: "hashFiles('absent') == ''", run: touch b.lock }
@@ -137,7 +137,7 @@ test('output values keep their carriage returns [full]', async (t) => {
   assert.deepEqual(values, { text: 'a\r\nb\r' });
 });
 
-test('steps pass on values that are too large for a result [full]', async (t) => {
+test('steps can exchange values that are too large for a module result [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const { error, values } = await outcomeOf(`
     steps:
@@ -216,7 +216,7 @@ modules:
     assert.deepEqual([outcome.error, outcome.values], [null, { seen: '2 2 []' }]);
   });
 
-test('bad files and expressions fail their step [full]', async (t) => {
+test('an invalid file or expression fails its step [full]', async (t) => {
   const { outcomeOf } = scene(t);
   for (const [step, message] of [
     ['run: echo oops >> $SKEIN_ENV', /^SKEIN_ENV: line 1: "oops" is neither/],
@@ -256,7 +256,7 @@ for (const launched of [false, true])
     },
   );
 
-test("a step's timeout fails it even if it exits with 0 [full]", async (t) => {
+test('a step that times out fails even if it exits with code 0 [full]', async (t) => {
   const { outcomeOf, noted } = scene(t);
   const { error } = await outcomeOf(`
     steps:
