@@ -113,7 +113,7 @@ test('no file contains a package registry URL or a machine-specific path', () =>
   );
 });
 
-test('the program avoids the functions that Node.js 22.0 lacks or gets wrong', () => {
+test('the code avoids functions that are missing or broken in Node.js 22.0', () => {
   const newer =
     /\b(?:URL\.parse|Promise\.try|RegExp\.escape|Error\.isError|globSync)\(|\.(?:glob|matchesGlob)\(/;
   const program = sources.filter(({ file }) => file.startsWith('src/'));
@@ -429,7 +429,7 @@ test('the web UI imports only types from the simulator, which runs in its own th
   assert.deepEqual(linesWith(page, /^(?!import type ).*'(?:\.\.\/)+sim\//), []);
 });
 
-test('the package has every program that is started by its path', () => {
+test('the package includes every program that is launched by file path', () => {
   const programs = Array.from(
     readFileSync(path.join(root, 'src/programs.ts'), 'utf8').matchAll(/'\.\/(.+\.ts)'/g),
     ([, file = '']) => `src/${file}`,
@@ -459,7 +459,7 @@ test('imports have file extensions, and exports are named', () => {
   );
 });
 
-test('the README starts with the two commands', () => {
+test('the README starts with the demo and test commands', () => {
   const readme = readFileSync(path.join(root, 'README.md'), 'utf8')
     .split('\n')
     .slice(0, 60)

@@ -24,7 +24,7 @@ test('subtests have no tier tag, because no tier would run them', () => {
   );
 });
 
-test('a file that sizes tests by tier tags them to run in both', () => {
+test('tests that scale with the tier are tagged to run in both tiers', () => {
   assert.deepEqual(
     filesWhere((text) => text.includes('byTier(') !== text.includes('[both]')),
     [],

@@ -28,7 +28,7 @@ test('a test file that never yields is stopped, and fails the run', (t) => {
   assert.equal(status, 1);
 });
 
-test('child processes keep trusting the certificate authority of the machine', (t) => {
+test("child processes still trust the machine's certificate authority", (t) => {
   t.mock.property(process, 'env', {
     NODE_EXTRA_CA_CERTS: 'ca.pem',
     NODE_OPTIONS: '--use-openssl-ca',

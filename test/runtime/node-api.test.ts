@@ -157,7 +157,7 @@ test('rejections include their error code', async () => {
   );
 });
 
-test('a cancel whose reply was lost succeeds on retry, unless the run ended another way', async () => {
+test('retrying a cancellation after a lost reply succeeds unless the run ended for another reason', async () => {
   for (const phase of ['cancelled', 'succeeded']) {
     const seen = [
       { number: 5, final: false, summary: { phase: 'running' } },
@@ -201,7 +201,7 @@ test('a wait ends when its signal aborts or the node stops', async () => {
   await assert.rejects(within(cluster, api.submit(takes(1))), code('NODE_STOPPING'));
 });
 
-test('without a majority a write reports the lost quorum, and the same key finds the run later', async () => {
+test('a write without a quorum reports an error, and a later retry finds the run by its key', async () => {
   const cluster = steadyCluster({ seed: 'no-quorum', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   for (const other of others) cluster.crashNode(other, 'process');
@@ -216,7 +216,7 @@ test('without a majority a write reports the lost quorum, and the same key finds
   assert.equal((await within(cluster, api.runs())).length, 1);
 });
 
-test("a member dropped while offline answers from the cell's current state, not its stale copy", async () => {
+test('a member that was removed while offline does not answer from its stale state', async () => {
   const cluster = steadyCluster({ seed: 'left-out', nodes: 9 });
   const leader = leaderOf(cluster);
   const inConfig = (node: SimNode): boolean => {

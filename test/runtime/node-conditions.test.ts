@@ -11,7 +11,7 @@ function fixture() {
   return { notes, clock, troubles };
 }
 
-test('repeated reports form one node condition with the newest text', () => {
+test('repeated reports of a node condition are merged, keeping the latest message', () => {
   const { notes, clock, troubles } = fixture();
   troubles.report('disk-full', '12 MiB are free');
   clock.at += 500;

@@ -159,7 +159,7 @@ test("LogClock: a new leader continues from its predecessor's time despite a wro
   }
 });
 
-test('LogClock: while idle, follows a wall clock change by jumping forward or pausing', () => {
+test('LogClock: jumps forward or pauses to follow a wall clock change while idle', () => {
   const machine = clocks(DAY_MS);
   const clock = new LogClock(machine);
   clock.elected(0);
@@ -202,7 +202,7 @@ test('LogClock: a majority of clocks overrides the log and the local clock', () 
   assert.equal(clock.stamp(30_008 * DAY_MS, true), 30_008 * DAY_MS, 'it stands still');
 });
 
-test('pollClocks: returns the median and how many agree, and one clock is not a majority', () => {
+test('pollClocks: returns the median time and the number of clocks that agree', () => {
   assert.equal(pollClocks([0]), undefined);
   const [wrong, right] = [8 * DAY_MS, 500];
   assert.deepEqual(pollClocks([wrong, 0, right]), { aheadMs: right, agreeing: 2, asked: 3 });
@@ -225,7 +225,7 @@ test('LogClock: never falls behind entries applied after the election', () => {
   );
 });
 
-test('SuspendWatch: a stall of one election timeout blocks only a leader, and shorter stalls are ignored', () => {
+test('SuspendWatch: a stall blocks a node only if it is the leader and the stall lasts an election timeout', () => {
   const fake = new FakeContext();
   const told: string[] = [];
   new SuspendWatch(fake.context, {
@@ -313,7 +313,7 @@ test('LoopLag: reports five seconds of sustained lag once, and ignores intermitt
   assert.deepEqual(told, [13_000]);
 });
 
-test('Proposals: each settles once, whether applied, rejected, truncated or failed by lost leadership', () => {
+test('Proposals: each proposal settles exactly once, whatever its outcome', () => {
   const proposals = new Proposals();
   const told: string[] = [];
   const command: Command = { type: 'cancel', now: 0, run: 1, reason: '' };

@@ -47,7 +47,7 @@ test('a routine that cancels itself does not run again', () => {
   assert.equal(count, 3);
 });
 
-test('a routine ends with its node', () => {
+test('a routine stops when its node stops', () => {
   const { context, kernel } = new FakeContext();
   let count = 0;
   const work = (): boolean => {

@@ -15,7 +15,7 @@ import { scenarios } from '../../sim/scenarios/list.ts';
 
 const SEEDS = 25;
 
-test('every mutant has one drill, or a reason why it is undetectable', () => {
+test('every mutant has either a test scenario or a reason why it is undetectable', () => {
   const told = [
     ...hunts.map(({ mutant }) => mutant),
     ...redundantSafeguards.map(({ mutant }) => mutant),
@@ -46,7 +46,7 @@ const controlled = new Set<string>();
 
 for (const row of hunts.filter((one) => !isScenarioProof(one))) {
   const { mutant, invariants, seed, partner, drill } = row;
-  test(`${mutant}: ${invariants.join(' or ')} in ${drill} [full]`, (t) => {
+  test(`the ${mutant} mutant violates ${invariants.join(' or ')} in ${drill} [full]`, (t) => {
     const seeds = [
       seed,
       ...Array.from({ length: SEEDS }, (_, at) => String(at + 1)).filter((other) => other !== seed),

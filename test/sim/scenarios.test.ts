@@ -123,7 +123,7 @@ for (const scenario of scenarios) {
   });
 }
 
-test('the known failures of other systems and the basic scheduling cases have scenarios', () => {
+test('scenarios cover basic scheduling and the known failures of other systems', () => {
   const required = [
     'added-while-down',
     'applied-once',

@@ -39,7 +39,7 @@ for (const { found, ...seed } of corpus) {
 }
 
 for (const nodes of [1, 3, 4, 7])
-  test(`${nodes} nodes under faults`, () =>
+  test(`a ${nodes}-node cluster keeps its invariants under faults`, () =>
     passes({ seed: `nodes-${nodes}`, nodes, minutes: 0.3 }));
 
 test('clusters partition and merge under faults [full]', () => {
@@ -85,12 +85,12 @@ test('parses argument defaults and ranges, and quotes invalid arguments in error
     );
 });
 
-test('every violation has the exit code of its kind', () => {
+test('each kind of violation maps to the correct exit code', () => {
   const codes = ['crash', 'L1', 'L10', 'T1', 'S1', 'S23', 'faults'].map(exitCodeOf);
   assert.deepEqual(codes, [10, 11, 11, 11, 12, 12, 12]);
 });
 
-test('the command prints options and figures, and exits 2 on bad arguments and 12 on a violation [full]', () => {
+test('the command prints its options and statistics and sets the correct exit code [full]', () => {
   const main = (...argv: string[]): { status: number | null; output: string } => {
     const { status, stdout, stderr } = spawnSync(process.execPath, ['sim/main.ts', ...argv], {
       encoding: 'utf8',

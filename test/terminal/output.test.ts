@@ -45,7 +45,7 @@ test('control characters are filtered from any sequence of fragments', () => {
   );
 });
 
-test("a module's colours and progress bar survive wherever its output is split", () => {
+test("a module's colours and progress bar are preserved regardless of how its output is split", () => {
   const bytes = Buffer.from(
     '1%\r\u001b[K\u001b[32mü\u001b]0;title\u001b\\\u001b[2A\u009b2J\u202e!',
   );

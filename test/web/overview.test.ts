@@ -44,7 +44,7 @@ test('parameter values keep their commas and equals signs', () => {
   assert.deepEqual(paramsOf({ paramSummary: 'a=1, cli…' }), { a: '1, cli…' });
 });
 
-test("activity bins hold a node's average number of running modules", () => {
+test('each activity bin contains the average number of modules running on a node', () => {
   const bar = { node: 'a', run: 'r', name: 'ci', module: 'm', state: 'running' } as const;
   const activity: ActivityJson = {
     since: at(100),
@@ -69,7 +69,7 @@ test('the examples on the first-run screen compile [full]', async () => {
   }
 });
 
-test("the cause of a failure names an item's values once", () => {
+test("a failure summary does not repeat the item's values", () => {
   const cause = (module: string, message: string): string =>
     causeOf({ failure: { module, message }, modules: { failed: 2 } } as RunSummaryJson);
   assert.equal(cause('test (3.13)', '3.13: exit code 1'), 'test (3.13) and 1 more: exit code 1');
@@ -103,7 +103,7 @@ test('the heading of a group of queued modules shows their wait reason', () => {
   ]);
 });
 
-test("a run's queued modules get a reason only if it applies to all of them", () => {
+test('a run shows a wait reason only if it applies to all queued modules', () => {
   const reason = (...groups: Group[]): string =>
     queueReason({ runId: 'r' }, { runs: 1, explainedRuns: 1, groups });
   assert.equal(reason(groupOf(gpu), { ...groupOf(mutex), runs: [] }), ' for a GPU');

@@ -76,7 +76,7 @@ test('refuses patterns that match nothing or leave the directory', async () => {
   assert.throws(() => directory.select('ci', ['../..']), /outside app/);
 });
 
-test('applies the ignore files above the pipeline in a checkout', async () => {
+test("applies ignore files from the pipeline's parent directories in a checkout", async () => {
   const directory = await directoryOf({ ...tree, '.git/HEAD': '' });
   assert.ok(!directory.select('src', ['.']).files.has('build/out.c'));
 });

@@ -26,7 +26,7 @@ function elected() {
   return { fake, reuse, reused };
 }
 
-test('looks up every ready module once, but not all in one turn', () => {
+test('looks up each ready module once, spreading the lookups over several turns', () => {
   const { fake, reused } = elected();
   assert.ok(reused.length > 0 && reused.length < COUNT / 2, `${reused.length} at once`);
   fake.pass(10);

@@ -122,7 +122,7 @@ test('a node marked absent gets a new session even if its old one is still open'
   }
 });
 
-test('a different process or disk gets a new session, even while the first is opening', () => {
+test('a node with a new process or disk gets a new session while another is still opening', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.ask(2, { member: memberId(node, 's2') });
@@ -161,7 +161,7 @@ test("refuses a session for another node's ID or a removed member", () => {
   assert.equal(fixture.proposed.length, 0);
 });
 
-test('does not confirm an open session without the planner lease or while releasing it', () => {
+test('the leader does not confirm a session if it lacks or is releasing the planner lease', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.commit(0);

@@ -87,7 +87,7 @@ function ended(): Bench {
   return bench;
 }
 
-test('logs of all attempts regain two replicas if a node is lost just after the run', () => {
+test('re-replicates the logs of all attempts if a node is lost just after the run ends', () => {
   const bench = ended();
   bench.goes('a');
   const told = bench.told();
@@ -107,7 +107,7 @@ test('a new leader repeats replication requests for recent runs only', () => {
   assert.deepEqual(bench.told(), []);
 });
 
-test('replicates many logs a few at a time', () => {
+test('replicates a large number of logs in small batches', () => {
   const bench = new Bench();
   const { cell } = bench;
   const session = cell.open('a', { capabilities: { slots: 1000 } });
@@ -149,7 +149,7 @@ function checkpointed(bench: Bench): { run: RunNumber; keep: (digit: number) => 
   return { run, keep };
 }
 
-test("replicates a single node's files to a second node, but not to a third", () => {
+test('replicates files when a second node joins, but not when a third joins', () => {
   const bench = new Bench();
   const { cell } = bench;
   const session = cell.open('a');
@@ -174,7 +174,7 @@ test("replicates a single node's files to a second node, but not to a third", ()
   assert.deepEqual(bench.told(), []);
 });
 
-test('replicates a checkpoint, and again when its holder is lost', () => {
+test('replicates a checkpoint again when a node that stores it is lost', () => {
   const bench = new Bench();
   const { keep } = checkpointed(bench);
   keep(1);
@@ -188,7 +188,7 @@ test('replicates a checkpoint, and again when its holder is lost', () => {
   );
 });
 
-test('retries a failed replication with the newest checkpoint, a limited number of times', () => {
+test('a failed replication is retried a limited number of times using the newest checkpoint', () => {
   const bench = new Bench();
   const { keep } = checkpointed(bench);
   bench.end = ({ node }) => (node === nodeId('a') ? 'whole' : 'full');

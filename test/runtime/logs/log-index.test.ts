@@ -100,7 +100,7 @@ test('index parsing stops at a malformed line', () => {
   }
 });
 
-test('the index of a module that prints for an hour without a pause stays small', () => {
+test('the log index stays small after an hour of continuous output', () => {
   const writer = new LogIndexWriter();
   for (let ms = 0; ms < 3_600_000; ms += 5) writer.output(ms * 100, 10 ** 12 + ms);
   assert.equal(writer.short, undefined);

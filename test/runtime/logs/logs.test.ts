@@ -257,7 +257,7 @@ test("another node streams a module's output promptly until the module ends", ()
   expectedLines(reader.texts()[0]!);
 });
 
-test("a service's log is copied with the module's, and outlives the node that wrote it", () => {
+test('a service log is replicated with the module log and survives the loss of its node', () => {
   const lab = new Lab('service', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 5_000 }, { [SERVICE_VARIABLE]: 'db' });
   const watcher = lab.others(worker)[0]!;
@@ -368,7 +368,7 @@ test('a reconnecting reader resumes at its offset, and nothing is fetched for a 
   assert.equal(first.offset, at.next);
 });
 
-test('without follow, returns the current output, which is empty for an unstarted module', () => {
+test('reading without follow returns only the output written so far', () => {
   const lab = new Lab('now', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 30_000 });
   lab.run(2000);
@@ -381,7 +381,7 @@ test('without follow, returns the current output, which is empty for an unstarte
   assert.ok(isSkeinError(unknown.error, 'MODULE_NOT_FOUND'));
 });
 
-test('current and later readers of a stopping node get an error instead of hanging', () => {
+test('log readers get an error instead of hanging when the node stops', () => {
   const lab = new Lab('stops', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const through = lab.others(worker, lab.leader)[0]!;
@@ -424,7 +424,7 @@ test("a cancelled module's log is complete, both live and afterwards", () => {
   assert.deepEqual(later.texts(), reader.texts());
 });
 
-test('a reader sees the output of a requeued execution, then that of the next one', () => {
+test('a reader sees the output from before and after a module is requeued', () => {
   const lab = new Lab('handed back', 4);
   const worker = lab.begin({ kind: 'ok', durationMs: 20_000 });
   const watcher = lab.others(worker, lab.leader)[0]!;

@@ -63,7 +63,7 @@ function inSync(): {
   };
 }
 
-test('stops waiting for a standby that lags by an election timeout until it catches up', () => {
+test('replies do not wait for a standby while it lags by an election timeout', () => {
   const { gate, match, released, commit } = inSync();
   commit(11);
   gate.check(E - 1);

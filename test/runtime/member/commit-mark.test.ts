@@ -67,7 +67,7 @@ test('a restart recovers the last commit mark, even when the encoded index grows
   }
 });
 
-test('once both files exist, a mark takes one write and one sync', () => {
+test('saving a commit mark takes one write and one sync once both files exist', () => {
   const member = new Member();
   member.commit(30, 31);
   member.operations.length = 0;

@@ -136,7 +136,7 @@ test('sends messages at the end of a turn, omitting superseded ones', () => {
   );
 });
 
-test('commit updates for a new run wait briefly to be batched, but those for a finished run do not', () => {
+test('commit updates are batched when a run starts, but sent immediately when it finishes', () => {
   const leader = new Leader();
   const news = (...entries: CellEvent[][]) => leader.turn(() => leader.commit([a, b], ...entries));
   assert.deepEqual(news([submitted], [claimed]), []);
@@ -171,7 +171,7 @@ test('briefly batches entries for a follower outside the commit quorum', () => {
   assert.deepEqual(leader.step(b), ['a 1', 'b 1'], 'b has answered first');
 });
 
-test("never delays entries for the leader's first successor", () => {
+test('never delays entries for the follower that is next in line to lead', () => {
   const leader = new Leader();
   for (let i = 0; i < 3; i += 1) assert.deepEqual(leader.step(b), ['a 1', 'b 1']);
   leader.voters = [b, a, self];
@@ -179,7 +179,7 @@ test("never delays entries for the leader's first successor", () => {
   assert.deepEqual(leader.step(b), ['b 1']);
 });
 
-test('does not batch if commits need both followers, are rare, or there is one voter', () => {
+test('skips batching when commits are rare, both followers are needed, or there is only one voter', () => {
   const slowDisk = new Leader();
   const seldom = new Leader();
   const twoMachines = new Leader();

@@ -60,7 +60,7 @@ test('run ages follow log time while it advances steadily', () => {
   assert.equal(ages.of(START + 50 * DAY_MS), 0, 'from the future');
 });
 
-test('a jump in log time never ages a run', () => {
+test("a jump in log time does not increase a run's age", () => {
   const story = new Story();
   story.fake.pass(3 * DAY_MS + 10 * MINUTE_MS);
   const ended = story.logNow;
@@ -77,7 +77,7 @@ test('a jump in log time never ages a run', () => {
   assert.equal(story.ages.leaptMs, 0, 'all that can be asked about came since');
 });
 
-test('run ages continue after a restart, excluding downtime', () => {
+test("a run's age survives a restart and excludes the downtime", () => {
   const story = new Story();
   const ended = story.logNow + DAY_MS;
   story.fake.pass(4 * DAY_MS);

@@ -32,12 +32,12 @@ function notificationOf(rejecting: string): string {
   return JSON.stringify(sent);
 }
 
-test('a stall notification does not advise vouching for a node that rejects the handshake', () => {
+test('a stall notification does not suggest --vouch for a node that rejects the handshake', () => {
   assert.match(notificationOf('c'), /--vouch/);
   assert.match(notificationOf('a'), /server is rejecting connections.*`skein join` on the other/);
   assert.doesNotMatch(notificationOf('a'), /vouch/);
 });
 
-test('a stall notification ignores a rejection by a node that it does not wait for', () => {
+test('a stall notification still suggests --vouch if an unrelated node rejects the handshake', () => {
   assert.match(notificationOf('b'), /--vouch/);
 });

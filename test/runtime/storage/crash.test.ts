@@ -195,7 +195,7 @@ function same(a: unknown, b: unknown): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-test('recovery from a crash at any point returns all acknowledged entries in order, and no unwritten ones', () => {
+test('crash recovery returns all acknowledged entries in order and never invents entries', () => {
   const total = { crashes: 0, torn: 0, resets: 0, lost: 0, kept: 0 };
   for (let seed = 0; seed < 300; seed++) {
     const model = new Model(`crash ${seed}`);

@@ -66,7 +66,7 @@ for (const shows of ['write', 'sync'] as const)
       sameEntries(entries, commands(1, 9));
     });
 
-test('the log continues in its reserved space even if others take all freed space', () => {
+test('log writes use reserved space even if other writers consume all freed space', () => {
   const disk = new FullDisk();
   const node = prepared(disk, true);
   disk.isFull = true;
@@ -91,7 +91,7 @@ test('the log continues in its reserved space even if others take all freed spac
   sameEntries(entries, commands(1, 2000));
 });
 
-test('a node started on a full disk continues in its reserved space', () => {
+test('a node that starts on a full disk uses its reserved space', () => {
   const disk = new FullDisk();
   const node = prepared(disk, true);
   disk.isFull = true;

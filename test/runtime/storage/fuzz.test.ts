@@ -57,7 +57,7 @@ test('recovery handles arbitrary files', () => {
   );
 });
 
-test('recovers only written entries, at their indexes, after bit flips, truncations and swaps', () => {
+test('recovery never invents or misplaces entries after bit flips, truncations and swaps', () => {
   const node = new LogNode({ segmentBytes: 400 });
   node.persist({ hard: vote(3) });
   for (let index = 1; index <= 60; index += 3) node.persist({ entries: commands(index, 3) });
@@ -128,7 +128,7 @@ test('arbitrary payloads with valid checksums are reported as damage without a c
   );
 });
 
-test('reports payloads that contradict earlier frames as damage', () => {
+test('reports corruption if a payload contradicts earlier frames', () => {
   const start = { index: 0, term: 0 };
   const contradictions: Array<[string, ...FramePayload[]]> = [
     ['follow', { start, entries: [] }, { entries: commands(2, 1) }],

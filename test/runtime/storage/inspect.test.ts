@@ -132,7 +132,7 @@ test('data from a newer version prevents startup and is left unchanged', () => {
   }
 });
 
-test('an unreadable file stops the node, is named in the error, and is kept', () => {
+test('a node stops with an error naming an unreadable file, and keeps the file', () => {
   const reader = imageReader(plain);
   const refused = {
     ...reader,
@@ -174,7 +174,7 @@ function withNextFormat(): Image {
   return image;
 }
 
-test('a non-voting node reports when no other node can lead the runs on its disk', () => {
+test('a non-voting node reports when its stored runs cannot continue because there are no other voters', () => {
   const image = acceptedRuns(1);
   for (const [log, told] of [
     [image, true],

@@ -4,7 +4,7 @@ import { FRAME_ENTRIES_BYTES } from '../../../src/runtime/storage/frame.ts';
 import type { DiskFault, DiskOperation } from '../../../sim/ports/disk.ts';
 import { command, commands, LogNode, meta, noVote, sameEntries, stateAt, vote } from './support.ts';
 
-test('an empty disk is an empty log', () => {
+test('an empty disk opens as an empty log', () => {
   const node = new LogNode();
   assert.equal(node.recovered.empty, true);
   assert.equal(node.recovered.torn, false);
@@ -22,7 +22,7 @@ test('the term, vote and ordered entries survive a restart', () => {
   sameEntries(entries, [...commands(1, 5, 2), ...commands(6, 5, 3)]);
 });
 
-test("persistAfterSends writes after the turn's sends, and keeps the order of batches", () => {
+test('persistAfterSends writes batches in order after outgoing messages are sent', () => {
   const order: string[] = [];
   const node = new LogNode({ fault: ({ type }) => void (type === 'write' && order.push(type)) });
   node.persist({ entries: [command(1)] });
@@ -58,7 +58,7 @@ test('writes are acknowledged asynchronously, and only after a sync', () => {
   assert.equal(acknowledged, 50);
 });
 
-test('group commit: writes during one sync form one frame, acknowledged in order', () => {
+test('group commit combines writes made during a sync and acknowledges them in order', () => {
   let writes = 0;
   const node = new LogNode({ fault: ({ type }) => void (writes += type === 'write' ? 1 : 0) });
   const order: number[] = [];
@@ -253,7 +253,7 @@ test('the first disk error is fatal: nothing is retried, nothing more is acknowl
   }
 });
 
-test('the next process rewrites data left in the page cache by a failed sync before acknowledging it', () => {
+test('after a failed sync and a restart, cached data is rewritten before it is acknowledged', () => {
   let failing = false;
   const fault = ({ type }: DiskOperation): DiskFault | undefined =>
     failing && type === 'sync' ? { type: 'error', error: new Error('EIO') } : undefined;

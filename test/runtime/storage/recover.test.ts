@@ -98,7 +98,7 @@ test('recovery tolerates a truncated last segment, but reports a truncated earli
   }
 });
 
-test('reports bit flips in two consecutive frames, or a zeroed header, as damage', () => {
+test('reports corruption if a header is zeroed or two consecutive frames have bit flips', () => {
   const whole = files(threeSegments());
   const name = segmentFile(1);
   const [, second, third] = frameOffsets(whole.get(name)!);
@@ -116,7 +116,7 @@ test('reports bit flips in two consecutive frames, or a zeroed header, as damage
   assert.equal(read(zeros).damage?.offset, second);
 });
 
-test('reports a missing segment that no snapshot covers, or a missing first frame, as damage', () => {
+test('reports corruption if the first frame or a required segment is missing', () => {
   const node = threeSegments();
   const whole = files(node);
   const without = new Map(whole);
@@ -210,7 +210,7 @@ test('after a process crash, syncs the page cache before acknowledging its data'
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(1, 6));
 });
 
-test('after a crash between a snapshot and its marker, recovers from the snapshot and its term', () => {
+test('recovers a snapshot and its term after a crash before the snapshot marker is written', () => {
   for (const existing of [commands(1, 50), commands(1, 150)]) {
     const node = new LogNode({ segmentBytes: 300 });
     node.persist({ hard: vote(1), entries: existing });
@@ -247,7 +247,7 @@ test('an unapplied snapshot does not block installing an older one', () => {
   assert.ok(node.log.snapshots.some(({ index }) => index === 100));
 });
 
-test('replaces a damaged snapshot with the older snapshot and the log, or reports damage', () => {
+test('falls back to the older snapshot and the log if possible when a snapshot is corrupt', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 40; i++) node.persist({ entries: [command(i)] });
   node.save(meta(20));

@@ -58,7 +58,7 @@ test('limits the number of unfinished runs per trigger', () => {
   runOf(clock, clock.fire('more', { name: 'u' }));
 });
 
-test('queued runs start in order, also when one in the middle is cancelled', () => {
+test('queued runs start in order even if one of them is cancelled', () => {
   const clock = new Schedules(START);
   const { cell } = clock;
   clock.put({ overlap: 'queue' });
@@ -97,7 +97,7 @@ test('rejects a run that reads trigger data while an older node cannot provide t
 });
 
 for (const direction of ['into the survivor', 'into the old cell'])
-  test(`after an edit on one side, the live duplicate run yields to the successful one: ${direction}`, () => {
+  test(`a merge prefers a successful run to its unfinished duplicate despite a pipeline edit (${direction})`, () => {
     const old = new Schedules(START);
     old.put(cron('* * * * *'));
     const survivor = new Schedules(START, copyOf(old.cell));
@@ -146,7 +146,7 @@ test('two triggers with the same name both fire unless they are identical', () =
   }
 });
 
-test('trigger data is visible to a cached module, and part of its key, only if the module refers to it', () => {
+test("a cached module's inputs and cache key include trigger data only if the module references it", () => {
   const using = (command: string, cache: boolean) =>
     module(command, [], { action: { type: 'run', command }, ...(cache && { cache }) });
   const trigger = { name: 't', kind: 'schedule', time: 1, queued: false } as const;

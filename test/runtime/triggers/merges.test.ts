@@ -75,7 +75,7 @@ const changes: Record<string, [(office: Schedules) => unknown, string, string]> 
 };
 
 for (const [name, [change, ...phases]] of Object.entries(changes))
-  test(`applies ${name} to the other side's runs, except manual ones`, () => {
+  test(`a merge applies ${name} to the other side's automatically triggered runs`, () => {
     const [office, laptop] = sides();
     change(office);
     laptop.pass(HOUR);
@@ -107,7 +107,7 @@ test('recognises a scheduled time that was shifted by daylight saving', () => {
 });
 
 for (const overlap of ['skip', 'queue'] as const)
-  test(`an interrupted merge holds only the source's runs and triggers, with overlap: ${overlap}`, () => {
+  test(`an interrupted merge blocks only the merge source's runs and triggers (overlap: ${overlap})`, () => {
     const [office, laptop] = sides({ overlap });
     laptop.fire('by hand', { kind: 'manual' });
     laptop.put({}, undefined, 'theirs');

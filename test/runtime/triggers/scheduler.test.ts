@@ -55,7 +55,7 @@ for (const [zone, odd] of [
   ['America/New_York', '2026-03-08 03:00'],
   ['Australia/Sydney', '2026-10-04 03:00'],
 ] as const)
-  test(`a year in ${zone} has one run a day, across clock changes and leaders [full]`, () => {
+  test(`a daily schedule in ${zone} fires once a day for a year despite clock and leader changes [full]`, () => {
     const clock = new Schedules('2026-01-01T12:00');
     clock.put(cron('30 2 * * *', zone));
     for (let half = 0; half < 2 * 365; half++) {
@@ -92,7 +92,7 @@ test('a broken schedule is reported once and does not block other schedules', ()
   ]);
 });
 
-test('adding, editing or resuming a schedule does not fire past times', () => {
+test('adding, editing or resuming a schedule does not start runs for past times', () => {
   const clock = new Schedules('2026-05-01T03:10');
   clock.put(cron('0 3 * * *'));
   clock.pass(10 * MINUTE, MINUTE);
@@ -107,7 +107,7 @@ test('adding, editing or resuming a schedule does not fire past times', () => {
   assert.deepEqual(clock.history(), ['2026-05-01T04:15 paused', '2026-05-01T06:15 fired']);
 });
 
-test('a due time still fires after a pipeline edit, and an identical definition keeps its version', () => {
+test('a due run still starts after a pipeline edit, and an unchanged definition keeps its version', () => {
   const clock = new Schedules('2026-05-01T02:59');
   clock.put(cron('0 3 * * *'));
   const { version } = clock.view();
@@ -183,7 +183,7 @@ test('a long pause does not push the last run out of the history', () => {
   isWhole(clock.cell);
 });
 
-test('the yielding side of a partition records each skipped time once, and a merge marks it as fired', () => {
+test('scheduled times skipped during a partition are recorded once and marked as fired after the merge', () => {
   const majority = new Schedules('2026-05-01T00:00');
   majority.put(cron('* * * * *'));
   const minority = new Schedules('2026-05-01T00:00', copyOf(majority.cell));

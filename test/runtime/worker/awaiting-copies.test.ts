@@ -68,7 +68,7 @@ class Bench {
   }
 }
 
-test('if every node is full, the result lists them up to the limit and stays decodable', () => {
+test('a result lists a limited number of nodes with full disks so that it stays decodable', () => {
   const bench = new Bench(UNABLE_MAX + 40, () => 'full');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   bench.fake.pass(1000);
@@ -90,7 +90,7 @@ test('a resent result always lists the local node and the latest replication tar
   }
 });
 
-test('retries with the leader soon if the replication target is offline', () => {
+test('promptly resends a result to the leader if the replication target is offline', () => {
   const bench = new Bench(0, () => 'silent');
   const gone = nodeId('gone');
   bench.awaitingCopies.add(item, 2, ORIGIN);
@@ -141,7 +141,7 @@ test('reports slow replications to the leader in one message, and omits fast one
   assert.equal(slow.waits, 1);
 });
 
-test('briefly reuses the replica confirmation of an empty file list for other results', () => {
+test('results with an empty file list share a recent replica confirmation', () => {
   const o = { ...item.outcome.files!['o']!, kind: 'tree', size: 0, count: 0 } as const;
   const empty = { ...item, outcome: { ...item.outcome, files: { o } } };
   const bench = new Bench(1, () => 'whole');

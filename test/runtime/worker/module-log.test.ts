@@ -34,7 +34,7 @@ test('a module is logged when it starts and when it ends', () => {
   assert.equal(world.timers.length, 0);
 });
 
-test('summarises modules above the log rate limit, but still logs the end of a long module', () => {
+test('summarises modules once the log rate limit is reached, but still logs when a long-running module ends', () => {
   const { world, log } = fixture();
   for (let i = 0; i < MODULES_LOGGED_PER_SECOND_MAX + 1000; i++) log.started(execution)(success);
   log.started(execution)(failure);

@@ -119,7 +119,7 @@ test('at level 5, runs submitted with the same token have distinct submitters', 
   assert.notEqual(submitterOf(cell.state, first), submitterOf(cell.state, second));
 });
 
-test('a node receives the submitter, and isolates runs under an older leader', () => {
+test('a worker receives the submitter, or falls back to the run ID under an older leader', () => {
   const { cell, submit } = cluster();
   const run = submit('ci');
   const items = [assignItemOf(cell.state, run.modules[0]!, 1)];

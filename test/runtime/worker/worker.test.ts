@@ -225,7 +225,7 @@ class Fixture {
   }
 }
 
-test('starts nothing before a session opens, or for another session or cell', () => {
+test('starts modules only for its own open session and cell', () => {
   const fixture = new Fixture();
   fixture.assign(1, 0, 0);
   fixture.assign(2, 0);
@@ -315,7 +315,7 @@ test('a node with a full disk offers no slots and starts nothing until space is 
   assert.ok((fixture.take('keepalive')[0]?.slots ?? 0) > 0);
 });
 
-test('a node out of resources requeues the module without using an attempt, and temporarily offers no slots', () => {
+test('a node that runs out of resources requeues the module without counting an attempt', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -340,7 +340,7 @@ test('a node out of resources requeues the module without using an attempt, and 
   assert.notEqual(fixture.take('keepalive').at(-1)?.slots, 0);
 });
 
-test('after a suspend, kills effectful modules, ignores old acks and requests the session again', () => {
+test('kills effectful modules and requests its session again after a suspend', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -516,7 +516,7 @@ test('a module stopped by its node is requeued and not restarted under the same 
   assert.ok(fixture.worker.idle);
 });
 
-test('losing the supervisor looks like a node restart to the cell, and surviving executions continue', () => {
+test('a lost supervisor is reported as a node restart, and surviving executions continue', () => {
   const fixture = new Fixture();
   fixture.open();
   for (const fence of [1, 2, 3]) fixture.assign(fence, 0);
@@ -539,7 +539,7 @@ test('losing the supervisor looks like a node restart to the cell, and surviving
   );
 });
 
-test('a leaving node that loses its supervisor also requeues modules that have output', () => {
+test('a draining node that loses its supervisor requeues a module and keeps its output', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -553,7 +553,7 @@ test('a leaving node that loses its supervisor also requeues modules that have o
   assert.equal(result.outcome.error?.code, 'NODE_STOPPING');
 });
 
-test('a recurring node condition backs off longer, and the node offers only its busy slots meanwhile', () => {
+test('a node backs off exponentially and offers no free slots when a problem recurs', () => {
   const rest = new Backoff();
   assert.equal(rest.begin('exhausted', 0, 3.5), 10_000);
   assert.deepEqual(
@@ -688,7 +688,7 @@ test('answers every Stop by ending a running module or declining an unstarted on
   );
 });
 
-test('an exclusive module whose inputs arrive after leader loss does not start on the next acknowledgement', () => {
+test('the next acknowledgement does not start an exclusive module whose inputs arrived after the leader was lost', () => {
   const fixture = new Fixture();
   const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
   fixture.spec = spec([

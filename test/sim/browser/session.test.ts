@@ -17,7 +17,7 @@ function played(): Session {
   return session;
 }
 
-test('a scenario gives the same history in one step or frame by frame', () => {
+test('a scenario produces the same history whether it runs all at once or frame by frame', () => {
   const first = played();
   const again = new Session(first.story);
   for (let frame = 0; frame < 700; frame++) {

@@ -102,7 +102,7 @@ class Story {
   }
 }
 
-test('S16: a hedge needs its own fence and node and an original claim, which it may replace', () => {
+test('S16: a hedged claim requires an original claim with a different fence and node', () => {
   const good = new Story();
   good.module('claimed', F1, 1);
   good.hedge(true, F2, 2);

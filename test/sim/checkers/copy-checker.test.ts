@@ -118,7 +118,7 @@ test('S24: requires as many replicas as are possible, up to the target', () => {
   }
 });
 
-test('S24: excuses nodes that could not replicate, and ignores rejected results', () => {
+test('S24: ignores rejected results and nodes that could not replicate', () => {
   const unable = new Story();
   unable.has('a');
   unable.result(0, 'a', { unable: [nodeId('b'), nodeId('c')] }).none();
@@ -160,7 +160,7 @@ test('S24: reports a holder with the wrong content', () => {
   rotten.result(0, 'ab').none();
 });
 
-test('S24: an expired copy is excused until it is stored durably again', () => {
+test('S24: an expired replica is not checked until it is stored durably again', () => {
   const story = new Story();
   const { cid, bytes } = story.file;
   const { blobs } = story.nodes[1]!;

@@ -55,7 +55,7 @@ class Story {
   }
 }
 
-test('S32: protects pinned blobs and those that a live run references directly or through a list', () => {
+test('S32: protects pinned blobs and blobs that an active run references directly or indirectly', () => {
   const needed = new Story();
   needed.run(1, 'running');
   needed.checker.sweeping(needed.node);

@@ -31,7 +31,7 @@ function productImports(source: string): string[] {
     .filter((name) => !/^(?:type|[A-Z_\d]*)$/.test(name));
 }
 
-test('checkers call none of the decision functions of the product', () => {
+test("checkers do not call the product's decision functions", () => {
   const files = globSync('**/*.ts', { cwd: directory });
   const used = files.flatMap((file) =>
     productImports(readFileSync(path.join(directory, file), 'utf8')).map((name) => ({

@@ -118,7 +118,7 @@ test('S25: reports two leaders that hold the planner lease at the same time', ()
   leases(({ old }) => (old.up = false)).reports.none();
 });
 
-test('S25: excuses lease overlaps caused by the fast path, a restarted voter or clock drift', () => {
+test('S25: allows lease overlaps caused by the fast path, a restarted voter or clock drift', () => {
   const excused = [
     leases(({ checker, young }) =>
       checker.raftSent(young, {

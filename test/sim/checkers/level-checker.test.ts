@@ -75,7 +75,7 @@ test('reports messages and log entries that use features of a later level', () =
   story.says(/newer pipeline keys/);
 });
 
-test('reports a level that rises despite an old member, or fails to rise', () => {
+test('reports a cluster level that is raised too early or not at all', () => {
   const story = new Story();
   story.newer.raft.log = [entry(1, 1, 'config', '', config(['new']))];
   story.raised(1, 7);

@@ -153,7 +153,7 @@ test('S6: reports a second vote in one term, whether sent or persisted', () => {
   back.reports.only('S6');
 });
 
-test('S7: reports a commit index that decreases, exceeds the log or counts an old term', () => {
+test('S7: reports an invalid change to the commit index', () => {
   const story = (change: (node: FakeNode) => void): Reports => {
     const { reports, logs, a } = lab();
     a.raft.log = [genesis, entry(2, 1), entry(3, 2)];
@@ -240,7 +240,7 @@ function membership(): ReturnType<typeof lab> & {
   return { ...base, checker, world, d: nodes[3] as FakeNode };
 }
 
-test('S9: reports a configuration that precedes the Noop, overlaps another, has a bad size or omits its proposer', () => {
+test('S9: reports invalid configuration changes', () => {
   const joint = config(['a', 'b', 'd'], ['a', 'b', 'c']);
   const good = membership();
   good.a.raft.log = [

@@ -63,7 +63,7 @@ test('S37: checks a disk against the log that was copied to it, and ignores an e
   reports.only('S37');
 });
 
-test('S37: a worker keeps its previous log for a minute by its own clock', () => {
+test('S37: a worker keeps its previous log for one minute, measured on its local clock', () => {
   for (const [rate, keptMs, isEarly] of [
     [1, 59_000, true],
     [1, 60_000, false],

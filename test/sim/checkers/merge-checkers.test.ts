@@ -130,7 +130,7 @@ function partition(effectful = false): {
   return { server, laptop, reports, vouch };
 }
 
-test('S102 reports a lost cancel once the merge has finished', () => {
+test('S102 reports a lost cancellation once the merge has finished', () => {
   const { server, laptop, reports } = partition();
   server.cancel();
   laptop.execute();
@@ -175,7 +175,7 @@ test('S35 reports a merge that drops a run neither cell had removed', () => {
   }
 });
 
-test('S106 reports a run that is held without a duplicate', () => {
+test('S106 reports a run that is on hold although it has no duplicate', () => {
   const { server, reports } = partition();
   server.state.held.set(server.run, server.run + 1);
   server.show({ type: 'sessionOpen' });
@@ -193,7 +193,7 @@ test('S104 reports a failure only if the other side was still running the module
   }
 });
 
-test('S43 excuses a repeated execution after manual fencing, but not after the merge', () => {
+test('S43 allows a repeated execution after manual fencing, but not after the merge', () => {
   for (const isBack of [false, true]) {
     const { server, laptop, reports, vouch } = partition(true);
     server.execute(succeeded());

@@ -98,7 +98,7 @@ const [F1, F2, F3] = [fenceOf(10, 0), fenceOf(20, 0), fenceOf(30, 0)];
 const PRINTER: readonly Limit[] = [{ key: 'printer', max: 1 }];
 const TWO: readonly Limit[] = [{ key: 'printer', max: 2 }];
 
-test('S28: reports a claim over a concurrency limit, within or across runs', () => {
+test('S28: reports a claim that exceeds a concurrency limit within or across runs', () => {
   const story = new Story();
   story.run(5, TWO);
   story.run(6, PRINTER);
@@ -131,7 +131,7 @@ test('S28: reports a claim over a concurrency limit, within or across runs', () 
   stays.reports.only('S28');
 });
 
-test('S28: reports executions over a limit, except across cells or with unreliable clocks', () => {
+test('S28: reports too many concurrent executions unless they span cells or clocks are unreliable', () => {
   const story = new Story();
   const first = story.execution(0, 'a', PRINTER);
   story.execution(1, 'b', PRINTER, 0, 'r7-anotherCell');
@@ -162,7 +162,7 @@ test('S28: a later claim with a higher limit may start first', () => {
   early.reports.only('S28');
 });
 
-test('S29: reports a claim during a run or queue pause, unless it was restored', () => {
+test('S29: reports a new claim while the run or queue is paused, but allows restored claims', () => {
   for (const pause of [
     { type: 'runPaused', run: 5, runId: 'r5-x' as RunId, on: true, at: 0 },
     { type: 'queuePaused', on: true, at: 0 },
@@ -189,7 +189,7 @@ test('S29: reports a claim during a run or queue pause, unless it was restored',
   }
 });
 
-test("S30: reports a claim over a run's max-parallel, excluding restored claims", () => {
+test("S30: reports a claim that exceeds a run's max-parallel, but allows restored claims", () => {
   const story = new Story();
   story.run(5, [], { ...ORDINARY, parallelMax: 1 });
   story.module(5, 0, 'claimed', F1);
@@ -243,7 +243,7 @@ test('S29, S30: a hedge counts as a claim until either execution ends', () => {
   paused.reports.only('S29');
 });
 
-test('S28, S30: a claim awaiting replication counts towards no limit, even after its node reconnects', () => {
+test('S28, S30: a claim awaiting replication does not count towards limits, even after its node reconnects', () => {
   const story = new Story();
   story.run(5, PRINTER, { ...ORDINARY, parallelMax: 1 });
   story.module(5, 0, 'claimed', F1);

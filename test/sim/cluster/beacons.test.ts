@@ -86,7 +86,7 @@ for (const [cut, afterMs] of [
   ['cut', 0],
   ['cutOneWay', 12_100],
 ] as const)
-  test(`two nodes see each other from ${afterMs} ms after their link fails (${cut}) [full]`, () => {
+  test(`two nodes are visible to each other within ${afterMs} ms of a link failure (${cut}) [full]`, () => {
     const stage = busyCell(cut);
     const [a, b] = stage.others(stage.leader);
     const sees = (node = a!, other = b!) => {
@@ -104,7 +104,7 @@ for (const [cut, afterMs] of [
     assert.ok(!a!.runtime!.context.idle.isIdle);
   });
 
-test('a node that is slow to connect causes gossip only after some seconds [full]', (t) => {
+test('a node that is slow to connect triggers gossip only after a few seconds [full]', (t) => {
   const stage = busyCell('newcomer');
   const [newcomer, unreached] = stage.others().filter(({ runtime }) => !runtime!.host.isMember);
   const { discovery, context } = unreached!.runtime!;

@@ -5,7 +5,7 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 import { keepsLog } from '../../../sim/scenarios/two-clusters.ts';
 
 for (const takeover of ['two', 'always'] as const)
-  test(`with --takeover ${takeover}, a worker follows when its merge target merges too [full]`, () => {
+  test(`a worker follows its cell through consecutive merges with --takeover ${takeover} [full]`, () => {
     const scene = new Scene(
       { seed: 'chained merges', mutants: new Set() },
       { nodes: 11, absent: 10, takeover },

@@ -57,7 +57,7 @@ class Office extends Scene {
 }
 
 for (const kind of ['member', 'restarted member', 'node without a log'])
-  test(`a partitioned ${kind} answers reads without a new cell, and creates one for a cancel`, async () => {
+  test(`a partitioned ${kind} creates a new cell to cancel a run, but not to answer reads`, async () => {
     const office = new Office();
     const { laptop, logless, finished, live } = office;
     office.cutOff(laptop, logless);

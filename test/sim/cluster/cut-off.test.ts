@@ -43,7 +43,7 @@ function read(
   return found;
 }
 
-test('a partitioned leader reports no leader instead of its predecessor', () => {
+test('a partitioned leader reports that there is no leader rather than naming its predecessor', () => {
   const scene = new Scene({ seed: 'cut off', mutants: new Set() }, { nodes: 3 });
   scene.form();
   const first = scene.newLeader();
@@ -74,7 +74,7 @@ test('the takeover message lists only unreachable nodes', () => {
   );
 });
 
-test('a partitioned voter shows its last known state and its age', () => {
+test('a partitioned voter shows its last known state and how old that state is', () => {
   const stage = withOneRun(3);
   const [voter] = stage.others(stage.leader) as [SimNode];
   assert.equal(apiOf(voter).status().asOf, undefined);
@@ -120,7 +120,7 @@ test('a node without a log reports the voters and run count, even when partition
   assert.ok((apiOf(worker).asOf() ?? 0) > 0);
 });
 
-test('a node that restarts without a quorum does not date its data to 1970', () => {
+test('a node that restarts without a quorum does not report a 1970 timestamp', () => {
   const stage = withOneRun(3);
   const { cluster } = stage;
   const [voter] = stage.others(stage.leader) as [SimNode];

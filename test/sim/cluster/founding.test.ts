@@ -72,7 +72,7 @@ test('a cell that is closed for a merge advertises no leader', () => {
   assert.ok(cluster.runUntil(() => second.runtime?.cell === first.runtime?.cell, 60_000));
 });
 
-test('twelve nodes that start together form one cell, and no node misses every beacon', () => {
+test('twelve nodes that start together form one cell, and each receives a beacon', () => {
   for (const seed of ['twelve', 'dozen']) {
     const cluster = new Cluster({
       seed,
@@ -134,7 +134,7 @@ test('a new node waits for an election, and creates its own cell only if the exi
   assert.equal(lines.filter((line) => line.includes('cell-founded')).length, 2);
 });
 
-test('a node without a log that starts first waits for its previous cell', () => {
+test('a node without a log waits for its previous cell if it starts before the other nodes', () => {
   const { stalledMs, seekMs, seekStepMs } = timingProfiles.default;
   const cluster = new Cluster({
     seed: 'known cell',
@@ -170,7 +170,7 @@ test('a node without a log that starts first waits for its previous cell', () =>
   assert.notEqual(worker.runtime?.cell, cell);
 });
 
-test('a node does not create a cluster next to incompatible nodes', () => {
+test('a node does not create a cluster while incompatible nodes are present', () => {
   const lines: string[] = [];
   const cluster = new Cluster({
     seed: 'foreign',

@@ -25,6 +25,6 @@ const upgrade: Scenario = {
   },
 };
 
-test('a node offers its GPUs once the level has risen', () => {
+test('a node offers its GPUs once the cluster level is raised', () => {
   assert.equal(playScenario(upgrade, { seed: '1', mutants: new Set() }).violation, undefined);
 });

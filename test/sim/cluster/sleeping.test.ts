@@ -37,7 +37,7 @@ test('a node whose sleep command has no effect becomes a voter again after a min
   assert.equal(violation, undefined);
 });
 
-test('a duplicate of an earlier write does not promote a node that is recorded as asleep [full]', () => {
+test('a duplicate write does not promote a sleeping node [full]', () => {
   const scene = new Scene({ seed: '1', mutants: new Set() }, { nodes: 3 });
   scene.form();
   const writes: Command[] = [];

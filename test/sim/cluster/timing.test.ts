@@ -14,7 +14,7 @@ function quantile(values: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] as number;
 }
 
-test('T1: after a crash of the leader the next claim is committed within 150 ms [full]', (t) => {
+test('T1: the next claim is committed within 150 ms of a leader crash [full]', (t) => {
   const times = seeds.map((seed) => failoverMs({ seed, nodes: 3 }, 'process'));
   t.diagnostic(
     `crash of the leader to next claim, virtual ms: p50 ${Math.round(quantile(times, 0.5))}, worst ${Math.round(quantile(times, 1))}`,

@@ -64,7 +64,7 @@ const kinds: Readonly<Record<string, Partial<FaultMix>>> = {
 };
 
 for (const [kind, faults] of Object.entries(kinds)) {
-  test(`${kind}: injects only this fault when it is enabled alone [full]`, () => {
+  test(`${kind}: enabling only this fault injects no other faults [full]`, () => {
     // A disk fails only where something is written, a supervisor is missed only where something is executed.
     const { figures, neverFired } = under(
       faults,
@@ -157,7 +157,7 @@ test('a full disk does not stop a node [full]', () => {
   assert.ok(cluster.nodes.every((node) => node.state === 'up'));
 });
 
-test('a node with a damaged log reports it, does not vote, and joins again as a new member [full]', () => {
+test('a node with a corrupt log reports the damage and rejoins as a new member [full]', () => {
   const { cluster, figures, lines } = under({ flipEveryMs: 2500 }, 'flips', true);
   const noticed = Object.keys(figures).filter((kind) => /^flip-.*-noticed$/.test(kind));
   assert.ok(noticed.length > 0, JSON.stringify(figures));
@@ -235,7 +235,7 @@ test('disks are lost only while a majority can repair the cell', () => {
   assert.equal(canLose(cluster, second), false);
 });
 
-test('violations after a rollback are counted as excused, and a spontaneous disk failure is a crash', () => {
+test('tolerates violations after a disk rollback, but treats an unexpected disk failure as a crash', () => {
   const cluster = steadyCluster({ seed: 'excuse', nodes: 3 });
   cluster.excuse = 'a disk was rolled back';
   cluster.report('S3', 'something is gone');

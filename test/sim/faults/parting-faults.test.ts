@@ -89,7 +89,7 @@ test('modules fail on one node only [full]', () => {
   assert.deepEqual([...under({ laptop: 0, localFailureRate: 1 }).failedOn], ['node-1']);
 });
 
-test('a laptop disconnects every night, and its clients hang up or cause it to create a cell [full]', () => {
+test('simulates a laptop that disconnects every night while clients are using it [full]', () => {
   const { counts } = under({ nightMs: 25_000, clients: { minorityRate: 1, hangUpRate: 1 } }, 60);
   assert.ok(counts['nights']! >= 2);
   for (const kind of ['hangUps', 'parted', 'merges']) assert.ok(counts[kind]! > 0, kind);

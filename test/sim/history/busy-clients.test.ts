@@ -111,7 +111,7 @@ test('clients use every operation within the submit limit, and a correct server 
     assert.ok(done.has(wanted), `${wanted}: ${[...done].join()}`);
 });
 
-test('detects a server that forgets acknowledged cancels', async () => {
+test('detects a server that loses acknowledged cancellations', async () => {
   const { verdict } = await drive(2);
   assert.equal(verdict.verdict, 'violation');
   assert.match(verdict.problems.join('\n'), /→ run running/);

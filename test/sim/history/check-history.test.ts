@@ -99,7 +99,7 @@ test('a run may outlast its modules while cached artifacts are being confirmed',
   fails(story().whole(strong(), looks('running', a, b)), /cannot be placed/);
 });
 
-test('detects an acknowledged submit that is lost', () => {
+test('detects the loss of an acknowledged submission', () => {
   fails(
     story().whole(strong(), unknownRun),
     /cannot be placed:\n.*read abcd-cell strong s → unknownRun\n[^]*submit k1 → accepted/,
@@ -107,7 +107,7 @@ test('detects an acknowledged submit that is lost', () => {
   fails(story().whole(cancel(), unknownRun), /cancel abcd-cell → unknownRun/);
 });
 
-test('detects two runs for one key, or two submits that both created the run', () => {
+test('detects two runs with the same key, or a run that was created twice', () => {
   fails(
     story().whole(submit(), { ...known, run: 'efgh-cell' } as typeof known),
     /submit k1 → accepted run=efgh-cell/,
@@ -117,13 +117,13 @@ test('detects two runs for one key, or two submits that both created the run', (
   passes(story().whole(submit(), { ...made, run: 'efgh-othercell' } as typeof made));
 });
 
-test('a submit with an unknown outcome may have created the run, even if it later sees a duplicate', () => {
+test('a submission with an unknown outcome may have created the run that is later reported as a duplicate', () => {
   passes(new Story().lost(submit()).whole(submit(), known));
   passes(new Story().lost(submit()).whole(submit(), made));
   passes(new Story().whole(submit(), known));
 });
 
-test('checks overlapping submits', () => {
+test('checks overlapping submissions', () => {
   const history = new Story();
   const first = history.begin(submit(), 'c1');
   history.whole(submit(), known, 'c2');
@@ -131,7 +131,7 @@ test('checks overlapping submits', () => {
   passes(history);
 });
 
-test('a run with conditions may continue after a cancel, but cannot succeed', () => {
+test('a run with conditions may continue after cancellation, but cannot succeed', () => {
   const cleaning = (): Story =>
     new Story()
       .whole({ type: 'submit', key: 'k1', cleansUp: true }, made)
@@ -141,7 +141,7 @@ test('a run with conditions may continue after a cancel, but cannot succeed', ()
   fails(cleaning().whole(strong(), looks('succeeded', a)), /→ run succeeded/);
 });
 
-test('detects an undone cancel in either kind of read and in the result', () => {
+test("detects a reverted cancellation in reads and in the run's result", () => {
   fails(story().whole(cancel(), cancelled).whole(strong(), looks('running', '')), /→ run running/);
   fails(
     story().whole(cancel(), cancelled).whole(strong(), looks('succeeded', a)),
@@ -167,7 +167,7 @@ test('detects an undone cancel in either kind of read and in the result', () => 
   );
 });
 
-test('a run is cancelled only by a cancel request, possibly one with an unknown outcome', () => {
+test("a cancelled run requires a cancel request, even if the request's outcome is unknown", () => {
   fails(story().whole(strong(), looks('cancelled', 'cancelled 0')), /→ run cancelled/);
   fails(story().whole(local(), looks('cancelled', 'cancelled 0')), /→ run cancelled/);
   passes(
@@ -260,7 +260,7 @@ test('stale reads must be monotonic within a session, but not across sessions', 
   fails(overlapping.whole(local('n1.1'), looks('running', a, '')), /^a stale read went backwards/);
 });
 
-test('a run with no recorded submit may start in any state, but cannot move backwards', () => {
+test('a run with no recorded submission may start in any state, but cannot move backwards', () => {
   passes(
     new Story()
       .whole(strong(), looks('running', a, ''))

@@ -64,7 +64,7 @@ const shown = {
   ],
 };
 
-test("records replies in the model's terms, and inconclusive ones as unknown outcomes", async () => {
+test('converts replies to model outcomes and records inconclusive replies as unknown', async () => {
   const problem = (status: number, code: string): HttpAnswer => ({ status, body: { code } });
   const answers = [
     { status: 202, body: { runId: RUN, requestKey: 'k1', duplicate: false } },

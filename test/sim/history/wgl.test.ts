@@ -23,19 +23,19 @@ function verdict(...operations: RegisterOperation[]): string {
   return checkLinearizable(register, operations).verdict;
 }
 
-test('reads during a write may return either value, but never the old one after the new', () => {
+test('a read during a write may return the old value only until the new value has been read', () => {
   assert.equal(verdict(), 'ok');
   assert.equal(verdict(write(1, 0, 10), read(null, 1, 2), read(1, 3, 4)), 'ok');
   assert.equal(verdict(write(1, 0, 10), read(1, 1, 2), read(null, 3, 4)), 'violation');
   assert.equal(verdict(write(1, 0, 1), read(null, 2, 3)), 'violation');
 });
 
-test('an operation that ends as another begins overlaps it', () => {
+test('two operations overlap if one ends exactly when the other begins', () => {
   assert.equal(verdict(write(1, 0, 2), read(null, 2, 3)), 'ok');
   assert.equal(verdict(write(1, 0, 2), read(null, 2.5, 3)), 'violation');
 });
 
-test('an unknown outcome may take effect at any later time, once, or never', () => {
+test('an operation with an unknown outcome takes effect at most once, at any later time', () => {
   assert.equal(verdict(write(1, 0), read(null, 5, 6)), 'ok');
   assert.equal(verdict(write(1, 0), read(null, 5, 6), read(1, 100, 101)), 'ok');
   assert.equal(verdict(write(1, 0), read(1, 5, 6), read(null, 7, 8)), 'violation');

@@ -70,7 +70,7 @@ function troubled(seed: string): { readonly cluster: Cluster; readonly workload:
 
 const { cluster: seen, workload: work } = troubled('s23');
 
-test('submits, retries, cancels, reads and waits are linearizable across a leader loss', () => {
+test('all client operations remain linearizable when the leader is lost', () => {
   assert.deepEqual(work.checkHistory().problems, []);
   assert.equal(seen.violation, undefined);
   const operations = operationsOf(work.history);

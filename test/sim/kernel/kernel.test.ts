@@ -15,7 +15,7 @@ clockConformance('simulated', () => {
   };
 });
 
-test('events fire in the order of time, then of scheduling', () => {
+test('events fire in time order, with ties broken by scheduling order', () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 20 })), (times) => {
       const kernel = new Kernel();
@@ -32,7 +32,7 @@ test('events fire in the order of time, then of scheduling', () => {
   );
 });
 
-test('events fire at their virtual time and deferred calls before the next event', () => {
+test('events fire at their virtual time, and deferred calls run before the next event', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: string[] = [];
@@ -60,7 +60,7 @@ test('a dead process never runs again', () => {
   assert.equal(kernel.queued, 0);
 });
 
-test('a paused process resumes with an advanced clock and all pending events, and can still cancel timers', () => {
+test('a paused process receives its pending events on resuming and can still cancel timers', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: [string, number][] = [];
@@ -89,7 +89,7 @@ test('a skewed clock runs at its own rate from its own origin', () => {
   assert.equal(process.now(), 1040);
 });
 
-test('a process that throws is reported as a crash of that process', () => {
+test('an uncaught exception is reported as a process crash', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const crashes: string[] = [];
@@ -125,7 +125,7 @@ test('the same events give the same hash', () => {
   assert.notEqual(digest('1'), digest('2'));
 });
 
-test('a suspend freezes monotonic time and timers but not the wall clock, and delivers events on wake', () => {
+test('a suspend freezes monotonic time and timers, but not the wall clock', () => {
   const kernel = new Kernel();
   const machine = new MachineClock();
   const process = new Process(kernel, 'a', EXACT_CLOCK, machine);
@@ -170,7 +170,7 @@ test("changing a clock's rate causes no jump, and setting the wall clock affects
   assert.equal(clock.wall(110), WALL_EPOCH_MS + 100 + 50 + 20 - 1000);
 });
 
-test('a slow node runs turns in order with a delay, and skips those cancelled meanwhile', () => {
+test('a slow node delays callbacks, keeps their order and skips cancelled ones', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: [string, number][] = [];
@@ -229,7 +229,7 @@ test('a slow process runs its queued work after a pause, but not after it dies',
   }
 });
 
-test('reports a livelock at one instant as a crash', () => {
+test('a livelock that stops virtual time is reported as a crash', () => {
   const kernel = new Kernel();
   const errors: string[] = [];
   kernel.onCrash = (_, error) => {

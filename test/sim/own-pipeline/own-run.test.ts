@@ -54,7 +54,7 @@ test('without faults, a run takes as long as its critical path [full]', async (t
   assert.equal(row('modules'), '4 of 4 recorded, none twice; 4 executions, none repeated');
 });
 
-test('partitioning the leader and one follower delays the run, and records every result once', async (t) => {
+test('partitioning the leader and one follower delays the run without losing or duplicating results', async (t) => {
   const { exitCode, row } = await run(
     t,
     '--at',
@@ -120,7 +120,7 @@ test('each submitted file becomes an item, and its content is not needed', async
   );
 });
 
-test('the same seed and script give the same lines [full]', async (t) => {
+test('the same seed and script produce the same output [full]', async (t) => {
   const argv = [
     '--at',
     '1s kill leader for 2s',

@@ -72,7 +72,7 @@ test('a power failure loses unsynced writes, creations, renames and removals', (
   assert.equal(text(after.read('kept')), 'synced');
 });
 
-test('the synced image is the minimum that survives a power failure, and is built once per change', () => {
+test('the synced image contains only durable data and is rebuilt only after a change', () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('a', 0, bytes('one'), done),

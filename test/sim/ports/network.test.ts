@@ -77,7 +77,7 @@ function settled(options: Partial<NetworkOptions> = {}, count = 3): Lab {
   return lab;
 }
 
-test('nodes of one segment find each other and report each peer once', () => {
+test('nodes on the same segment discover each other and report each peer once', () => {
   const lab = new Lab();
   lab.run(3000);
   assert.deepEqual(lab.take(a).sort(), ['up b boot1', 'up c boot1']);
@@ -131,7 +131,7 @@ test('only unreliable channels drop, duplicate and reorder messages', () => {
   );
 });
 
-test('a partition stalls traffic before it is detected, and loses nothing if it heals first', () => {
+test('a partition that heals before it is detected delays messages without losing them', () => {
   const lab = settled();
   lab.network.cut(a, b);
   lab.network.cut(b, a);
@@ -164,7 +164,7 @@ test('a one-way partition passes reverse traffic until the connection times out'
   assert.deepEqual([lab.take(a), lab.take(b)], [['down b'], ['down a']]);
 });
 
-test('a process crash closes and refuses connections, while a power failure makes them time out', () => {
+test('connections close after a process crash, but time out after a power failure', () => {
   const lab = settled();
   const outcomes: string[] = [];
   lab.down(b, 'process');

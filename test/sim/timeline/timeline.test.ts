@@ -11,7 +11,7 @@ import type { TimelineEvent } from '../../../sim/timeline/events.ts';
 import { formatEvent, LastEvents } from '../../../sim/timeline/format.ts';
 import { Timeline } from '../../../sim/timeline/timeline.ts';
 
-test('the history is the same with a timeline and a recording as without [full]', () => {
+test('enabling the timeline and recording does not change the history [full]', () => {
   const args: SimArguments = { seed: '11', nodes: 5, minutes: 0.2 };
   const plain = simulate(args);
   const told = new Simulation(args, drawOptions(args));
@@ -46,7 +46,7 @@ function tellCrashOfLeader(): {
 let crash: ReturnType<typeof tellCrashOfLeader> | undefined;
 const story = () => (crash ??= tellCrashOfLeader());
 
-test('a leader crash shows the successor, the leaderless time and the requeued modules', () => {
+test('the timeline of a leader crash shows the new leader, the downtime and the requeued modules', () => {
   const { events, leader, next } = story();
   const texts = (kind: string): string[] =>
     events.filter((event) => event.kind === kind).map(({ who, text }) => `${who} ${text}`);

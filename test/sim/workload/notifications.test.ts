@@ -122,7 +122,7 @@ test('each alert is sent once across a leader change, and a shutdown raises no a
   assert.match(heard('unplaceable')[0]!.reason, /gpu/);
 });
 
-test('a minority reports a stall, but a node that takes over all runs does not [full]', async () => {
+test('a minority partition reports a stall unless it takes over all runs [full]', async () => {
   for (const nodes of [2, 3]) {
     const { scene, api, wait, heard } = stage({ nodes, takeover: 'two' });
     await wait(api().notifications.add(ops));
@@ -145,12 +145,12 @@ test('a node without a log shows delivery problems too [full]', async () => {
   assert.equal(api(worker).status().undelivered?.[0]?.error, 'HTTP 404');
 });
 
-test('a cluster of level 4 refuses receivers', async () => {
+test('a level 4 cluster rejects notification receivers', async () => {
   const { api, wait } = stage({ nodes: 1, level: 4 });
   await assert.rejects(wait(api().notifications.add(ops)), { code: 'VERSION_MISMATCH' });
 });
 
-test('a laptop is reported as offline every night, also after the server restarts [full]', async () => {
+test('a laptop is reported as offline every night, even after the server restarts [full]', async () => {
   const { scene, api, wait, heard } = stage(TWO_NODES);
   const [server, laptop] = pairOf(scene);
   await wait(api().notifications.add(ops));

@@ -43,7 +43,7 @@ test('waiting for a run fails if a snapshot shows that the run was removed', asy
   assert.equal(await within(scene.cluster, code), 'RUN_NOT_FOUND');
 });
 
-test('a wait fails if the merge target has removed its run', async () => {
+test('waiting for a run fails if the merge target has removed the run', async () => {
   const scene = new Scene(init, TWO_NODES);
   scene.form();
   const [first, second] = pairOf(scene);

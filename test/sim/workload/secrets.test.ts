@@ -43,7 +43,7 @@ function stage() {
   };
 }
 
-test('a merge keeps secret removals, masks conflicting values, and rejects duplicate names until they are set again [full]', async () => {
+test('a merge preserves secret removals and reports conflicting secrets until they are set again [full]', async () => {
   const { scene, given, api, set, remove, names, submit } = stage();
   const [first, second] = pairOf(scene);
   for (const value of ['GONE=0', 'BOTH=0']) await set(first, value);
@@ -90,7 +90,7 @@ test('secrets from a node that missed a key rotation are re-encrypted after a me
   assert.deepEqual(given.at(-1), ['LATE=1']);
 });
 
-test('a removed or unreadable secret fails only its modules, and a rerun is refused [full]', async () => {
+test('a removed or unreadable secret fails only the modules that use it, and prevents a rerun [full]', async () => {
   const { scene, api, set, remove, submit } = stage();
   const { cluster, leader } = scene;
   await set(leader, 'LOST=1');

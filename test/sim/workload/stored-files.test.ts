@@ -38,7 +38,7 @@ const kinds: readonly (readonly [string, Partial<FaultMix>, (node: SimNode) => b
 ];
 
 for (const [kind, faults, isHarmed] of kinds) {
-  test(`${kind}: takes effect only if there is a file`, () => {
+  test(`the ${kind} fault takes effect only if a file is stored`, () => {
     for (const files of [0, 1]) {
       const cluster = steadyCluster({ seed: kind });
       const node = cluster.nodes[2]!;

@@ -62,7 +62,7 @@ async function outliveRetention(mutants: readonly string[]): Promise<void> {
   assert.equal(scene.cluster.violation, undefined);
 }
 
-test("a schedule's files survive the retention period and the loss of their first holder [full]", () =>
+test("a schedule's files outlast the retention period and the node that first stored them [full]", () =>
   outliveRetention([]));
 
 for (const mutant of ['needs-ignored', 'no-repair'])

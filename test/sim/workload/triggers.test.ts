@@ -60,7 +60,7 @@ test('a schedule fires exactly once even if the leader is killed at the schedule
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('a schedule that fires on both sides of a partition creates one run, whose effectful module runs once [full]', async () => {
+test('a schedule that fires on both sides of a partition runs its effectful module only once [full]', async () => {
   const { scene, on, runTo, minutes, effects } = stage(TWO_NODES);
   const nodes = pairOf(scene);
   await on(nodes[1], (triggers) => triggers.put('t', definition));
@@ -81,7 +81,7 @@ test('a schedule that fires on both sides of a partition creates one run, whose 
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('a leader whose clock jumps an hour ahead is outvoted before it fires [full]', async () => {
+test("a schedule does not fire early when the leader's clock jumps an hour ahead [full]", async () => {
   const { scene, on, runTo, minutes } = stage({ nodes: 3 });
   await on(scene.leader, (triggers) => triggers.put('t', definition));
   runTo(30_000);
@@ -90,7 +90,7 @@ test('a leader whose clock jumps an hour ahead is outvoted before it fires [full
   assert.deepEqual(await minutes(scene.leader), ['1 fired']);
 });
 
-test('a schedule committed by a takeover starts from the time of its original write [full]', () => {
+test('a schedule committed during a takeover takes effect from when it was first written [full]', () => {
   const { scene } = stage({ nodes: 5 });
   const [leader, , ...others] = scene.five();
   for (const node of others) scene.crash(node);
@@ -162,7 +162,7 @@ test('a retried conditional write does not conflict with its first attempt', asy
   await assert.rejects(put(2, edited.version), { code: 'TRIGGER_CHANGED', message: /removed/ });
 });
 
-test('a cluster of level 4 refuses triggers', async () => {
+test('a level 4 cluster rejects triggers', async () => {
   const { scene, on } = stage({ nodes: 2, level: 4 });
   for (const node of pairOf(scene))
     await assert.rejects(

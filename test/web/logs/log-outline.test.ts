@@ -55,7 +55,7 @@ test('sections cover all output of all attempts, and a repeated boundary counts 
   assert.deepEqual(outlineOf([execution(1)]).sections, []);
 });
 
-test('a linked line is opened first, then the failed step, then the last step', () => {
+test('the log opens at the linked line, falling back to the failed step and then the last step', () => {
   assert.equal(sectionToOpen(sections, '2.8', 'test')?.name, 'build');
   assert.equal(sectionToOpen(sections, '2.10', undefined)?.name, 'test');
   assert.equal(sectionToOpen(sections, '', 'test')?.name, 'test');

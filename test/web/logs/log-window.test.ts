@@ -84,7 +84,7 @@ test('the window stays within its limits and resumes at the first dropped line [
   assert.equal(shown(log).at(-1), `1.${after - 100} ${line}`);
 });
 
-test('take stops at the line limit, and reading can resume from there', () => {
+test('take() stops at the line limit, and reading can resume from there', () => {
   const log = new LogWindow();
   const [event] = told('one\ntwo\nthree\nfour', 100);
   log.take(event!, 2);

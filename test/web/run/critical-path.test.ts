@@ -61,7 +61,7 @@ test('a chain of short modules is reported as a group', () => {
   );
 });
 
-test('a wait is measured, and its cause is not guessed', () => {
+test('reports the length of a wait without guessing its cause', () => {
   // Three modules share one slot. Start times alone cannot tell this from a paused queue.
   assert.equal(
     told([0, 1, 2].map((i) => ({ name: `train-${i}`, from: 100 * i, to: 100 * i + 100 })))[1],
@@ -69,7 +69,7 @@ test('a wait is measured, and its cause is not guessed', () => {
   );
 });
 
-test('no speed-up is promised if another module takes as long', () => {
+test('no speed-up is suggested if another module takes just as long', () => {
   assert.equal(
     told([
       { name: 'lint', from: 0, to: 99 },
@@ -113,7 +113,7 @@ test('retries and file transfers are reported when they dominate', () => {
   );
 });
 
-test('the time for which a run has been stalled counts as waiting', () => {
+test('time spent stalled counts as waiting time', () => {
   const modules = [
     { name: 'build', from: 0, to: 2000 },
     { name: 'deploy', needs: ['build'] },

@@ -7,7 +7,7 @@ import { RunModel } from '../../../src/web/run/run-model.ts';
 import { failureGroups } from '../../../src/web/run/graph/failure-groups.ts';
 import { tableOf } from '../support/run.ts';
 
-test('a matrix has a hole for an excluded combination, and no axis for an included value', () => {
+test('a matrix leaves excluded combinations empty and adds no axis for included values', () => {
   const matrix = matrixOf(['3.11, pg, x', '3.11, mysql, x', '3.12, mysql, y'])!;
   assert.deepEqual(matrix.columns, ['pg', 'mysql']);
   assert.deepEqual(matrix.rows, [
@@ -16,7 +16,7 @@ test('a matrix has a hole for an excluded combination, and no axis for an includ
   ]);
 });
 
-test('a long axis becomes the rows', () => {
+test('a long matrix axis is laid out as rows', () => {
   const names = ['a', 'b'].flatMap((os) => [1, 2, 3, 4, 5, 6].map((shard) => `${os}, ${shard}`));
   assert.deepEqual(matrixOf(names)?.columns, ['a', 'b']);
 });

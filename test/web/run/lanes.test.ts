@@ -30,7 +30,7 @@ test('concurrent modules get separate lanes, grouped by node', () => {
   );
 });
 
-test('a running module ends now; retrying and cached modules have no bar', () => {
+test("a running module's bar ends at the current time, and retrying or cached modules have no bar", () => {
   const modules: TestModule[] = [
     { name: 'running', from: 10, phase: 'running' },
     { name: 'again', from: 10, phase: 'ready' },
@@ -104,7 +104,7 @@ test('each bar can be selected by position and by arrow keys', () => {
   assert.equal(bars.next(1, 'ArrowLeft'), 1);
 });
 
-test('ten thousand squares fit the target height, and a hundred thousand are still 2 px wide', () => {
+test('the grid fits 10,000 squares in its target height and keeps 100,000 squares visible', () => {
   const all = Array.from({ length: 10_000 }, (_, module) => module);
   for (const width of [330, 1100]) {
     const squares = new Squares(all, width);

@@ -32,7 +32,7 @@ test('an event that arrives while the table is being fetched is not lost', () =>
   assert.deepEqual(live.endFetch(table).model.phases, ['succeeded', 'running']);
 });
 
-test('events that a newer table already reflects cause no further fetch', () => {
+test('does not refetch for events that are already reflected in the table', () => {
   const live = opened();
   live.endFetch({ ...table, sequence: 9 });
   assert.equal(live.receive(succeeded('a', 5)), false);

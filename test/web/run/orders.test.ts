@@ -21,7 +21,7 @@ test('modules can be sorted by state, duration or start time', () => {
   assert.equal(names('unknown'), 'waits long runs failed');
 });
 
-test('in pipeline order, items take the place of their module', () => {
+test('sorting in pipeline order puts items at the position of their foreach module', () => {
   const model = runOf([
     { name: 'test' },
     { name: 'publish' },

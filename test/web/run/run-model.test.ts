@@ -68,7 +68,7 @@ test('an item is titled by its value and can be found by title or index', () => 
   assert.equal(new RunModel(table(), model).titles[3], 'shrink[0]', 'the table has no item names');
 });
 
-test('a module with items is counted and listed as its items', () => {
+test('a foreach module is replaced by its items in counts and lists', () => {
   const model = new RunModel(table());
   assert.equal(model.size, 4);
   assert.deepEqual(
@@ -82,7 +82,7 @@ test('a module with items is counted and listed as its items', () => {
   assert.deepEqual(model.matching({ text: 'shrink', state: 'failed' }), [4]);
 });
 
-test('only the first successful item triggers a refetch of a run without results', () => {
+test('a run without results is refetched only when its first item succeeds', () => {
   const success = event({ phase: 'succeeded' });
   assert.equal(new RunModel(table({ hasResults: false })).apply(success), true);
   assert.equal(new RunModel(table({ hasResults: true })).apply(success), false);
@@ -110,7 +110,7 @@ test('a newer table reuses the name index unless it adds items', () => {
   assert.equal(after.positionOf(''), undefined);
 });
 
-test('unreported times are 0', () => {
+test('unreported times default to 0', () => {
   const model = new RunModel(table());
   const at = Date.parse(submittedAt);
   assert.deepEqual([...model.startedAt], [at + 5, 0, 0, at + 20, at + 20]);

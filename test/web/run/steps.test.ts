@@ -106,7 +106,7 @@ test('a step reports its state counts and its median and slowest durations', () 
   assert.deepEqual([counts.done, counts.failed, counts.running, counts.waiting], [2, 1, 1, 1]);
 });
 
-test('around returns dependencies and dependents, nearest first, up to a limit', () => {
+test('around() returns a limited number of dependencies and dependents, nearest first', () => {
   const names = ['one', 'two', 'three', 'four', 'five', 'six', 'seven'];
   const model = runOf(
     names.map((name, i) => ({ name, needs: names.slice(Math.max(0, i - 1), i) })),

@@ -31,7 +31,7 @@ test('a failed attempt does not also count as time in the queue', () => {
   });
 });
 
-test('events list failures, restarts and the outages of the nodes of this run', () => {
+test("the event list shows a run's failures, restarts and node outages", () => {
   const nodes = ['anser', 'chen'].map((name) => ({ name, offlineSince: now - 20 }));
   assert.deepEqual(
     eventsOf(model, times, outagesOf(model, times, nodes, now)).map(
@@ -41,7 +41,7 @@ test('events list failures, restarts and the outages of the nodes of this run', 
   );
 });
 
-test('critical path successes pad the event list without displacing other events', () => {
+test('successful modules on the critical path fill spare rows in the event list', () => {
   const events = eventsOf(model, times, []);
   const kinds = (wanted: number): string[] =>
     withMilestones(events, model, times, [3, 0, 1], wanted).map(({ kind }) => kind);

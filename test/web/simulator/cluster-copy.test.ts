@@ -38,7 +38,7 @@ const film: readonly TestModule[] = [
 /** The current time in these tests is four seconds after the submission. */
 const nowMs = submittedAt + 4000;
 
-test('finished modules are omitted, and the rest take as long as similar ones did', () => {
+test('omits finished modules and estimates the remaining durations from similar modules', () => {
   const { works, remarks, story } = copyCluster(nodes, [tableOf(film, live)], '', nowMs);
   assert.deepEqual(works, {
     'film #w3mk': [

@@ -5,7 +5,7 @@ import { roughDuration, shortDuration } from '../../../src/core/text/duration.ts
 import { shortSize } from '../../../src/core/text/size.ts';
 import { ago, when } from '../../../src/web/ui/format.ts';
 
-test('durations have two parts at most', () => {
+test('durations are formatted with at most two units', () => {
   const cases: readonly (readonly [number, string])[] = [
     [0, '0ms'],
     [850, '850ms'],
@@ -50,7 +50,7 @@ test('a formatted time includes the day unless it is today', () => {
   assert.equal(when(null, now), '');
 });
 
-test('amounts are grouped by thousands', () => {
+test('numbers are formatted with thousands separators', () => {
   assert.deepEqual(
     [0, 1, 999, 1000, 12_345, 1_234_567].map((count) => groupedCount(count, 'module')),
     [
