@@ -61,7 +61,7 @@ test('bench loop: measures the event loop stall of each operation [full]', async
   assert.match(describeLoop(figures), /^loop, 300 modules: longest stall in CPU ms: submit \d+, /);
 });
 
-test('bench idle: observes three nodes from outside [full]', async (t) => {
+test('bench idle: monitors three nodes externally [full]', async (t) => {
   const figures = await measureIdle(0, 1000);
   if (figures.nodes.length === 0) return t.skip('needs /proc');
   assert.deepEqual(
@@ -123,7 +123,7 @@ test('bench page: opens and measures each view of a run [full]', async (t) => {
   assert.doesNotMatch(text, /NaN|KB .* exceeded/);
 });
 
-test('bench makespan, planned: 4 and 16 slots over three nodes [full]', (t) => {
+test('bench makespan: plans for 4 and 16 slots are no longer than the HLFET baseline [full]', (t) => {
   const rows = planAll(workloads());
   if (rows.length === 0) return t.skip('the recorded workflows are missing');
   assert.ok(rows.length >= 34);

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { targetOf } from '../../src/api/target.ts';
 import { declaredFields, presenter, time } from '../../src/api/view.ts';
 
-test('encodes parameters and the query, and keeps the slashes of a path', () => {
+test('encodes path and query parameters, preserving slashes in file paths', () => {
   const input = { params: { claim: 'a/b', path: 'c/d e' }, query: { x: '&', y: undefined, z: 0 } };
   assert.deepEqual(targetOf('PUT /claims/{claim}/outputs/{path}', input), {
     method: 'PUT',

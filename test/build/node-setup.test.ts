@@ -29,12 +29,12 @@ function install(t: TestContext, offered: string, binary: string, node = process
   return { status, stderr, hasBinary: existsSync(join(cwd, 'bin/node')) };
 }
 
-test('installs the wanted version of Node.js, or else an earlier one', { skip }, (t) => {
+test('installs the preferred Node.js version, falling back to an earlier one', { skip }, (t) => {
   for (const offered of ['24.5.0', '24.0.0 - 24.5.0'])
     assert.deepEqual(install(t, offered, WORKS), { status: 0, stderr: '', hasBinary: true });
 });
 
-test('leaves the installed Node.js in use if no binary works', { skip }, (t) => {
+test('keeps the installed Node.js if no other binary works', { skip }, (t) => {
   for (const { status, hasBinary } of [install(t, '', WORKS), install(t, '24.5.0', CANNOT_START)])
     assert.deepEqual([status, hasBinary], [0, false]);
 });

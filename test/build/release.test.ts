@@ -51,7 +51,7 @@ function repository(t: TestContext): (command: string) => string {
   return shell;
 }
 
-test('the lock file, the Python client and the manual have the version of the package', () => {
+test('the lock file, Python client and manual match the package version', () => {
   for (const [file, pattern] of [
     ['package-lock.json', /"name": "skein",\s+"version": "(.+)"/g],
     [PYPROJECT, /^version = "(.+)"/gm],

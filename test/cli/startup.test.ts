@@ -37,7 +37,7 @@ test('a new installation evicts the oldest compile caches, and nothing else', (t
   ]);
 });
 
-test('there is no compile cache without a home directory, or if it is turned off', (t) => {
+test('skips the compile cache if it is disabled or there is no home directory', (t) => {
   const { home } = new TestBed(t);
   const missing = join(home, 'missing');
   const off = { HOME: home, NODE_DISABLE_COMPILE_CACHE: '1' };
@@ -48,7 +48,7 @@ test('there is no compile cache without a home directory, or if it is turned off
 
 const skip = process.platform === 'win32' && 'Windows has no file modes';
 
-test('there is no compile cache where other users can write', { skip }, (t) => {
+test('does not use a compile cache directory that other users can write to', { skip }, (t) => {
   const shared = join(new TestBed(t).home, 'shared');
   mkdirSync(shared);
   chmodSync(shared, 0o777);

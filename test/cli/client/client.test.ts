@@ -45,7 +45,7 @@ test('fails over to the next endpoint, and prefers it from then on', async (t) =
   assert.equal(asked, 1);
 });
 
-test('retries a starting node that accepts and drops the connection', async (t) => {
+test('retries when a node drops the connection during startup', async (t) => {
   let left = 2;
   const starting = await serve(t, (request, response) =>
     left-- > 0 ? void request.socket.destroy() : ok(request, response),
@@ -75,7 +75,7 @@ test('retries a "no leader" error until a leader is elected or the deadline pass
   );
 });
 
-test('a write waits longer than a read for a node that is looking for a leader', async (t) => {
+test('writes wait longer than reads while a node has no leader', async (t) => {
   const slow = await serve(
     t,
     (request, response) => void setTimeout(() => problem('NO_QUORUM', 503)(request, response), 100),
@@ -290,7 +290,7 @@ test('does not retry a blob removal on another node if the first response is los
   assert.equal(asked, 1);
 });
 
-test('a write goes to the fallback only if the command has reached no other node', async (t) => {
+test('a write uses the fallback endpoint only if no other node was reached', async (t) => {
   const received: unknown[] = [];
   const local = await serve(t, (request, response) => {
     received.push(request.url);

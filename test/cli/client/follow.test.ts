@@ -158,7 +158,7 @@ test('-o jsonl prints the events, and -o json prints the run', async (t) => {
   );
 });
 
-test('on a terminal one block is repainted and finished modules scroll above', async (t) => {
+test('on a terminal, the live status is redrawn in place below the finished modules', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -179,7 +179,7 @@ test('on a terminal one block is repainted and finished modules scroll above', a
   assert.doesNotMatch(stdout, /started on/);
 });
 
-test('TERM=dumb and CI get plain lines', async (t) => {
+test('prints plain lines when TERM=dumb or in CI', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   playWaves(api, (await api.submit(fakeSpec())).runId);
@@ -322,7 +322,7 @@ test('reports that a followed run was paused', async (t) => {
   assert.equal((await watching.done).code, 0);
 });
 
-test('following fails over to another local node without duplicate output', async (t) => {
+test('a followed run fails over to another local node without duplicating output', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   const first = await bed.serve(api, 0);
@@ -409,7 +409,7 @@ function playAll(api: FakeNode, runId: string): void {
   api.finish(runId, 'succeeded');
 }
 
-test('a note that starts with "requeued" does not repeat the word', async (t) => {
+test('does not print "requeued" twice when a note starts with that word', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

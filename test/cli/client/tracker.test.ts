@@ -114,7 +114,7 @@ test("measures a module's running time from its assignment, even if the event is
   assert.match(block, /FetchData {2}node1 00:00:04/);
 });
 
-test('events of modules that the run does not have are ignored', async () => {
+test('ignores events for modules that are not in the run', async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);
   assert.equal(
@@ -123,7 +123,7 @@ test('events of modules that the run does not have are ignored', async () => {
   );
 });
 
-test('counts items instead of their parent module, from either an event or the view', () => {
+test('counts foreach items instead of their parent module', () => {
   const { runId, ...common } = {
     runId: 'r',
     sequence: 1,

@@ -24,7 +24,7 @@ const commands = [
   ['recoverCluster', 'cluster recover --vouch', false],
 ] as const;
 
-test('each write has its own key, keeps it for a retry, and warns during a partition [full]', async (t) => {
+test('each write gets a unique request key that is reused on retry [full]', async (t) => {
   const bed = new TestBed(t);
   const api = Object.assign(new FakeNode(), {
     partitionWarning: () => ({ nodes: [], message: 'far is unreachable' }),
@@ -76,7 +76,7 @@ test('a specific NO_QUORUM hint from the node replaces the default hint', () => 
   );
 });
 
-test('writes of secrets, tokens, receivers, triggers and workers send --request-key', async (t) => {
+test('commands that modify secrets, tokens, receivers, triggers or workers send --request-key', async (t) => {
   const bed = new TestBed(t);
   const request = t.mock.method(Client.prototype, 'request', () =>
     Promise.reject(new SkeinError('NO_LEADER', 'no leader')),
@@ -104,7 +104,7 @@ test('writes of secrets, tokens, receivers, triggers and workers send --request-
   }
 });
 
-test('repeating exec, runs rm or secret rm with its request key changes nothing [full]', async (t) => {
+test('`exec`, `runs rm` and `secret rm` are idempotent for the same request key [full]', async (t) => {
   const bed = new TestBed(t);
   await startNode(t, bed.env);
   const skein = async (command: string): Promise<string[]> => {

@@ -91,7 +91,7 @@ test('runs view accepts an ID prefix, and shows the modules and the summary', as
   assert.equal(json.moduleList.length, 4);
 });
 
-test('caches are listed, and removed by key', async (t) => {
+test('lists caches and removes them by key', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const cache = { key: 'npm-1', about: 'linux/x64: node_modules', size: 210_000_000 };
@@ -120,7 +120,7 @@ test('an unknown run or ambiguous prefix exits with 2, an error code and a hint'
   assert.match((await bed.run(['cancel', '7f'])).stderr, /fits 2 runs/);
 });
 
-test('cancel ends a run, and a second cancel is a conflict', async (t) => {
+test('cancel ends a run, and cancelling again reports a conflict', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   await api.submit(fakeSpec());
@@ -249,7 +249,7 @@ test('confirming that a node is off warns about restarting it in isolation', asy
     assert.match((await bed.run(command.split(' '))).stdout, /can repeat effects/);
 });
 
-test('node list, drain and undrain', async (t) => {
+test('lists, drains and undrains nodes', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const builds = [
@@ -455,7 +455,7 @@ test('key show prints the join command, and never creates a key', async (t) => {
   assert.equal((await bed.run(['key', 'show'], { env: { SKEIN_KEY: 'short' } })).code, 2);
 });
 
-test('version and help', async (t) => {
+test('prints the version and help text', async (t) => {
   const bed = new TestBed(t);
   assert.match(
     (await bed.run(['version'])).stdout,
@@ -582,7 +582,7 @@ test('exits with 3 and lists the endpoints tried if no node is found', async (t)
   assert.match(refused.stderr, /http:\/\/127\.0\.0\.1:1\/: nothing is listening/);
 });
 
-test('nodes are found by socket in any slot, by --data-dir, by --api and by SKEIN_API', async (t) => {
+test('finds nodes through local sockets, --data-dir, --api and SKEIN_API', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve(new FakeNode(['there']), 7);
   const name = async (argv: readonly string[], env: Record<string, string> = {}): Promise<string> =>
@@ -622,7 +622,7 @@ test('runs download reports that a run has no artifacts, and whether any are pen
   );
 });
 
-test('a file gives the same parameters as the command line', async (t) => {
+test('parameters are parsed identically from a file and from the command line', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(

@@ -48,7 +48,7 @@ test('-p NAME=PATH uploads only that file and submits its CID', async (t) => {
   );
 });
 
-test('a large file that the node has already is not sent again', async (t) => {
+test('does not upload a large file that the node already has', async (t) => {
   const bed = withFiles(new TestBed(t));
   await bed.serve();
   writeFileSync(join(bed.home, 'large'), Buffer.alloc(BLOB_CHUNK_BYTES + 5, 'x'));
@@ -66,7 +66,7 @@ test('a large file that the node has already is not sent again', async (t) => {
   }
 });
 
-test('--params-file names files too, and a blob is named by its CID', async (t) => {
+test('file parameters can be given in --params-file or as a CID', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   const { cid } = (await sharedBlobs().putFiles([join(bed.home, 'a b.txt')]))[0]!;
@@ -82,7 +82,7 @@ test('--params-file names files too, and a blob is named by its CID', async (t) 
   );
 });
 
-test('a file that cannot be uploaded exits with 2 and submits nothing', async (t) => {
+test('a failed file upload exits with 2 and submits nothing', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   for (const [given, says] of [
@@ -104,7 +104,7 @@ test('a file that cannot be uploaded exits with 2 and submits nothing', async (t
   assert.equal(api.submitted.length, 0);
 });
 
-test('uploads files again if their node goes offline before the submit', async (t) => {
+test('uploads files again if their node goes offline before submission', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   const submit = api.submit.bind(api);

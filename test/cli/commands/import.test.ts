@@ -172,7 +172,7 @@ test('rejects a missing or non-text file, an invalid scale and a missing directo
   }
 });
 
-test('importing a workflow writes the pipeline and its reusable pipelines, and lists unsupported features', async (t) => {
+test('a workflow import writes all pipeline files and lists unsupported features', async (t) => {
   const bed = new TestBed(t);
   const folder = join(bed.home, '.github/workflows');
   mkdirSync(folder, { recursive: true });

@@ -124,7 +124,7 @@ test('restoring an archived log archives the current one', async (t) => {
   );
 });
 
-test('recovery lists nodes that may have the log, and forcing it creates a separate cluster', async (t) => {
+test('recovery lists possible log replicas, and creates a separate cluster if forced', async (t) => {
   for (const as of ['voters', 'standbys'] as const) {
     const machine = await Machine.make(t);
     const image = damaged(joinedBy(machine.accepted(20), 'branta', as));
@@ -145,7 +145,7 @@ test('recovery lists nodes that may have the log, and forcing it creates a separ
   }
 });
 
-test('finds replicas from a snapshot with damaged runs, or reports them as unknown', async (t) => {
+test('identifies replicas from a damaged snapshot where possible', async (t) => {
   const places = [
     {
       at: (bytes: Uint8Array) => bytes.length - 20,
@@ -193,7 +193,7 @@ test('restores the lost identity of an intact multi-voter log', async (t) => {
   assert.deepEqual(machine.stored('log'), image);
 });
 
-test('effectful modules that may have run wait for the user after a recovery', async (t) => {
+test('recovery pauses runs whose effectful modules may already have executed', async (t) => {
   const machine = await Machine.make(t);
   machine.store(damaged(machine.accepted(4, { effectful: true })));
   const done = await machine.bed.run(['log', 'recover', '--yes']);
@@ -202,7 +202,7 @@ test('effectful modules that may have run wait for the user after a recovery', a
   assert.ok([...salvaged.state.runs.values()].every(({ phase }) => phase === 'paused'));
 });
 
-test('a recovery names the webhooks whose redeliveries can repeat an effect', async (t) => {
+test('recovery lists webhooks whose redelivery could repeat a side effect', async (t) => {
   const machine = await Machine.make(t);
   const now = 1_700_000_000_500;
   const webhook = {

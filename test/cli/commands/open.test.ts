@@ -20,7 +20,7 @@ test('prints a login link with --print or without a browser', async (t) => {
   }
 });
 
-test("opens the URL without a token in the same user's browser", async (t) => {
+test('omits the token from the URL when the browser belongs to the same user', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   const program = join(bed.home, 'browser');

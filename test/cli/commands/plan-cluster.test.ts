@@ -136,7 +136,7 @@ test('a cluster plan rejects a worker count and requires a node', async (t) => {
   assert.equal((await alone.run(planned)).code, 3);
 });
 
-test('assumes and lists unprobed tools, but reports a missing standard tool', async (t) => {
+test('assumes that unprobed tools are installed, but reports a missing standard tool', async (t) => {
   const bed = await filmBed(t, false);
   const planOf = async (tool: string): Promise<string> => {
     const text = `modules: { pack: { run: pack, requires: { tools: { ${tool}: ">=2" } } } }`;

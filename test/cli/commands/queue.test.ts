@@ -4,7 +4,7 @@ import test from 'node:test';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 
-test('runs pause and resume handle repeated calls and finished runs', async (t) => {
+test('`runs pause` and `runs resume` handle repeated calls and finished runs', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -77,7 +77,7 @@ test('runs rerun can detach, follow, or report a rejection', async (t) => {
   assert.deepEqual(api.rerunModules.at(-1), ['FetchData', 'PublishResults']);
 });
 
-test('runs rm removes each finished run once; runs list filters by --since and --name', async (t) => {
+test('`runs rm` removes finished runs, and `runs list` filters by --since and --name', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   for (const name of ['nightly', 'release', 'nightly']) {
@@ -102,7 +102,7 @@ test('runs rm removes each finished run once; runs list filters by --since and -
   assert.deepEqual(await list(), ['7f01']);
 });
 
-test('queue shows statistics, pauses and resumes, and status reports the pause', async (t) => {
+test('the queue can be inspected, paused and resumed', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   assert.equal(

@@ -15,7 +15,7 @@ class NodeWithoutValues extends FakeNode {
   }
 }
 
-test('commands show a run whose values are unavailable, and name what is missing', async (t) => {
+test('commands still display a run with unavailable values, and report which are missing', async (t) => {
   const cli = new TestBed(t);
   const { api } = await cli.serve(new NodeWithoutValues());
   const { runId } = await api.submit(fakeSpec({ fit: [], report: ['fit'] }));
@@ -39,7 +39,7 @@ class NodeLosingValues extends NodeWithoutValues {
 }
 
 for (const command of ['wait', 'watch'])
-  test(`runs ${command} fails if the final run that it prints lacks values`, async (t) => {
+  test(`runs ${command} fails if the finished run's output values are unavailable`, async (t) => {
     const cli = new TestBed(t);
     const { api } = await cli.serve(new NodeLosingValues());
     const { runId } = await api.submit(fakeSpec({ fit: [] }));

@@ -44,7 +44,7 @@ function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
   return { startNode, stops, given, exit };
 }
 
-test('on a terminal: the banner has the address of the web UI and points to `skein invite`', async (t) => {
+test('on a terminal, the banner shows the web UI address and suggests `skein invite`', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(true);
   const running = bed.start([], { startNode, tty: true, env: { NO_COLOR: '1' } });
@@ -85,7 +85,7 @@ test('does not print an existing key', async (t) => {
   assert.equal(stdout.includes(secret), false);
 });
 
-test('the banner has the best address, and warns if it is a loopback address', async (t) => {
+test('the banner shows the preferred address, with a warning if it is loopback', async (t) => {
   const bed = new TestBed(t);
   const banner = async (addresses: readonly string[], ...flags: string[]): Promise<string> => {
     const joinLines = addresses.map((address) => ({ text: `skein --bootstrap ${address}` }));
@@ -163,7 +163,7 @@ test('the first signal drains the node, and the second exits immediately', async
   assert.equal(code, 0);
 });
 
-test('closing the terminal drains the node, even on repeated SIGHUP, unless it ignores hangups', async (t) => {
+test('closing the terminal drains the node unless SIGHUP is ignored', async (t) => {
   const bed = new TestBed(t);
   const { startNode, stops, exit } = fakeStart(false);
   const running = bed.start([], { startNode });

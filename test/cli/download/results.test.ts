@@ -222,7 +222,7 @@ test('preserves symlinks, empty directories, permissions and timestamps at any d
   ]);
 });
 
-test('rejects an output directory that is unusable or would stay empty before submitting', async (t) => {
+test('rejects an invalid --out option before submitting the run', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(join(bed.home, 'film.yaml'), pipeline);
@@ -233,7 +233,7 @@ test('rejects an output directory that is unusable or would stay empty before su
   assert.equal(api.submitted.length, 0);
 });
 
-test('a warning names the items whose files were renamed, and the fix', async (t) => {
+test('warns about items whose files were renamed, and suggests a fix', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const yaml = 'modules: { enc: { foreach: [a, b, c], run: enc, outputs: { film: "*.mkv" } } }';

@@ -6,7 +6,7 @@ import test from 'node:test';
 import { fullName } from '../../../src/cli/help/help-page.ts';
 import { commandTree, TestBed } from '../harness.ts';
 
-test('every group rejects an unknown subcommand, however help is requested', async (t) => {
+test('every command group rejects an unknown subcommand, even when help is requested', async (t) => {
   const bed = new TestBed(t);
   const groups = commandTree().filter(
     (command) => command.commands.length > 0 && command.registeredArguments.length === 0,
@@ -41,7 +41,7 @@ test('the nearest command is suggested', async (t) => {
   }
 });
 
-test('aliases, help and a file with the name of a command are accepted', async (t) => {
+test('does not mistake aliases, help or file names for unknown commands', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'list'), '');
   for (const commandLine of ['runs ls --help', 'help runs', 'runs help list', 'run list --help'])

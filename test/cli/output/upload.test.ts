@@ -151,7 +151,7 @@ test('a file modified during upload is never sent with mixed content [full]', as
   );
 });
 
-test('reports a full disk even if the node disconnects early, and does not resend standard input', async (t) => {
+test('reports a full disk even if the node disconnects during the upload', async (t) => {
   const { bed, url } = await withLarge(t);
   const blobs = sharedBlobs();
   t.mock.method(blobs.uploads, 'put', () =>
@@ -189,7 +189,7 @@ test('sends the whole file to the next node if the first refuses the connection 
   }
 });
 
-test('fails immediately, without a broken-connection message, if no node was ever reached [full]', async (t) => {
+test('fails immediately without reporting a broken connection if no node is reachable [full]', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'small'), 'x');
   writeFileSync(

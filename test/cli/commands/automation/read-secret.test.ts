@@ -28,7 +28,7 @@ test('strips one trailing newline from a piped secret, and rejects binary or ove
   await assert.rejects(piped('x'.repeat(40_000)), /larger than 32768 bytes/);
 });
 
-test('a typed secret is not echoed, can be corrected, and has one line', async () => {
+test('the secret prompt hides input, supports editing and accepts only one line', async () => {
   assert.equal(await typed('wrong\x15pä', 'ssx\x7f', '\r'), 'päss');
   assert.equal(await typed('abc\x03'), undefined);
   await assert.rejects(typed('first\r', 'second\r'), /one line/);

@@ -111,7 +111,7 @@ test('skein trigger [full]', async (t) => {
   );
 
   await t.test(
-    'resuming the run of a push fetches its branch',
+    'resuming a push-triggered run fetches its branch',
     { skip, timeout: 60_000 },
     async () => {
       const url = checkout(bed.home, 'remote', { side: 'on-main' });
@@ -147,7 +147,7 @@ test('skein trigger [full]', async (t) => {
     await skein('trigger rm inbox');
   });
 
-  await t.test('a missing secret is refused when the trigger is added', async () => {
+  await t.test('rejects a new trigger that refers to a missing secret', async () => {
     const module = 'modules: { a: { run: "true" } }';
     for (const text of [
       'modules: { a: { run: "true", env: { A: "${{ secrets.ABSENT }}" } } }',
@@ -207,7 +207,7 @@ test('skein trigger [full]', async (t) => {
   });
 });
 
-test('an older node gets a trigger without the fields that it does not know [full]', async (t) => {
+test('omits unsupported fields when sending a trigger to an older node [full]', async (t) => {
   const bed = new TestBed(t);
   await startNode(t, bed.env);
   const request = t.mock.method(Client.prototype, 'request');

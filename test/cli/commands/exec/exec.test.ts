@@ -46,7 +46,7 @@ test('without items, exec runs nothing', async (t) => {
   assert.match(stderr, /no items, so nothing was run/);
 });
 
-test('a list that is too long for one foreach keeps every item and their order', async () => {
+test('preserves all items in order when a list exceeds the foreach limit', async () => {
   const items = Array.from({ length: 10_002 }, (_, at) => ({ argument: String(at) }));
   const { batches, tasks } = await planRun(
     {
@@ -89,7 +89,7 @@ test('without a node, run and exec suggest --local', async (t) => {
     assert.match((await bed.run(['run', '.', '--local', option])).stderr, /cannot be used with/);
 });
 
-test('exec warns before it stores the output of a command that has a secret', async (t) => {
+test('exec warns before storing the output of a command that uses a secret', async (t) => {
   const bed = new TestBed(t);
   const warning = /secrets are not masked in redirected standard output/;
   assert.match((await bed.run(['exec', '--secret', 'TOKEN', 'env'])).stderr, warning);

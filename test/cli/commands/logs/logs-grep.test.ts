@@ -34,7 +34,7 @@ async function setUp(t: TestContext): Promise<{ cli: TestBed; api: FakeNode }> {
   return { cli, api };
 }
 
-test('lines match as a terminal shows them, in linear time, and long ones are shortened', async () => {
+test('matches lines as displayed in a terminal, and truncates long lines', async () => {
   const matches = async (pattern: string, text: string): Promise<string[]> => {
     const found: string[] = [];
     const lines = new LineMatcher(await compileSearch(pattern, {}), (line) => found.push(line));
@@ -64,7 +64,7 @@ test('--grep labels items by display name in text and by index in JSON [full]', 
   assert.match((await cli.run([...args, '-o', 'jsonl'])).stdout, /"module":"render\[0\]"/);
 });
 
-test('--grep searches a run or all runs, with the exit codes of grep [full]', async (t) => {
+test("--grep searches one run or all runs, and uses grep's exit codes [full]", async (t) => {
   const { cli } = await setUp(t);
   const grep = (...args: string[]): ReturnType<TestBed['run']> =>
     cli.run(['logs', '--grep', ...args]);

@@ -179,7 +179,7 @@ test('following stops when the run ends, and the exit code reflects its outcome'
   assert.equal((await cli.run(['logs', '-f', runId, 'split'])).code, 1);
 });
 
-test('run --logs interleaves output with state changes, and omits it from the summary', async (t) => {
+test('run --logs interleaves logs with state changes without repeating them in the summary', async (t) => {
   const { bed: cli, api } = await bed(t);
   writeFileSync(
     join(cli.home, 'p.yaml'),
@@ -345,7 +345,7 @@ test('run views show module progress with a time estimate [full]', async (t) => 
   assert.doesNotMatch((await cli.run(['module', 'list', runId])).stdout, /PROGRESS/);
 });
 
-test('shows overwritten lines live, and their final text once', (t) => {
+test('shows overwritten lines live, and prints their final text only once', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const written: string[] = [];
   const stdout = new Writable({
@@ -392,7 +392,7 @@ test('a combined log prints step boundaries without the | separator', async (t) 
   assert.match((await cli.run(['logs', runId])).stderr, /^split +--- step make$/m);
 });
 
-test('--timestamps prefixes lines and reports missing timestamps, and step boundaries go to stderr', async (t) => {
+test('--timestamps prefixes each line with its time, and reports missing timestamps', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const [begin, output] = printed(8, 1, 'node1', 'one\n--- step forged\n');
   const step = { type: 'step', fence: 8, attempt: 1, name: 'make' } as const;

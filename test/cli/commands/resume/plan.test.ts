@@ -86,7 +86,7 @@ test('matches items to the earlier run one-to-one by value', async () => {
   assert.deepEqual((await plan('[1, 2, 3]', '[3, 2, 4, 1, 1]'))[1]!.entry?.items, [3, 0, 0, 1, 0]);
 });
 
-test('a moved item that reads its index is not reused, and blocks the resume if it is effectful', async () => {
+test('a reordered item that reads its index is not reused, and blocks resuming if effectful', async () => {
   const text = TEXT.replace('${{ item }}', '${{ item.index }}');
   const moved = await plan('[1, 2, 3]', '[1, 3]', none, text);
   assert.deepEqual(moved[1]!.entry?.items, [1, 0]);
@@ -107,7 +107,7 @@ test('a successful effectful module downstream of a change requires a decision',
   await check({ ...none, reuse: new Set(['deploy']) });
 });
 
-test('a resume names the parts of a cache key that it ignores', async () => {
+test('resuming reports which parts of a cache key are ignored', async () => {
   const cases = [
     ['timeout: 1m', 'timeout: 2m', []],
     ['timeout: 1m', 'requires: { memory: 1GB }', ['`requires.memory`']],
@@ -145,7 +145,7 @@ test('a second resume still lists the changes that the first resume ignored', ()
   );
 });
 
-test('a moved item is reused if its function did not read the position', () => {
+test('a reordered item is reused if its function did not read its index', () => {
   const action = { type: 'python', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f' } as const;
   const movable = new Map([['a', new Set([1])]]);
   const reused = (env: Record<string, string>): readonly number[] | undefined => {

@@ -75,7 +75,7 @@ test('results have key columns for items generated from an output', async (t) =>
   ]);
 });
 
-test('values that an older version dropped are reported', async (t) => {
+test('reports values that were dropped by an older version', async (t) => {
   const items = Array.from({ length: 80 }, (_, at) => at);
   const values = Object.fromEntries(items.map((at) => [at + 1, { text: 'x'.repeat(4000) }]));
   const modules = [module('wide', [], over(list(...items)))];
@@ -91,7 +91,7 @@ test('CSV output escapes spreadsheet formulas for any separator', () => {
   assert.equal(csv([['-1.5e-3', '+2', 'a-b']]), '-1.5e-3,+2,a-b\r\n');
 });
 
-test('the parameter summary counts files, preserves number formats, omits source files and is truncated', () => {
+test('summarises run parameters concisely and preserves number formats', () => {
   const tree = { kind: 'tree', cid: cids[0]!, name: '', size: 9, count: 3 };
   const origin = { file: 'p.yaml', bundle: 'b', written: { python: '3.10' } };
   assert.equal(

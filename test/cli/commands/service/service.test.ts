@@ -77,18 +77,22 @@ test(
 
 const noUnix = process.platform === 'win32' && 'needs file modes and symbolic links';
 
-test('a launchd agent with credentials is private', { skip: noUnix }, (t) => {
-  const manager = launchd({ HOME: new TestBed(t).home });
-  const definition = {
-    command: ['skein'],
-    environment: {},
-    secrets: { https_proxy: 'me:hush@gate' },
-  };
-  manager.save(definition);
-  assert.match(readFileSync(manager.file, 'utf8'), /me:hush@gate/);
-  assert.equal(statSync(manager.file).mode & 0o777, 0o600);
-  assert.doesNotMatch(manager.render(definition), /hush/);
-});
+test(
+  'a launchd agent file with credentials is readable only by its owner',
+  { skip: noUnix },
+  (t) => {
+    const manager = launchd({ HOME: new TestBed(t).home });
+    const definition = {
+      command: ['skein'],
+      environment: {},
+      secrets: { https_proxy: 'me:hush@gate' },
+    };
+    manager.save(definition);
+    assert.match(readFileSync(manager.file, 'utf8'), /me:hush@gate/);
+    assert.equal(statSync(manager.file).mode & 0o777, 0o600);
+    assert.doesNotMatch(manager.render(definition), /hush/);
+  },
+);
 
 test(
   'replaces a versioned Homebrew path with the stable symlink that points to it',

@@ -53,7 +53,7 @@ test('a flag overrides the environment, which overrides the file', async (t) => 
   assert.equal((await optionsOf(bed, [], { SKEIN_CONFIG: other })).name, '');
 });
 
-test('an invalid file stops a node, and the error names the line', async (t) => {
+test('an invalid config file prevents startup, and the error gives the line number', async (t) => {
   const bed = new TestBed(t);
   for (const [text, expected] of [
     ['name: a\nslotz: 4', /config\.yaml:2: unknown .*"slotz" \(did you mean slots\?\)/],
@@ -98,7 +98,7 @@ test('config set preserves comments and links, and writes nothing invalid', asyn
   assert.ok(lstatSync(path).isSymbolicLink());
 });
 
-test('config unset repairs a misspelt key, and an emptied file can be filled again', async (t) => {
+test('config unset can remove a misspelt key, and leaves an empty file usable', async (t) => {
   const bed = new TestBed(t);
   const path = configure(bed, '# Mine\nslotz: 1\n');
   assert.equal((await bed.run(['config', 'unset', 'slotz'])).code, 0);
@@ -158,7 +158,7 @@ test('finds both named and numbered data directories', (t) => {
   assert.deepEqual(knownDataDirs(env), dataDirs);
 });
 
-test('config set checks a timeout against the other keys of the file', async (t) => {
+test('config set validates a timeout against the other settings in the file', async (t) => {
   const bed = new TestBed(t);
   const set = ['config', 'set', 'node-timeout', '45s'];
   assert.match((await bed.run(set)).stderr, /Raise --quorum-timeout first/);

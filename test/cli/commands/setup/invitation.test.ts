@@ -23,7 +23,7 @@ test('parses an invitation on its own, in a whole command line, or wrapped acros
     assert.deepEqual(decodeInvitation(text), invitation);
 });
 
-test('every truncation, omission and wrong character is detected', () => {
+test('detects a truncated or mistyped invitation', () => {
   for (let at = 0; at < word.length; at++) {
     const [before, after] = [word.slice(0, at), word.slice(at + 1)];
     const other = word[at] === 'A' ? 'B' : 'A';
@@ -32,7 +32,7 @@ test('every truncation, omission and wrong character is detected', () => {
   }
 });
 
-test('join refuses a damaged invitation without repeating or saving it', async (t) => {
+test('join rejects a damaged invitation without printing or saving it', async (t) => {
   const bed = new TestBed(t);
   const cut = word.slice(0, -3);
   for (const result of [

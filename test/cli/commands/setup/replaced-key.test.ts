@@ -10,7 +10,7 @@ import { formatKey, parseKey } from '../../../../src/io/key/cluster-key.ts';
 import { Keyring } from '../../../../src/io/key/keyring.ts';
 import { TestBed } from '../../harness.ts';
 
-test('key accept with the current key reports that it is in use, and clears a pending acceptance', async (t) => {
+test('accepting the current key reports that it is already in use and clears any pending acceptance', async (t) => {
   const [current, other] = [1, 2].map((byte) => formatKey(new Uint8Array(32).fill(byte)));
   const bed = new TestBed(t);
   const dataDir = join(bed.home, 'data/skein/0');

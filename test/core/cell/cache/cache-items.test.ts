@@ -40,7 +40,7 @@ test('every field of a module and a run is either hashed or listed as irrelevant
   assert.deepEqual(Object.keys(runRest.fields).toSorted(), unhashedRunFields.toSorted());
 });
 
-test('changing a hashed field is a cache miss, and the explanation names the field', () => {
+test('changing a hashed field causes a cache miss whose explanation names the field', () => {
   const output = { name: 'o', pattern: 'o' };
   const files = { o: { kind: 'file', cid: cids[0]!, name: 'o', size: 1, count: 1 } } as const;
   const base = { files: { inputs: [], outputs: [output] } };
@@ -82,7 +82,7 @@ test('the cache key accounts for every field of a `foreach` source', () => {
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
-test('at level 5, a list parameter affects the cache key if the module refers to it or may have read the parameters file', () => {
+test('at level 5, a list parameter affects the cache key if the module may have read it', () => {
   const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
   const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
   const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
@@ -114,7 +114,7 @@ test('at level 5, a list parameter affects the cache key if the module refers to
   }
 });
 
-test('adding a parameter is a cache miss for a module that read an empty parameters file', () => {
+test('adding a parameter causes a cache miss for a module that read an empty parameters file', () => {
   const bed = new Bed();
   bed.run([cached('a')]);
   assert.deepEqual(bed.run([cached('a')], { params: { rate: 1 } }), ['a']);
@@ -172,7 +172,7 @@ function overFiles(files: readonly number[]): [ModuleSpec[], Partial<RunSpec>] {
   return [[cached('a', [], each)], { params: { clips } }];
 }
 
-test('each file of a parameter has its own key, and an item does not see the rest of the list', () => {
+test('items over a file list are cached independently of each other', () => {
   const bed = new Bed();
   bed.run(...overFiles([20, 30, 40]));
   assert.deepEqual(bed.run(...overFiles([10, 20, 31, 40])), ['a[0]', 'a[2]']);
@@ -216,7 +216,7 @@ test('results cached at earlier levels are reused unless their key omitted an in
   assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
 });
 
-test('the explanation distinguishes disabled caching, an evicted result and a new one', () => {
+test('cache explanations distinguish disabled caching, evicted results and new work', () => {
   const bed = new Bed(5);
   bed.run([module('a')]);
   assert.deepEqual(bed.explain(0), ['off']);
@@ -283,7 +283,7 @@ test('at level 5, a cached module runs exactly once per distinct set of observed
   fc.assert(property, { numRuns: byTier(40, 600), seed: 1 });
 });
 
-test('a result reused by a resumed run is neither cached nor used for comparison', () => {
+test('a result reused on resume is not cached or used to explain later cache misses', () => {
   const bed = new Bed();
   const [before, after] = [{ env: { A: '1' } }, { env: { A: '2' } }];
   bed.run([cached('a')], before);
@@ -294,7 +294,7 @@ test('a result reused by a resumed run is neither cached nor used for comparison
   assert.deepEqual(bed.explain(0), ['changed', 'environment variable A changed']);
 });
 
-test('the explanation of a changed command names the git fields that changed', () => {
+test('the cache explanation for a changed command lists the git fields that differ', () => {
   const bed = new Bed();
   for (const branch of ['main', 'topic'])
     bed.run([cached('a', [], command(`echo ${branch}`))], {

@@ -46,7 +46,7 @@ const setup: Edit = (n) => [
   {},
 ];
 
-test("changing a module's inputs is a cache miss, and any other change is a hit", () => {
+test("only changes to a module's inputs cause a cache miss", () => {
   const reads = (bit: number): number => ALL_CONTEXT_BITS & ~bit;
   const name: Edit = (n) => [one(script), { name: `p${n}` }];
   const order =
@@ -135,14 +135,14 @@ test('an item depends on the matching item of its dependency', () => {
   assert.deepEqual(bed.explain(4), ['changed', 'the work of dependency _prepare changed']);
 });
 
-test('a long chain of dependencies without outputs has a key [full]', () => {
+test('computes a cache key for a long chain of dependencies without outputs [full]', () => {
   const chain = Array.from({ length: 4000 }, (_, at) => module(`m${at}`, at === 0 ? [] : [at - 1]));
   const bed = new Bed();
   bed.run([...chain, cached('a', [chain.length - 1])]);
   assert.equal(bed.cell.state.cache.size, 1);
 });
 
-test('a result cached at an earlier level is reused if its key was complete, and otherwise rebuilt once', () => {
+test('a result cached at an earlier level is reused only if its key was complete', () => {
   const table: readonly [level: number, Edit, unread: number, gap: string][] = [
     [4, rate({}), 0, ''],
     [4, pipelineFile({}), 0, ''],
@@ -185,7 +185,7 @@ test('does not reuse a result cached at an earlier level with a larger resource 
     }
 });
 
-test('changing the installed packages is a cache miss', () => {
+test('changing the installed packages causes a cache miss', () => {
   const bed = new Bed();
   const { cell } = bed;
   const session = cell.open('b', { capabilities: { tools: { uv: '1' } } });
@@ -217,7 +217,7 @@ test('a claim is refused if its dependency ended after the lookup', () => {
   assert.notEqual(cell.claim(run, 1, session), 0);
 });
 
-test('from level 6 on, a log replays to the same state under another key function', () => {
+test('from level 6, log replay does not depend on the cache key function', () => {
   const replays = (level: number): boolean => {
     const [leader, replica] = [new Bed(level), new Bed(level).cell];
     const { cell } = leader;
@@ -238,7 +238,7 @@ test('from level 6 on, a log replays to the same state under another key functio
   assert.deepEqual([5, 6].map(replays), [false, true]);
 });
 
-test('a resume repeats a module whose dependency has no outputs and has changed', () => {
+test('resuming reruns a module when a dependency without outputs has changed', () => {
   const bed = new Bed();
   const modules = (text: string): ModuleSpec[] => [
     cached('setup', [], command(text)),
@@ -293,7 +293,7 @@ test('resuming reruns a module whose input changed from a single value to a list
   assert.deepEqual(run(over(list(1)), resuming(bed)), ['a[0]']);
 });
 
-test("resuming reruns an item that can read its dependency's outcome when that outcome changes", () => {
+test('resuming reruns an item if a dependency outcome visible to it has changed', () => {
   const table: readonly [ModuleSketch, unread: number, isRepeated: boolean][] = [
     [{}, 0, false],
     [{ env: { A: '${{ needs.a.outcome }}' } }, 0, true],

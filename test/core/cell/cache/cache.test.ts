@@ -178,7 +178,7 @@ test("a module's name, timeout and priority do not affect its cache key", () => 
   assert.equal(cell.module(run, 1).phase, 'succeeded');
 });
 
-test('a different tool version or platform is a cache miss', () => {
+test('a different tool version or platform causes a cache miss', () => {
   const cell = new TestCell();
   const gcc = { requires: { tools: { gcc: '*' } } };
   const old = cell.open('old', { capabilities: { tools: { gcc: '12.2' } } });
@@ -237,7 +237,7 @@ test('a cached result is removed with the last run that reused it', () => {
   assert.notEqual(chain(cell, session, 'x').fence, 0);
 });
 
-test('`reuse` completes a ready module for any eligible node without a free slot', () => {
+test('`reuse` completes a ready module even if the node has no free slot', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 1 } });
   done(cell, session, 'x');
@@ -263,7 +263,7 @@ test('`reuse` completes a ready module for any eligible node without a free slot
   assert.deepEqual(reusable(cell.state, cell.state.runs.get(run)!.modules), []);
 });
 
-test('a run paused before it started counts as started once it reuses a result', () => {
+test('reusing a result marks a run as started, even if it was paused while queued', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const first = cell.submit([cached('work')]);
@@ -538,7 +538,7 @@ test('every replica evicts the oldest finished specifications once over budget',
   assert.equal(cell.state.sourceBytes, 4 * 10 * 1024 * 1024);
 });
 
-test('from level 6, musl and glibc nodes share no results, and glibc keeps its earlier ones', () => {
+test('from level 6, musl and glibc nodes do not share cached results', () => {
   for (const level of [4, 5]) {
     const cell = new TestCell();
     cell.apply({ type: 'level', level });

@@ -72,7 +72,7 @@ function partitioned(modules: readonly ModuleSpec[]) {
   return { source, target, run, merge };
 }
 
-test('the first pin of a name wins for each architecture, and survives a snapshot', () => {
+test('the first image pinned for each name and architecture wins, and survives a snapshot', () => {
   const { cell } = new Bed();
   const run = cell.submit([inApp('a')]);
   for (const images of [[app('1'), app('')], [app('2'), app('3', 'arm64')], [app('1')]])
@@ -89,7 +89,7 @@ test('limits the number of images pinned per run', () => {
   assert.equal(cell.refusal({ type: 'pin', run, images: [app('2', 'arch0')] }), '');
 });
 
-test('changing the image is a cache miss, and the explanation names the image', () => {
+test('changing the image causes a cache miss whose explanation names the image', () => {
   const bed = new Bed();
   const modules = [inApp('a', [], { cache: true })];
   let run = 0;
@@ -130,7 +130,7 @@ test('a rerun keeps the images of reused results, and resolves other images agai
   assert.equal(bed.execute(bed.rerun(run, false, [0]), 0, '3'), '3');
 });
 
-test('a resumed run reuses a result only in the same image, unless it is forced or effectful', () => {
+test('resuming reuses a result from a different image only if it is forced or effectful', () => {
   const resume = (id: string, more: ModuleSketch = {}, forced = false): string => {
     const bed = new Bed();
     const modules = [inApp('a', [], more)];
@@ -148,7 +148,7 @@ test('a resumed run reuses a result only in the same image, unless it is forced 
   );
 });
 
-test('a result from another image is requeued, or fails the run if it is effectful', () => {
+test('an image mismatch requeues the module, or fails the run if the module is effectful', () => {
   for (const effectful of [false, true]) {
     const bed = new Bed();
     const { cell, session } = bed;
@@ -187,7 +187,7 @@ test('a merge keeps the pinned image that has produced results', () => {
   }
 });
 
-test('a merge fails a run with results from two images, and a rerun reuses neither', () => {
+test('a merge fails a run whose results come from conflicting images', () => {
   const { source, target, run, merge } = partitioned([inApp('a'), inApp('b'), module('c')]);
   source.execute(run, 0, '1');
   target.execute(run, 1, '2');
@@ -203,7 +203,7 @@ test('a merge fails a run with results from two images, and a rerun reuses neith
   );
 });
 
-test('a run that succeeded on one side keeps the images of that side', () => {
+test('a run keeps the images from the side of the partition where it succeeded', () => {
   for (const [winner, loser] of [
     ['source', 'target'],
     ['target', 'source'],

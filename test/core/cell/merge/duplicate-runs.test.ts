@@ -91,11 +91,11 @@ test('a removed duplicate run does not reappear', () => {
   isWhole(merged);
 });
 
-test('a cell with level 3 members retains the same request keys as they do', () => {
+test('a cell with level 3 members uses level 3 retention for request keys', () => {
   assert.deepEqual([...threeParts(3).merged.state.requests.keys()], [key]);
 });
 
-test('a cancelled duplicate that is imported first does not end the surviving run', () => {
+test('importing a cancelled duplicate first does not end the surviving run', () => {
   const [first, merged] = twoParts();
   handOver(first.state, merged);
   const next = stranger();
@@ -123,7 +123,7 @@ test("one run survives when each side has cancelled the other's duplicate", () =
   }
 });
 
-test('merging cells that chose different duplicates keeps one run alive, even if a third duplicate failed', () => {
+test('one run survives when merging cells chose different duplicates and a third duplicate failed', () => {
   const modules = [module('build')];
   const [first, second] = twoParts(featureLevels.tables, modules);
   disagree(first, second);

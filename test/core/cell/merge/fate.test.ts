@@ -279,7 +279,7 @@ const differing: Record<string, [modules: ModuleSpec[], history: string, fates: 
 };
 
 for (const [title, [modules, history, fates]] of Object.entries(differing))
-  test(`a run succeeds only with the results of one input: ${title}`, () => {
+  test(`a successful run never mixes results from different inputs: ${title}`, () => {
     const seen = new Set<string>();
     for (const [cell, order] of mergesOf(specOf(modules), history)) {
       seen.add(finish(cell));
@@ -358,7 +358,7 @@ test('warns if both sides have finished the run with different results', () => {
 });
 
 testRule(
-  'does not stop a running effectful module to keep a result that the other side used',
+  "a merge does not stop a running effectful module in favour of the other side's result",
   ['effect-stopped-for-result'],
   () => {
     const spec = specOf([first, effect('deploy', [0]), effect('migrate', [])]);

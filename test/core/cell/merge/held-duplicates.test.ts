@@ -79,7 +79,7 @@ function sides(level = LEVEL, modules = chain) {
   };
 }
 
-test('a held run stops executing, leaves its group, reports why, and is cancelled when its duplicate succeeds', () => {
+test('a held run stops executing, and is cancelled when its duplicate succeeds', () => {
   const { here, there, ours, theirs } = sides();
   does(here, ours, 'start 0');
   does(there, theirs, 'succeed 0');
@@ -145,7 +145,7 @@ test('resuming a run also resumes its duplicate after a merge, even if the run h
 });
 
 testRule(
-  "a cancel reaches a duplicate run through a third cell, even after an upgrade and the run's removal",
+  "a cancellation reaches a duplicate via a third cell, even after an upgrade and the run's removal",
   ['cancels-not-migrated'],
   () => {
     for (const level of [4, 5, LEVEL]) {
@@ -160,7 +160,7 @@ testRule(
   },
 );
 
-test("a user's cancel applies to the duplicate run even if its reason resembles a deduplication message", () => {
+test("a user's cancellation applies to the duplicate run even if its reason resembles a deduplication message", () => {
   const { here, there, ours, theirs } = sides();
   const run = runOf(there, theirs).number;
   there.apply({ type: 'cancel', run, reason: 'the same request is run abcd' });
@@ -169,7 +169,7 @@ test("a user's cancel applies to the duplicate run even if its reason resembles 
 });
 
 testRule(
-  'a pause survives an upgrade, and a resume on a side of either level ends it',
+  'a paused run survives an upgrade and can be resumed from either side of a partition',
   ['pauses-not-migrated'],
   () => {
     for (const isResumedHere of [false, true]) {
@@ -186,7 +186,7 @@ testRule(
   },
 );
 
-test('a rerun is neither cancelled nor paused with its original', () => {
+test('cancelling or pausing the original run does not affect its rerun', () => {
   const cell = founded();
   const id = submit(cell);
   does(cell, id, 'pause', 'cancel');
@@ -206,14 +206,18 @@ function rerun(cell: TestCell, id: string): string {
   return reply.runId;
 }
 
-testRule('a rerun from before an upgrade stops a duplicate', ['reruns-not-migrated'], () => {
-  const { here, there, ours, theirs } = sides(5);
-  does(there, theirs, 'fail 0');
-  rerun(there, theirs);
-  for (const cell of [here, there]) cell.apply({ type: 'level', level: LEVEL });
-  merge(there, here);
-  assert.equal(runOf(here, ours).phase, 'cancelled');
-});
+testRule(
+  'a rerun created before an upgrade still cancels a duplicate run',
+  ['reruns-not-migrated'],
+  () => {
+    const { here, there, ours, theirs } = sides(5);
+    does(there, theirs, 'fail 0');
+    rerun(there, theirs);
+    for (const cell of [here, there]) cell.apply({ type: 'level', level: LEVEL });
+    merge(there, here);
+    assert.equal(runOf(here, ours).phase, 'cancelled');
+  },
+);
 
 testRule(
   'a rerun lets a duplicate run finish its running effectful module',
@@ -287,7 +291,7 @@ test('a cell with a full request key table still recognises a duplicate run', ()
   }
 });
 
-test('a cancel that arrived without its run applies to a retry of the request', () => {
+test('a cancellation imported without its run applies when the request is retried', () => {
   const { there, third, theirs } = sides();
   there.apply({ type: 'cancel', run: runOf(there, theirs).number, reason: '😀\0'.repeat(9000) });
   merge(there, third, 2);
@@ -295,7 +299,7 @@ test('a cancel that arrived without its run applies to a retry of the request', 
 });
 
 testRule(
-  'a full table drops its oldest row, but never that of a live run',
+  'a full table evicts the oldest row that does not belong to a live run',
   ['facts-never-evicted', 'live-fact-evicted'],
   () => {
     const cell = founded();
@@ -310,7 +314,7 @@ testRule(
   },
 );
 
-test('a run in a stalled merge stops blocking its group, and is cancelled only if a newer run starts', () => {
+test('a run in a stalled merge stops blocking its concurrency group', () => {
   for (const steps of [[], ['start 0'], ['succeed 0', 'cancel']])
     for (const isRecovered of [false, true]) {
       const here = founded();
@@ -333,7 +337,7 @@ test('a run in a stalled merge stops blocking its group, and is cancelled only i
     }
 });
 
-test('a worker that sends no fences cannot claim a module that it already claimed in a duplicate run', () => {
+test('a worker without fence support cannot claim the same module again in a duplicate run', () => {
   const action = { type: 'worker', workerType: 'mail', with: 'null' } as const;
   const { here, there, ours, theirs } = sides(LEVEL, [module('mail', [], { action }), chain[0]!]);
   const settings = { types: [], labels: {}, slots: 1, cpu: 0, memory: 0, silenceMs: 5000 };
@@ -352,11 +356,15 @@ test('a worker that sends no fences cannot claim a module that it already claime
   assert.deepEqual([claims(theirs, 'first'), claims(theirs, 'second')], [false, true]);
 });
 
-testRule('an upgrade points a key at the duplicate that succeeded', ['keys-not-migrated'], () => {
-  const { here, there, ours, theirs } = sides(5, [module('build')]);
-  does(here, ours, 'fail 0');
-  does(there, theirs, 'succeed 0');
-  merge(there, here);
-  here.apply({ type: 'level', level: LEVEL });
-  assert.equal(here.state.requests.get('k')?.runId, theirs);
-});
+testRule(
+  'after an upgrade, a request key resolves to the duplicate run that succeeded',
+  ['keys-not-migrated'],
+  () => {
+    const { here, there, ours, theirs } = sides(5, [module('build')]);
+    does(here, ours, 'fail 0');
+    does(there, theirs, 'succeed 0');
+    merge(there, here);
+    here.apply({ type: 'level', level: LEVEL });
+    assert.equal(here.state.requests.get('k')?.runId, theirs);
+  },
+);

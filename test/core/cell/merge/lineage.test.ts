@@ -149,7 +149,7 @@ test('merging two diverged sides keeps the finished work of both', () => {
   isWhole(copy);
 });
 
-test('runs of one group that were active in two clusters both clean up when superseded', () => {
+test('runs from two clusters in the same concurrency group both clean up when superseded', () => {
   const [there, here] = [new TestCell(), new TestCell()];
   const sessions = [there, here].map((cell) => cell.open('b'));
   goOn(here, []);

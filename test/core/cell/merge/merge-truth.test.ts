@@ -84,7 +84,7 @@ test('a run that succeeded in the merge source keeps its ID and results, whateve
   }
 });
 
-test('a cancel merges in both directions, and keeps finished items', () => {
+test('a cancellation merges in both directions and preserves finished items', () => {
   const foreach = {
     source: { type: 'value', module: 0, output: 'list' },
     failFast: true,
@@ -143,7 +143,7 @@ test('a result from different inputs does not complete the module after a second
   assert.equal(phases(runOf(third, 'again')), 'queued: succeeded ready waiting succeeded');
 });
 
-test('a run fails if a module needs output values that the other side dropped at level 5', () => {
+test('a run fails if required output values were dropped by the other side at level 5', () => {
   const value = 'x'.repeat(4000);
   const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
   const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
@@ -161,7 +161,7 @@ test('a run fails if a module needs output values that the other side dropped at
   }
 });
 
-test('an imported success does not make a failed run succeed with modules that never ran', () => {
+test('an imported success does not make a failed run succeed if some modules never ran', () => {
   const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
   execute(there, 0);
   execute(here, 0, failed());
@@ -228,7 +228,7 @@ test('a merge cancels the older of two active runs in a concurrency group', () =
   }
 });
 
-test('the duplicate run that has started an effectful module continues and owns the request key', () => {
+test('a merge keeps the duplicate run that has already started an effectful module', () => {
   const { there, here } = parted();
   for (const cell of [there, here])
     cell.submit([module('pay', [], effectful), module('mail', [0])], 'k');
@@ -239,7 +239,7 @@ test('the duplicate run that has started an effectful module continues and owns 
   assert.equal(here.state.held.get(waiting.number), runOf(here).number);
 });
 
-test('a cancel of one duplicate applies to the other one', () => {
+test('cancelling a run also cancels its duplicate', () => {
   const { there, here } = parted();
   for (const cell of [there, here]) cell.submit(release, 'k');
   cancel(there);
@@ -376,7 +376,7 @@ test('an effectful item counts as done only if both sides have the same list', (
   }
 });
 
-test('a rerun executes an effectful item whose kept result belongs to another list', () => {
+test('a rerun executes an effectful item whose stored result came from a different list', () => {
   const { there, here } = deployedApart(['c', 'd']);
   cancel(here);
   merge(there, here);

@@ -60,7 +60,7 @@ for (const [mine, theirs] of [
   [1, 2],
   [2, 1],
 ] as const)
-  test(`two uncommitted runs with the same index, of ${mine} and ${theirs} modules, stay separate`, () => {
+  test(`two uncommitted runs with the same index stay separate (${mine} and ${theirs} modules)`, () => {
     const there = new TestCell();
     there.open('a');
     const here = copyOf(there);
@@ -127,7 +127,7 @@ test("request keys resolve to the right runs when an imported run has another ru
   isWhole(here);
 });
 
-test("a run committed without the forked cell's knowledge is not duplicated by the merge", () => {
+test('a merge does not duplicate a run whose commit the forked cell missed', () => {
   const there = new TestCell();
   there.open('a');
   const agreed = there.index;
@@ -142,7 +142,7 @@ test("a run committed without the forked cell's knowledge is not duplicated by t
   isWhole(there);
 });
 
-test('an uncommitted run that both sides continue merges into one run', () => {
+test('an uncommitted run continued on both sides of a partition merges into one run', () => {
   const first = new TestCell();
   first.open('a');
   const agreed = first.index;
@@ -175,7 +175,7 @@ test("the previous leader's old session does not count as having rejoined", () =
   assert.deepEqual(copy.state.lineage.divergedCells.get(cellName)!.absent, [nodeId('a')]);
 });
 
-test('an exclusive module is not repeated after different inputs, a permanent failure or removal', () => {
+test('a merge does not repeat an exclusive module that had different inputs, failed permanently or was removed', () => {
   const effectful = { effectful: true, timeoutMs: 1000 };
   const made = parted([module('make'), module('deploy', [0], effectful)]);
   const { there, here, a, b, run } = made;
@@ -297,7 +297,7 @@ test('imported effectful items are not repeated when their list is expanded late
   assert.match(other.here.module(other.run, 1).note, /has 3 items, and had 2/);
 });
 
-test('a cancel merges during clean-up, and cancels on both sides count as one', () => {
+test('merging a cancellation from one or both sides does not interrupt clean-up', () => {
   const condition = { text: 'always()', under: ALL_STATUSES_MASK, open: false };
   for (const sides of [['there'], ['there', 'here']] as const) {
     const made = parted([module('work'), module('tidy', [0], { condition })]);
@@ -348,7 +348,7 @@ test('cached results remain usable after their runs are imported', () => {
   assert.deepEqual([...here.state.cache.keys()], [...there.state.cache.keys()]);
 });
 
-test('a run imported from a clock that is years behind counts as recently finished', () => {
+test('a run imported from a cell whose clock is years behind counts as recently finished', () => {
   const there = new TestCell();
   const run = there.submit([module('x')], 'k');
   there.result(run, 0, there.claim(run, 0, there.open('a')), succeeded());

@@ -167,7 +167,7 @@ function checkOrder(state: CellState): void {
   }
 }
 
-test('a merge keeps every success, orders groups, ends duplicates, and can be repeated [both]', () => {
+test('random merges are idempotent, preserve successes and resolve conflicting runs [both]', () => {
   let corrected = 0;
   const history = fc.tuple(steps(40), steps(70), steps(70), steps(70), steps(40));
   fc.assert(
@@ -272,7 +272,7 @@ function content(state: CellState): unknown {
   return [unpositioned, runs.map((run) => (run.encode() as readonly unknown[]).with(1, 0))];
 }
 
-test('any command that is applied a second time changes nothing', () => {
+test('applying any command a second time has no effect', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(steps(120), fc.nat(59), (list, kind) => {

@@ -103,7 +103,7 @@ test("keeps a finished run that has expired only by the other side's clock", () 
 });
 
 testRule(
-  'an expired run that a merge restores does not supersede a newer run of its group',
+  'an expired run restored by a merge does not supersede a newer run in its group',
   ['returned-run-ordered-by-clock'],
   () => {
     const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
@@ -137,7 +137,7 @@ test('pauses a run once if its expired copy failed in an effectful module', () =
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('pauses a run only after an idle week if its expired copy failed before any side effect', () => {
+test('a run whose expired copy failed without side effects is paused only after a week of inactivity', () => {
   const office = officeAt();
   const run = office.submit([module('build'), module('pay', [0], { effectful: true })]);
   const laptop = laptopOf(office);
@@ -197,7 +197,7 @@ test('cancels a run whose duplicate succeeded and has since expired', () => {
   assertBothWays(office, laptop, ['cancelled']);
 });
 
-test('keeps a new run that reuses the forgotten key of an expired success', () => {
+test('keeps a new run that reuses the request key of an expired successful run', () => {
   const office = officeAt();
   finishAndExpire(office, submit(office));
   office.state.requests.clear();

@@ -63,7 +63,7 @@ function alert(cell: TestCell, occasion: string): void {
   cell.apply({ type: 'alert', event: 'offline', occasion, ...rest });
 }
 
-test('without receivers, the end of a run stores nothing', () => {
+test('stores no notification for a finished run if there are no receivers', () => {
   const cell = newCell();
   end(cell, failed());
   end(cell, succeeded());
@@ -71,7 +71,7 @@ test('without receivers, the end of a run stores nothing', () => {
   assert.ok([outbox, streaks, undelivered].every(isEmpty));
 });
 
-test('a failure names the module, step, node and last lines, and goes only to subscribers', () => {
+test('a failure notification includes the failure details and is sent only to subscribers', () => {
   const cell = newCell();
   add(cell, 'all', ['failure']);
   add(cell, 'other', ['failure'], 'another pipeline');
@@ -89,7 +89,7 @@ test('a failure names the module, step, node and last lines, and goes only to su
   assert.deepEqual(deliver(cell), ['all failure 1']);
 });
 
-test('a trigger that keeps failing reports the first failure, a reminder and the recovery', () => {
+test('a repeatedly failing trigger sends a failure notification, a reminder and a recovery notification', () => {
   const cell = newCell();
   add(cell, 'ops', ['failure', 'recovery']);
   add(cell, 'plain', ['success']);
@@ -114,7 +114,7 @@ test('a trigger that keeps failing reports the first failure, a reminder and the
   assert.deepEqual(fire(failed()), ['ops failure 1']);
 });
 
-test('a trigger that cannot start its run reports that like a failed run', () => {
+test('a trigger that cannot start a run sends a failure notification', () => {
   const clock = new Schedules('2026-05-01T00:00');
   const { cell } = clock;
   add(cell, 'ops', ['failure', 'recovery']);
@@ -249,12 +249,12 @@ test("reports a delivery error for a pipeline's receiver until the pipeline no l
   assert.deepEqual(deliveryProblems(cell.state), []);
 });
 
-test('a run is refused if the address of its receiver names a missing secret', () => {
+test('rejects a run whose receiver address refers to a missing secret', () => {
   const notify = [{ url: '${{ secrets.HOOK }}', format: 'slack', on: ['failure'] }] as const;
   assert.throws(() => start(newCell(), { notify }), /notify: the secret HOOK does not exist/);
 });
 
-test('the display form of an address has no credentials', () => {
+test('receiver addresses are displayed without credentials', () => {
   const cases = {
     'https://hooks.slack.com/services/T0/B0/secret': 'https://hooks.slack.com',
     'smtp://me:p@ss@mail.test:587?to=a@b.test': 'smtp://mail.test:587',
@@ -287,7 +287,7 @@ function partitioned(modules: RunSpec['modules']) {
 }
 
 testRule(
-  'a merge sends a failure notification if a rejection overrides a cancel',
+  'a merge sends a failure notification if a rejection overrides a cancellation',
   ['corrected-ending-unreported'],
   () => {
     const { source, target, run, merge } = partitioned([waitModule('gate', []), module('lint')]);
@@ -300,7 +300,7 @@ testRule(
 );
 
 testRule(
-  'a merge sends no failure notification if a cancel overrides the failure',
+  'a merge sends no failure notification if a cancellation overrides the failure',
   ['interim-ending-notified'],
   () => {
     const container = { image: 'app', options: [], volumes: [] };

@@ -95,7 +95,7 @@ test('a result that is too large for an older log format becomes a failure', () 
   assert.match(JSON.stringify(command), /"ok":false,"values":{}.*until all nodes are upgraded/);
 });
 
-test('queries return the same results after packing and a restart, and fail if the packs are missing', () => {
+test('queries return the same results after packing and restarting, unless packs are missing', () => {
   const { cell, record, packs, end, fit, pack } = started();
   fit();
   end(1);

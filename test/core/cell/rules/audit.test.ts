@@ -24,7 +24,7 @@ test('a full audit log evicts the oldest run entries and keeps administrative en
   assert.deepEqual(times.slice(0, 2), [0, 3]);
 });
 
-test('a merge keeps the newest entries of both logs, each once', () => {
+test('a merge keeps the newest entries of both audit logs without duplicates', () => {
   const log = emptyAuditLog();
   for (let at = 1; at <= AUDIT_ENTRIES_MAX; at++) addAuditEntry(log, entry(2 * at));
   const other = [entry(1), entry(4), entry(7)];

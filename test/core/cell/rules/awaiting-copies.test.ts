@@ -112,7 +112,7 @@ test('a claim awaiting replication frees its resources exactly once, however it 
   }
 });
 
-test('a claim awaiting replication holds no resources in a new session, and must be reported again after expiry', () => {
+test('a claim awaiting replication holds no resources after reconnecting, unless its session expired', () => {
   const cell = new Rendered();
   const running = [{ run: cell.run, module: 0, fence: cell.fence }];
   cell.sessions['a'] = cell.open('a', { running });
@@ -163,7 +163,7 @@ test('does not hedge a module that is awaiting replication', () => {
   );
 });
 
-test('a snapshot that refers to a nonexistent claim is damaged', () => {
+test('reports a snapshot as damaged if it refers to a nonexistent claim', () => {
   const { header, runs } = toSections(new Rendered().state);
   const damaged = (header as unknown[]).map((field) =>
     Array.isArray(field) && field.length === 1 && typeof field[0] === 'number'

@@ -65,7 +65,7 @@ test('rejects a checkpoint that is undeclared, malformed or for an unknown modul
   assert.equal(checkpointFor(cell.state, cell.module(run, 0)), null);
 });
 
-test('a checkpoint survives a snapshot, and a rerun of the failure starts from it', () => {
+test('a rerun of a failed module starts from its checkpoint, even after a snapshot', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([kept()]);

@@ -50,7 +50,7 @@ class GroupCell extends TestCell {
   }
 }
 
-test('a concurrency group runs one run at a time, whatever the outcome', () => {
+test('a concurrency group allows one run at a time, regardless of outcome', () => {
   for (const end of [succeeded(), failed()]) {
     const cell = new GroupCell();
     const session = cell.open('a');

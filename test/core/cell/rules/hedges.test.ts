@@ -62,7 +62,7 @@ class Two {
   }
 }
 
-test('grants a hedge on another node with capacity if the module opts in and has one execution', () => {
+test('allows one hedged execution on another node if the module opts in', () => {
   const { cell, run, sessions, module: record } = new Two();
   assert.equal(
     hedgeProblem(cell.state, record, cell.state.sessions.get(sessions[2])),
@@ -93,7 +93,7 @@ test('grants a hedge on another node with capacity if the module opts in and has
   );
 });
 
-test('the first accepted result wins, and the other execution is cancelled and its result discarded', () => {
+test('the first accepted result wins, and the other execution is cancelled', () => {
   for (const winner of ['first', 'second'] as const) {
     const two = new Two();
     const loser = winner === 'first' ? 'second' : 'first';
@@ -160,7 +160,7 @@ test('only a failure listed in `never` stops both executions of a hedged module'
   }
 });
 
-test('losing one hedged execution counts no loss, and its late result can still win', () => {
+test('a lost hedged execution does not count as a loss, and its late result can still win', () => {
   for (const how of ['expire', 'release'] as const) {
     const two = new Two();
     const lose = (session: SessionId, fence: Fence): unknown =>

@@ -58,7 +58,7 @@ test('lists a node as offline from the end of its session until it rejoins', () 
   assert.equal(cell.state.established, false);
 });
 
-test('only a node without a session can be removed, and no client can add one', () => {
+test('clients can remove only offline nodes, and cannot add nodes', () => {
   const cell = newCell();
   const a = join(cell, 'a');
   assert.partialDeepStrictEqual(remove(cell, 'a'), { code: 'NODE_ONLINE' });
@@ -91,7 +91,7 @@ test('a new identity replaces a stopped node of the same name, but not a crashed
   assert.deepEqual(offline(cell), ['b']);
 });
 
-test('beyond the limit, the node that has been offline the longest is forgotten', () => {
+test('evicts the longest-offline node when the node list is full', () => {
   const cell = newCell();
   for (let i = 0; i <= OFFLINE_NODES_MAX; i++) {
     cell.now += 1000;

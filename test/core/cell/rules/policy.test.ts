@@ -42,7 +42,7 @@ test('pausing a run blocks new claims until it resumes, and lets existing claims
   assert.ok(cell.claim(run, 1, session) > 0);
 });
 
-test('a paused run can finish or be cancelled, which clears the pause', () => {
+test('a pause is cleared when the run finishes or is cancelled', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const [one, two] = [cell.submit([module('x')]), cell.submit([module('x')])];
@@ -122,7 +122,7 @@ test('enforces a concurrency limit across runs and within a batch of claims', ()
   assert.deepEqual([holdersOf(cell.state, 'nas'), problem(cell, second, 0, b)], [[], '']);
 });
 
-test('a cancelled execution holds its concurrency limit until its node confirms the stop', () => {
+test('a cancelled execution holds its concurrency permit until the node confirms that it stopped', () => {
   for (const how of ['result', 'decline', 'session'] as const) {
     const cell = new TestCell();
     const [a, b] = [cell.open('a'), cell.open('b')];
@@ -157,7 +157,7 @@ test('a cancelled execution holds its concurrency limit until its node confirms 
   }
 });
 
-test('a node that reconnects while stopping an execution still holds the limit', () => {
+test('a node that reconnects while stopping an execution keeps the concurrency permit', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   void a;
@@ -205,7 +205,7 @@ test('does not restore a claim whose concurrency permit was reassigned', () => {
   );
 });
 
-test('a module timed out by the leader keeps its permit, which its next attempt waits for', () => {
+test('a retry waits for the timed-out attempt to release its concurrency permit', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([

@@ -96,7 +96,7 @@ function answer(
   return cell.module(run, 0).outcome?.values['value'];
 }
 
-test('a rerun executes the named item, but only from level 6 on', () => {
+test('rerunning a specific item requires level 6', () => {
   for (const level of [5, 6]) {
     const cell = newCell(level);
     const before = submit(cell, [module('m', [], { cache: true, ...over(list('a', 'b')) })]);
@@ -170,7 +170,7 @@ test('a merge keeps the later cache invalidation, even after both no-cache runs 
   }
 });
 
-test('a removed replacement still invalidates a level 5 result for a platform that was offline', () => {
+test("a no-cache run invalidates an offline platform's level 5 result, even after the run is removed", () => {
   const cell = newCell(5);
   const arm = { capabilities: { arch: 'arm64' } };
   const session = cell.open('b', arm);
@@ -192,7 +192,7 @@ test('does not cache an execution that predates a no-cache run, even after that 
   assert.equal(answer(cell, 'fresh'), 'fresh');
 });
 
-test('an execution that began before a replacement does not overwrite it', () => {
+test('an older execution does not overwrite a refreshed cache entry', () => {
   const cell = newCell();
   const slow = submit(cell, work);
   const fence = cell.claim(slow, 0, lastSession(cell));
@@ -201,7 +201,7 @@ test('an execution that began before a replacement does not overwrite it', () =>
   assert.equal(answer(cell, 'fresh'), 'new');
 });
 
-test('an earlier replacement that finishes last does not restore an outdated result', () => {
+test('an earlier no-cache run that finishes last does not restore an outdated result', () => {
   const cell = newCell();
   const slow = submit(cell, work, { noCache: true });
   const fence = cell.claim(slow, 0, lastSession(cell));
@@ -452,7 +452,7 @@ test('replacing a result without outputs invalidates its dependents in all runs'
   assert.deepEqual(run(modules), ['index']);
 });
 
-test('a slow replacement invalidates a dependent that was replaced in the meantime', () => {
+test('a slow no-cache run invalidates dependent results that were refreshed in the meantime', () => {
   const modules = [cached('sync'), cached('index', [0]), cached('count', [1])];
   const outcomes = { sync: succeeded(), index: succeeded() };
   for (const named of [1, 2]) {
@@ -468,7 +468,7 @@ test('a slow replacement invalidates a dependent that was replaced in the meanti
   }
 });
 
-test('a dry run gives the replacement of a dependency as the reason for a miss', () => {
+test("a dry run attributes a cache miss to a dependency's replaced result", () => {
   const cell = newCell();
   const modules = [cached('sync'), cached('count', [0])];
   finish(cell, submit(cell, modules), { sync: succeeded() });

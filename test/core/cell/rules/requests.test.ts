@@ -63,7 +63,7 @@ test('accepts an old request key as new if it cannot have been evicted', () => {
   assert.equal(submitted(cell, key(start, 1)), '');
 });
 
-test('a log clock that is ahead neither rejects clients nor runs a request twice [full]', () => {
+test('a fast log clock does not cause new requests to be rejected or old ones to run twice [full]', () => {
   const cell = new TestCell();
   const keys = crowded(
     cell,
@@ -173,7 +173,7 @@ test('restarting a multipart Submit halfway creates only one run', () => {
   assert.equal(send(cell, 'k', 2), 'run');
 });
 
-test('parts of two submits do not mix', () => {
+test('keeps the parts of two multipart submissions separate', () => {
   const cell = new TestCell();
   for (const part of [0, 1]) for (const name of ['k', 'l']) send(cell, name, part);
   assert.deepEqual([send(cell, 'k', 2), send(cell, 'l', 2)], ['run', 'run']);
@@ -217,7 +217,7 @@ test('limits the size and number of Submit parts', () => {
   assert.equal(send(many, 'one more', 0), 'LIMIT_EXCEEDED');
 });
 
-test('limits the total size of submits in progress', () => {
+test('limits the total size of submissions in progress', () => {
   const cell = new TestCell();
   const big = new Uint8Array(limits.PART_BYTES_MAX);
   const fit = limits.UNFINISHED_BYTES_MAX / limits.PART_BYTES_MAX;

@@ -120,7 +120,7 @@ const refusals: readonly (readonly [
 ];
 
 for (const [what, prepare] of refusals) {
-  test(`no claim for ${what}`, () => {
+  test(`rejects a claim for ${what}`, () => {
     const cell = new TestCell();
     const session = cell.open('a', {
       capabilities: { labels: { zone: 'a' }, tools: { node: '24.1.0' } },
@@ -131,7 +131,7 @@ for (const [what, prepare] of refusals) {
   });
 }
 
-test('a claim reserves CPU and memory on commit, even within a batch, and releases them when it ends', () => {
+test('a claim reserves CPU and memory from commit until it ends, even within a batch', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 4, memory: 1_000 } });
   const run = cell.submit([
@@ -347,7 +347,7 @@ test("inputsHash depends only on the dependencies' values", () => {
   assert.equal(inputsHashOf(new TestCell().state, 1, 0), '');
 });
 
-test('a release requires the live fence, and delays a declined module but not a requeued one', () => {
+test('releasing a claim requires the current fence, and delays only declined modules', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -367,7 +367,7 @@ test('a release requires the live fence, and delays a declined module but not a 
   assert.deepEqual([cell.module(run, 0).failures, cell.module(run, 0).losses], [0, 0]);
 });
 
-test('releasing a claim as lost counts a loss, but an effectful claim waits for session expiry', () => {
+test('a claim released as lost counts as a loss, but an effectful claim waits for session expiry', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y', [], { effectful: true })]);
@@ -381,7 +381,7 @@ test('releasing a claim as lost counts a loss, but an effectful claim waits for 
   assert.deepEqual([cell.module(run, 1).phase, cell.module(run, 1).losses], ['claimed', 0]);
 });
 
-test('a timeout release fails the attempt, and an effectful module is not retried', () => {
+test('a timed-out claim fails the attempt, and an effectful module is not retried', () => {
   for (const effectful of [false, true]) {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -422,7 +422,7 @@ test('values over 4 KB or invalid JSON fail the attempt with MODULE_OUTPUT', () 
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('truncates an outcome to the end of its log tail and the start of its message', () => {
+test('truncating an outcome keeps the end of the log and the start of the message', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);

@@ -75,7 +75,7 @@ test('a module runs again if its dependency reran without outputs or failed agai
   assert.deepEqual(earlier(excused, failed())(failed()), ['runs']);
 });
 
-test('an effectful success that cannot be reused fails instead of running twice', () => {
+test('an effectful module whose result cannot be reused fails instead of running twice', () => {
   const modules = [module('a'), module('b', [0], { effectful: true })];
   const resume = earlier(modules, succeeded({ v: 1 }));
   assert.deepEqual(resume(succeeded({ v: 1 })), ['succeeded']);

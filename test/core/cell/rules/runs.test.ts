@@ -60,7 +60,7 @@ test('a run is queued until its first claim, and succeeds when all its modules h
   });
 });
 
-test('a failure skips its descendants, lets independent branches continue, and then fails the run', () => {
+test('a failed module skips its descendants and fails the run after independent branches finish', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -246,7 +246,7 @@ test('a run summary is bounded, and prefers the log tails of failed modules', ()
   assert.ok(record.modules.slice(0, 500).some((m) => m.outcome?.tail === ''));
 });
 
-test('Retire removes finished runs and never a live one', () => {
+test('Retire removes only finished runs', () => {
   const cell = new TestCell();
   const live = cell.submit([module('a')]);
   const done = cell.submit([module('a')]);
@@ -336,7 +336,7 @@ for (const [what, code, bad] of badSpecs) {
   });
 }
 
-test('too many live modules are refused until some end', () => {
+test('rejects new runs while there are too many live modules', () => {
   const cell = new TestCell();
   cell.submit([module0]);
   cell.state.liveModules = limits.LIVE_MODULES_MAX;
@@ -346,7 +346,7 @@ test('too many live modules are refused until some end', () => {
   );
 });
 
-test('Close is irreversible, is rejected by an established cell, and blocks later commands', () => {
+test('Close permanently blocks later commands, but is rejected by an established cell', () => {
   const established = new TestCell();
   established.submit([module0]);
   assert.equal(established.refusal({ type: 'close', senior: cellId('bb') }), 'REQUEST_INVALID');
@@ -387,7 +387,7 @@ test('Genesis must be the first command, and is accepted only once', () => {
   assert.equal(cell.state.cellId, 'aa');
 });
 
-test('an entry applied twice, or out of order, is a bug', () => {
+test('applying an entry twice or out of order throws an error', () => {
   const state = createCell(hooks);
   const genesis: Command = {
     type: 'genesis',

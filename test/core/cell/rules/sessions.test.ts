@@ -88,7 +88,7 @@ test("does not restore a failed attempt's claim when its node reconnects", () =>
   assert.equal(cell.module(run, 0).phase, 'ready');
 });
 
-test('counts no loss when a node reconnects in the same boot without one of its claims', () => {
+test('does not count a loss when a node reconnects without a claim but has not restarted', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);

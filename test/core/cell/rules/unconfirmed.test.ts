@@ -69,7 +69,7 @@ test("a fully cached run finishes once every module's artifacts are confirmed", 
   assert.equal(cell.restored().phase(run), 'succeeded');
 });
 
-test('a result without files ends its run at once', () => {
+test('a run finishes immediately if its result has no files to confirm', () => {
   const cell = new Cached('a');
   const plain = [module('a', [], { cache: true })];
   const run = cell.submit(plain);
@@ -97,7 +97,7 @@ test('rebuilds missing cached artifacts in the same run, even if their consumers
   assert.deepEqual([cell.phases(run), cell.phase(run)], ['succeeded succeeded', 'succeeded']);
 });
 
-test('does not reuse a lost result from a run that has yet to confirm it', () => {
+test('does not reuse a lost result from a run that is awaiting artifact confirmation', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const [one, other] = [cell.again([work]), cell.again([work])];

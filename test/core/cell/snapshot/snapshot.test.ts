@@ -67,7 +67,7 @@ function reordered<T>(value: T): T {
   ) as T;
 }
 
-test('invariants S16, S18, S19, S21, S22 hold after every command of random logs [full]', () => {
+test('invariants S16, S18, S19, S21 and S22 hold after every command in random logs [full]', () => {
   fc.assert(
     fc.property(steps(120), (list) => {
       const state = founded();
@@ -78,7 +78,7 @@ test('invariants S16, S18, S19, S21, S22 hold after every command of random logs
   );
 });
 
-test('S15: the same log gives the same hash and the same answers, whatever the order of keys [full]', () => {
+test('S15: the same log produces the same hash and responses regardless of key order [full]', () => {
   fc.assert(
     fc.property(steps(80), (list) => {
       const level = list.length % (LEVEL + 1);
@@ -94,7 +94,7 @@ test('S15: the same log gives the same hash and the same answers, whatever the o
   );
 });
 
-test('S15: a restored snapshot has the same hash, also after applying further entries [full]', () => {
+test('S15: a restored snapshot has the same hash, even after applying further entries [full]', () => {
   fc.assert(
     fc.property(steps(120), fc.nat({ max: 100 }), (list, percent) => {
       const state = founded(list.length % (LEVEL + 1));
@@ -165,7 +165,7 @@ function* damagedCopies(plain: EncodedValue): Generator<EncodedValue> {
   }
 }
 
-test('a damaged snapshot is LOG_DAMAGED or some valid state, never another error', () => {
+test('a damaged snapshot either restores to a valid state or fails with LOG_DAMAGED', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a');
@@ -199,7 +199,7 @@ test('a damaged snapshot is LOG_DAMAGED or some valid state, never another error
   assert.ok(refused > 100, `${refused} were refused`);
 });
 
-test('salvage drops only the inconsistent run, and needs few passes over the rest', () => {
+test('salvage drops only the inconsistent run, in a small number of passes', () => {
   const cell = new TestCell();
   for (let i = 0; i < 500; i++) cell.submit([module('one')]);
   const { header, runs } = toSections(cell.state);

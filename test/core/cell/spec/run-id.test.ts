@@ -26,7 +26,7 @@ test('a short ID decodes to its log index', () => {
   );
 });
 
-test('short ids are unique, 4 characters up to a million entries, and neighbours look different', () => {
+test('short IDs are unique, non-sequential and 4 characters long for the first million entries', () => {
   const seen = new Set<string>();
   let alike = 0;
   for (let i = 1; i <= 50_000; i++) {

@@ -30,7 +30,7 @@ function filled(template: string): string {
   return template.replaceAll(/\{(\w+)\}/g, '<$1>');
 }
 
-test('stored templates are byte for byte those in existing logs and snapshots', () => {
+test('stored templates match existing logs and snapshots byte for byte', () => {
   // Add new sentences to this file. Never edit or remove a line of it.
   const frozen = readFileSync(new URL('stored-sentences.json', import.meta.url), 'utf8');
   const stored = Object.fromEntries(all.map(([code, row]) => [code, row.stored]));
@@ -38,7 +38,7 @@ test('stored templates are byte for byte those in existing logs and snapshots', 
   assert.equal(Object.keys(stored).length, all.length, 'two kinds use the same code');
 });
 
-test('text from other files that the reducer stores is frozen too', () => {
+test('stored messages defined outside the template file are also frozen', () => {
   const deep = JSON.parse('['.repeat(100) + ']'.repeat(100)) as Json;
   assert.deepEqual(
     [Infinity, '\ud800', { '\ud800': 1 }, new Uint8Array(1), undefined].map((value) =>
@@ -82,7 +82,7 @@ test('every message template round-trips and displays all its values', () => {
   }
 });
 
-test('quoted sentences are translated too', () => {
+test('translates stored messages that are nested in other messages', () => {
   assert.equal(
     shownNote(
       'the run failed: OUTPUT_LOST: outputs a, b of split[2] (n1, n2 had them) are lost, for the 8th time',
@@ -112,7 +112,7 @@ test('unknown, clipped and user-written text is shown unchanged', () => {
   assert.equal(shownError(undefined), null);
 });
 
-test('the reducer recognises sentences by the same prefixes as released versions', () => {
+test('the reducer recognises stored messages by the same prefixes as released versions', () => {
   assert.ok(beginsAs('the same request is run', 'duplicate'));
   assert.ok(beginsAs(sentence('duplicateRemoved'), 'duplicate'));
   assert.ok(!beginsAs('the same request is ru', 'duplicate'));

@@ -7,14 +7,14 @@ import { module, spec } from '../support/cells.ts';
 
 const first = module('first');
 
-test('a module that differs from the previous one in one field is checked', () => {
+test('validates a module even if it differs from the previous one in only one field', () => {
   for (const difference of [{ timeoutMs: -1 }, { graceMs: -1 }, { secrets: [''] }]) {
     const modules = [first, { ...first, name: 'second', ...difference }];
     assert.match(specProblem(spec(modules))?.message ?? '', /of module second/);
   }
 });
 
-test('the text of a shared template counts once for each module', () => {
+test('a shared template counts towards the size limit once per module', () => {
   const length = 10_000;
   const large = { ...first, env: { TEXT: 'x'.repeat(length) } };
   const run = (count: number) =>
@@ -24,6 +24,6 @@ test('the text of a shared template counts once for each module', () => {
   assert.equal(specProblem(run(limit))?.code, 'REQUEST_TOO_LARGE');
 });
 
-test('a name that is used twice is refused', () => {
+test('rejects a duplicate module name', () => {
   assert.match(specProblem(spec([first, first]))?.message ?? '', /two modules are named first/);
 });

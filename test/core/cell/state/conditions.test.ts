@@ -70,7 +70,7 @@ test('a skipped module names its failed dependency unless its own `if` is false'
   );
 });
 
-test('a clean-up after a cancel receives the values of successful items', () => {
+test('a clean-up module in a cancelled run receives the values of successful items', () => {
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const story = new Story(
     module('start', [], { foreach: { source, failFast: true, parallelMax: 0 } }),
@@ -148,7 +148,7 @@ test('an allowed failure does not block dependents, which can read its outcome',
   assert.equal(story.phases, 'succeeded failed succeeded succeeded failed succeeded');
 });
 
-test('an item without continue-on-error fails normally even if other items have it', () => {
+test('continue-on-error applies only to the items that enable it', () => {
   const foreach = {
     source: { type: 'list', values: ['a', 'nightly', 'c'] },
     failFast: true,
@@ -171,7 +171,7 @@ test('an item without continue-on-error fails normally even if other items have 
   assert.equal(other.cell.state.runs.get(other.run)!.reason, 'test[2] failed: MODULE_EXIT');
 });
 
-test('a pending condition waits for an evaluation that is valid only for the current inputs', () => {
+test('the evaluation of a pending condition is valid only for the current inputs', () => {
   const story = new Story(module('a'), module('b', [0], when(ALL_STATUSES_MASK, true)));
   story.ends(0, succeeded({ version: 7 }));
   assert.equal(story.phases, 'running succeeded waiting');
@@ -198,7 +198,7 @@ test('a pending condition waits for an evaluation that is valid only for the cur
   assert.equal(wrong.cell.module(wrong.run, 0).outcome?.error?.code, 'MODULE_CONDITION');
 });
 
-test('a rerun of a conditional foreach requeues the failed item and keeps the skipped one skipped', () => {
+test('a rerun of a conditional foreach requeues failed items but not skipped ones', () => {
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const foreach = { source, failFast: false, parallelMax: 0 };
   const story = new Story(module('each', [], { ...once, ...when(SUCCESS, true), foreach }));

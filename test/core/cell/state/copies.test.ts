@@ -327,7 +327,7 @@ test('with a barrier, a rebuild blocks later waves again', () => {
   assert.equal(cell.restored().phases(run), 'succeeded succeeded succeeded ready');
 });
 
-test("losing an effectful module's artifacts fails the run instead of repeating it", () => {
+test("losing an effectful module's artifacts fails the run instead of rerunning the module", () => {
   const cell = new Files('ab');
   const run = cell.submit([
     module('e', [], { ...makes([], 'o'), effectful: true }),

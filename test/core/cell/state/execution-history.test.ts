@@ -117,7 +117,7 @@ test('records both concurrent executions, whichever finishes first', () => {
   }
 });
 
-test('accepts a result from an expired node with its own times', () => {
+test('a late result keeps its own execution times after the module is reassigned', () => {
   const cell = cellAt(LEVEL);
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('only')]);
@@ -133,7 +133,7 @@ test('accepts a result from an expired node with its own times', () => {
   assert.equal(countingTimes(record).claimedAt, start);
 });
 
-test('records a cancelled execution as stopped, and none for a module that never started', () => {
+test('cancelling records running executions as stopped, and records nothing for unstarted modules', () => {
   const cell = cellAt(LEVEL);
   const run = cell.submit([module('runs'), module('waits', [0])]);
   cell.claim(run, 0, cell.open('a'));

@@ -36,7 +36,7 @@ function started(modules: readonly ModuleSpec[], level = LEVEL) {
 
 const rentAndTidy = [module('rent', [], { ...once, cache: true }), module('tidy', [0], always)];
 
-test('the values of a failure survive a snapshot, and are not cached', () => {
+test("a failed module's output values survive a snapshot but are not cached", () => {
   const { cell, run, end, values } = started(rentAndTidy);
   end(0, failedWith({ machine: 'vm-7' }));
   const copy = copyOf(cell);
@@ -54,13 +54,13 @@ test("a clean-up module's inputs hash depends on the values of its failed depend
   assert.equal(new Set(hashes).size, 3);
 });
 
-test('a log below level 5 keeps no values of a failure', () => {
+test("a failed module's output values are not stored below level 5", () => {
   const { end, values } = started(rentAndTidy, 4);
   end(0, failedWith({ machine: 'vm-7' }));
   assert.deepEqual(values(), {});
 });
 
-test('only the last attempt has values', () => {
+test('keeps only the output values of the last attempt', () => {
   for (const last of [failedWith({ b: 2 }), succeeded({ b: 2 }), undefined]) {
     const { cell, run, end, values } = started([
       module('rent', [], { retry: { attempts: 2 } }),
@@ -73,7 +73,7 @@ test('only the last attempt has values', () => {
   }
 });
 
-test('values over the limit are dropped, and the error reports it', () => {
+test('drops oversized values and mentions this in the error', () => {
   const { cell, run, end, values } = started(rentAndTidy);
   end(0, failedWith({ big: 'x'.repeat(VALUE_BYTES_MAX) }));
   assert.deepEqual(values(), {});
@@ -101,7 +101,7 @@ test('value lists stay aligned when items fail, and a dependent foreach skips mi
 
 const awaiting = { condition: { ...always.condition, awaitsStop: true } };
 
-test('a clean-up waits until a cancelled dependency has stopped, and gets its values', () => {
+test('a clean-up module waits for a cancelled dependency to stop, and receives its values', () => {
   const { cell, run, session, values } = started([module('rent'), module('tidy', [0], awaiting)]);
   const fence = cell.claim(run, 0, session);
   cell.apply({ type: 'cancel', run, reason: '' });

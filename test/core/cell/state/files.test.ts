@@ -176,7 +176,7 @@ function submitWith(cell: TestCell, params: RunSpec['params']): RunNumber {
   return reply.run;
 }
 
-test('changing a submitted file changes the inputs hash, regardless of its name', () => {
+test("the inputs hash depends on a submitted file's content and mode, not its name", () => {
   const hashOf = (ref: FilesRef): string => {
     const cell = new TestCell();
     const run = submitWith(cell, { src: { ...ref } });
