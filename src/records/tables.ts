@@ -92,7 +92,7 @@ const requestFacts = {
     reason: text(PAUSE_REASON_LENGTH_MAX),
     /** The run that the user named. */
     runId: text(NAME_LENGTH_MAX),
-    /** 1 if the run was cleaning up after a failure, 2 after a cancel, and otherwise 0. */
+    /** 1 if it covers the clean-up after a failure, 2 also after a cancel, and otherwise 0. */
     stage: whole(0, 2),
   }),
   keysMax: REQUEST_FACTS_MAX,

@@ -680,6 +680,12 @@ export const reducerMutants = [
     breaks: 'A rerun stops an effect that its user did not know of.',
   },
   {
+    name: 'paused-rerun-cleans-up',
+    rule: 'merges: reruns',
+    breaks:
+      'A run that a merge paused cleans up after a failure, and undoes the work of the other run.',
+  },
+  {
     name: 'cancelled-rerun-not-recorded',
     rule: 'merges: reruns',
     breaks: 'The rerun of a cancelled run repeats an effect.',

@@ -116,5 +116,5 @@ export function pauseUnknownToSource(
 
 export function pauseStale(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (!mutant(state.hooks, 'stale-run-continues'))
-    pauseOnce(state, run, 'stale', sentence('mayBeRemoved'), events);
+    pauseOnce(state, run, `stale ${run.runId}`, sentence('mayBeRemoved'), events);
 }

@@ -27,6 +27,7 @@ import {
 } from '../state/conditions.ts';
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
+import { pauseOfRun } from '../state/requests/facts.ts';
 import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/groups.ts';
 import { notifyRunEnded } from '../notifications/causes.ts';
@@ -726,12 +727,13 @@ export function failRun(
 function cleanUp(state: CellState, run: RunRecord, ending: Ending, events: CellEvent[]): void {
   run.flow!.ending = ending;
   const writable = editRun(state, run);
-  // Lift any pause, or the clean-up would never run.
-  if (run.paused !== null)
+  // Lift a pause that does not cover the clean-up, or it would never run.
+  const pause = run.paused && pauseOfRun(state, run);
+  if (run.paused !== null && pause === null)
     events.push({ type: 'runPaused', run: run.number, runId: run.runId, on: false, at: state.now });
-  writable.paused = null;
+  writable.paused = pause;
   if (run.pauses !== null) deleteRows(run.pauses, PAUSE_KEY);
-  writable.phase = run.startedAt === 0 ? 'queued' : 'running';
+  if (pause === null) writable.phase = run.startedAt === 0 ? 'queued' : 'running';
   for (const module of run.modules) {
     // Leave waiting modules alone: their conditions are checked once their dependencies have ended.
     // An item stops together with its `foreach` module, or by itself if only the item's condition

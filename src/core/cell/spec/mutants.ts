@@ -130,6 +130,7 @@ export type CellMutant =
   | 'reopened-files-trusted'
   | 'rerun-original-reopened'
   | 'rerun-interrupts-effect'
+  | 'paused-rerun-cleans-up'
   | 'cancelled-rerun-not-recorded'
   | 'live-effect-known'
   | 'facts-never-evicted'

@@ -4,6 +4,7 @@ import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { failRun } from '../../../../src/core/cell/rules/finish.ts';
 import { fullSpecOf } from '../../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
@@ -213,9 +214,12 @@ const cases: Record<
 };
 
 /** Yields the merged cell for each order and grouping of a history's two or three sides. */
-function* mergesOf(spec: RunSpec, history: string): Generator<[TestCell, string]> {
+function* mergesOf(
+  spec: RunSpec,
+  history: string,
+  origin = new TestCell(),
+): Generator<[TestCell, string]> {
   const [before, ...steps] = history.split('|');
-  const origin = new TestCell();
   origin.apply({ type: 'level', level: LEVEL });
   origin.open('a');
   origin.apply({ type: 'submit', requestKey: 'first', spec });
@@ -436,6 +440,39 @@ test('a later merge does not pause a rerun that its user has resumed', () => {
   assert.equal(phasesOf(cell), 'succeeded,paused');
   cell.apply({ type: 'runPause', run: newestOf(cell).number, on: false, reason: '', write: 'w' });
   assert.equal(phasesOf(merge(cell, stale)), 'succeeded,queued');
+});
+
+for (const [title, history, pick, position] of [
+  ['an original run', '|ok 0, start 1|fail 0, ok 2, rerun', runOf, 1],
+  ['a rerun', '|fail 0, ok 2, rerun, start 0|ok 0, ok 1', newestOf, 0],
+] as const)
+  testRule(
+    `${title} that a merge paused does not roll back until it is resumed`,
+    ['paused-rerun-cleans-up'],
+    () => {
+      const spec = specOf([...release.modules, module('rollback', [0, 1], when(2))]);
+      const [cell] = mergesOf(spec, history).next().value as [TestCell];
+      const { number: run, modules } = pick(cell);
+      assert.equal(pick(cell).phase, 'paused');
+      cell.result(run, position, modules[position]!.fence, failed());
+      failRun(cell.state, pick(cell), 'OUTPUT_LOST: a node was lost', []);
+      assert.equal(pick(copyOf(cell)).phase, 'paused');
+      cell.apply({ type: 'runPause', run, on: false, reason: '', write: 'w' });
+      assert.deepEqual([pick(cell).phase, modules[2]!.phase], ['running', 'ready']);
+    },
+  );
+
+test('a merge pauses a run and its rerun although their request keys were used before', () => {
+  const history = '|ok 0, start 1|fail 0, rerun';
+  const [earlier] = mergesOf(release, history).next().value as [TestCell];
+  for (const run of earlier.state.runs.keys())
+    earlier.apply({ type: 'runPause', run, on: false, reason: '', write: `w${run}` });
+  // This cell keeps only the tombstones of those pauses. Its longer log gives the runs new IDs.
+  const origin = new TestCell();
+  origin.apply({ type: 'level', level: LEVEL });
+  Object.assign(origin.state.tables.runPauses, earlier.state.tables.runPauses);
+  for (const [cell, order] of mergesOf(release, history, origin))
+    assert.equal(phasesOf(cell), 'paused,paused', order);
 });
 
 testRule(

@@ -10,7 +10,7 @@ import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../../state/accessors.ts';
 import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
-import { addFact, factsOf, factValue, rerunsOf } from '../../state/requests/facts.ts';
+import { addFact, factsOf, rerunsOf } from '../../state/requests/facts.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { newRow } from '../../tables/table.ts';
 import { encodeValue } from '../../tables/values.ts';
@@ -82,13 +82,7 @@ export function stopIfRerun(state: CellState, run: RunRecord, events: CellEvent[
       'duplicate',
     );
   else {
-    const value = factValue(run, sentence('effectRanElsewhere', { run: run.shortId }));
-    addFact(
-      state,
-      'runPauses',
-      run.requestKey,
-      newRow(`original ${run.requestKey}`, value, state.now),
-    );
+    addPause(state, 'original', run.requestKey, run.runId, run);
     applyPause(state, run, events);
   }
 }
@@ -101,12 +95,27 @@ export function pauseReruns(state: CellState, run: RunRecord, events: CellEvent[
   if (mutant(state.hooks, 'rerun-repeats-effect')) return;
   const reruns = new Map(unawareReruns(state, run).map((one) => [one.rerunKey, one]));
   for (const [key, { rerunId }] of reruns) {
-    const reason = sentence('effectRanElsewhere', { run: run.shortId });
-    const value = encodeValue('runPauses', { reason, runId: rerunId, stage: 0 });
-    addFact(state, 'runPauses', key, newRow(`rerun ${key}`, value, state.now));
+    addPause(state, 'rerun', key, rerunId, run);
     for (const rerun of runsOfKey(state, key).filter(isWanted)) applyPause(state, rerun, events);
     for (const next of factsOf(state, 'runReruns', key)) reruns.set(next.rerunKey, next);
   }
+}
+
+/**
+ * Adds a pause, unless a user has already lifted it. It also blocks the clean-up after a failure,
+ * which could undo the other run's work. Its ID names the run, because a request key can be reused.
+ */
+function addPause(
+  state: CellState,
+  role: 'original' | 'rerun',
+  key: string,
+  runId: string,
+  original: RunRecord,
+): void {
+  const reason = sentence('effectRanElsewhere', { run: original.shortId });
+  const stage = mutant(state.hooks, 'paused-rerun-cleans-up') ? 0 : 1;
+  const value = encodeValue('runPauses', { reason, runId, stage });
+  addFact(state, 'runPauses', key, newRow(`${role} ${runId} ${key}`, value, state.now));
 }
 
 /** Returns one word for each effectful module that has started, and another if it has succeeded. */

@@ -116,7 +116,7 @@ export function rerunsOf(state: CellState, run: RunRecord): Fact<'runReruns'>[] 
   return factsAbout(state, 'runReruns', run);
 }
 
-/** Returns the pause of a live run. A pause from before its clean-up does not block the clean-up. */
+/** Returns the pause of a live run, unless the run has moved beyond the pause's `stage`. */
 export function pauseOfRun(state: CellState, run: RunRecord): Pause | null {
   const pause = factsAbout(state, 'runPauses', run).find(({ stage }) => stage >= stageOf(run));
   return pause === undefined ? null : { reason: pause.reason, at: pause.at };
