@@ -1,6 +1,7 @@
 /** Tests the wording of each state of the cluster's health. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { safetyOf } from '../../src/core/plan/explain/safety.ts';
 import { healthOf, type HealthFacts } from '../../src/core/text/health.ts';
 import { describeHealth, type HealthStatus } from '../../src/web/shell/health.ts';
 
@@ -24,6 +25,16 @@ function described(up: string, down: string, { facts, health, status }: Case = {
     takeover: health?.takeover && { ...health.takeover, inMs: health.takeover.inSeconds * 1000 },
     ...facts,
   });
+  const voters = 1 + 2 * (status?.lossesTolerated ?? 0);
+  const { losses } = safetyOf({
+    voters,
+    alive: voters,
+    standbys: status?.standbys?.length ?? 0,
+    machines: online.length,
+    oneCopy: false,
+    quorum: true,
+    takeoverMs: health?.takeoverMs,
+  });
   const {
     state,
     title,
@@ -33,6 +44,7 @@ function described(up: string, down: string, { facts, health, status }: Case = {
     actions = [],
   } = describeHealth(
     {
+      advice: losses,
       lossesTolerated: 0,
       standbys: [],
       health: {
@@ -68,12 +80,12 @@ test('a healthy cluster reports its actual fault tolerance', () => {
       described('abcde', '', { status: { lossesTolerated: 2 } }),
     ],
     [
-      'online|1 node online|Ready to run||Add a second node to keep running if this one fails.',
-      'online|2 nodes online|Tolerates 1 failure||If either node fails, the other takes over in about 15 seconds.',
-      'online|2 nodes online|Ready to run||If the leader fails, runs wait until it returns.',
-      'online|2 nodes online|Ready to run||If the leader fails, runs wait until it returns.',
-      'online|3 nodes online|Tolerates 1 failure||Runs continue if any one node fails.',
-      'online|5 nodes online|Tolerates 2 failures||Runs continue if any two nodes fail.',
+      'online|1 node online|Ready to run||Single node: if it fails, all work waits until it returns.',
+      'online|2 nodes online|Tolerates 1 failure||Either node can fail: the other continues alone after 15 s.',
+      'online|2 nodes online|Ready to run||Automatic takeover is off: if the leader fails, all work waits until it returns.',
+      'online|2 nodes online|Ready to run||Only the leader stores the log: if it fails, all work waits until it returns.',
+      'online|3 nodes online|Tolerates 1 failure||Any one node can fail.',
+      'online|5 nodes online|Tolerates 2 failures||Any two nodes can fail.',
     ],
   );
 });

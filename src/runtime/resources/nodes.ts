@@ -22,7 +22,7 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
       const work = await client.read('nodeLoss', nodeId, options);
       const nodes = nodeViews(runtime);
       const { name = nodeId } = nodes.find((known) => known.nodeId === nodeId) ?? {};
-      const { voters, standbys, leaderId } = clusterStatus(runtime);
+      const { voters, standbys, leaderId, health } = clusterStatus(runtime);
       // If no voter list is available, use the roles in the node list.
       const seats =
         voters.length > 0
@@ -33,7 +33,9 @@ export function nodesApi(client: ClusterClient, runtime: NodeRuntime) {
       const lead = leadLoss(seats, nodeId, leaderId);
       const second =
         voters.length === 1 ? standbys.find((one) => one.nodeId !== nodeId) : undefined;
-      const summary = lossText(name, lead, work, second?.name);
+      const afterMs = health?.takeoverMs;
+      const takeover = second && afterMs !== undefined ? { name: second.name, afterMs } : undefined;
+      const summary = lossText(name, lead, work, takeover);
       return { node: name, nodeId, ...lead, ...work, summary };
     },
 

@@ -1,6 +1,7 @@
 /** Turns the prediction for a node's failure into a list of consequences, worst first. */
 import { groupedCount } from '../../core/text/count.ts';
 import { shortSize } from '../../core/text/size.ts';
+import { furtherFailures } from '../../core/text/tolerance.ts';
 import type { NodeLossJson } from '../../http/views/cluster.ts';
 import { nameList } from './node-status.ts';
 
@@ -96,14 +97,10 @@ function clusterConsequence(
   const handover = leads
     ? 'Another node would become the leader within moments.'
     : 'The leader would not change.';
-  const reserve =
-    lossesTolerated === 0
-      ? 'A further failure could pause runs.'
-      : `${groupedCount(lossesTolerated, 'more node')} could fail after that.`;
   return {
     state: 'succeeded',
     title: `Runs would continue on ${nameList(others)}`,
-    note: `${handover} ${reserve}`,
+    note: `${handover} After that, ${furtherFailures(lossesTolerated)}.`,
     brief: leads ? 'Another node takes over' : 'Runs continue',
   };
 }

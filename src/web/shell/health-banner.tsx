@@ -4,6 +4,8 @@ import { groupedCount, isOrAre } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import { splitDetails } from '../../core/text/health.ts';
 import { formatList } from '../../core/text/list.ts';
+import { capitalized } from '../../core/text/phrase.ts';
+import { furtherFailures } from '../../core/text/tolerance.ts';
 import type { StatusJson } from '../../http/views/cluster.ts';
 import { isUnresponsive, nodes, now, status } from '../api/cluster.ts';
 import { viewer } from '../api/viewer.ts';
@@ -190,9 +192,7 @@ function Outage({ status: known, blocked }: { status: StatusJson; blocked: numbe
               ? ''
               : `${formatList(capacity)} ${isOrAre(slots + gpus)} unavailable. `}
             {blocked > 0 && `${groupedCount(blocked, 'queued module')} cannot run elsewhere. `}
-            {known.lossesTolerated > 0
-              ? 'The cluster can tolerate another failure.'
-              : 'Another failure could pause runs.'}
+            {capitalized(furtherFailures(known.lossesTolerated))}.
           </dd>
         </div>
         <div>

@@ -5,12 +5,13 @@
 import { groupedCount, isOrAre } from '../../core/text/count.ts';
 import { splitDetails } from '../../core/text/health.ts';
 import { formatList } from '../../core/text/list.ts';
+import { capitalized } from '../../core/text/phrase.ts';
 import type { NodeJson, StatusJson } from '../../http/views/cluster.ts';
 import { clock } from '../ui/format.ts';
 
 export type HealthStatus = Pick<
   StatusJson,
-  'health' | 'asOf' | 'apart' | 'lossesTolerated' | 'standbys' | 'replication' | 'troubles'
+  'health' | 'asOf' | 'apart' | 'lossesTolerated' | 'standbys' | 'advice' | 'troubles'
 >;
 type Health = NonNullable<StatusJson['health']>;
 type HealthNode = Pick<NodeJson, 'name' | 'state' | 'away'> &
@@ -65,7 +66,13 @@ export function describeHealth(status: HealthStatus, nodes: readonly HealthNode[
   if (health === undefined) return connecting;
   const { code, severity, summary } = health;
   if (code === 'healthy')
-    return { state: 'online', title: summary, heading: '', ...tolerance(status, health, nodes) };
+    return {
+      state: 'online',
+      title: summary,
+      heading: '',
+      note: healthyNote(status, health, nodes),
+      text: `${capitalized(status.advice)}.`,
+    };
   const [title, note] = sidebarLines(status, health, nodes);
   const { sentences, actions } = splitDetails(health.details);
   if (code === 'no-quorum' || code === 'cut-off') sentences.push(dataFrom(status.asOf));
@@ -102,37 +109,20 @@ function sidebarLines(
   return [title, unconfirmed(status, nodes).length === 0 ? 'Merging…' : 'Needs confirmation'];
 }
 
-function tolerance(
-  { lossesTolerated, standbys, replication }: HealthStatus,
+/** Returns the sidebar's second line for a healthy cluster. */
+function healthyNote(
+  { lossesTolerated, standbys }: HealthStatus,
   { online, away, takeoverMs }: Health,
   nodes: readonly HealthNode[],
-): Pick<HealthView, 'note' | 'text'> {
-  const note = 'Ready to run';
-  if (online === 1 && away !== undefined)
-    return {
-      note: `${formatList(away)} ${isOrAre(away.length)} away`,
-      text: 'If this node fails, runs wait until it returns.',
-    };
-  if (online === 1) return { note, text: 'Add a second node to keep running if this one fails.' };
-  const single = replication?.singleCopyFiles ?? 0;
-  const risk =
-    single === 0
-      ? ''
-      : ` ${groupedCount(single, 'stored file has', 'stored files have')} no second copy yet.`;
-  if (lossesTolerated > 0)
-    return {
-      note: `Tolerates ${groupedCount(lossesTolerated, 'failure')}`,
-      text: `Runs continue if any ${lossesTolerated === 1 ? 'one node fails' : 'two nodes fail'}.${risk}`,
-    };
+): string {
+  if (online === 1 && away !== undefined) return `${formatList(away)} ${isOrAre(away.length)} away`;
   const roaming = new Set(nodes.filter((one) => one.capabilities?.roaming).map(({ name }) => name));
-  if (takeoverMs === undefined || !standbys.some(({ name, alive }) => alive && !roaming.has(name)))
-    return { note, text: `If the leader fails, runs wait until it returns.${risk}` };
-  const who =
-    online === 2 ? 'If either node fails, the other' : 'If the leader fails, another node';
-  return {
-    note: 'Tolerates 1 failure',
-    text: `${who} takes over in about ${groupedCount(Math.round(takeoverMs / 1000), 'second')}.${risk}`,
-  };
+  const canTakeOver =
+    takeoverMs !== undefined && standbys.some(({ name, alive }) => alive && !roaming.has(name));
+  const failures = Math.max(lossesTolerated, canTakeOver ? 1 : 0);
+  return online === 1 || failures === 0
+    ? 'Ready to run'
+    : `Tolerates ${groupedCount(failures, 'failure')}`;
 }
 
 /** Returns the nodes that were taken over and that nobody has confirmed to be off. */

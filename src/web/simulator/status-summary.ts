@@ -4,6 +4,8 @@
 import type { Action } from '../../../sim/browser/story.ts';
 import type { SessionView } from '../../../sim/browser/view.ts';
 import { groupedCount } from '../../core/text/count.ts';
+import { capitalized } from '../../core/text/phrase.ts';
+import { toleratedFailures } from '../../core/text/tolerance.ts';
 import { partitionsOf } from './node-appearance.ts';
 
 export interface StatusSummary {
@@ -43,7 +45,7 @@ export function statusSummaryOf(view: SessionView): StatusSummary {
       : ` The previous leader (${others.map((one) => one.name).join(' and ')}) has not noticed the change yet. It cannot record anything without its backups, and will step down within a second.`;
   return {
     tone: spare > 0 ? 'good' : 'warn',
-    text: `${name} is the leader. ${spare > 0 ? `Runs continue if any ${spare === 1 ? 'one node fails' : `${spare} nodes fail`}` : 'One more failure could stop new work'}.`,
+    text: `${name} is the leader. ${capitalized(toleratedFailures(spare))}.`,
     why: `The leader assigns modules to nodes and records every result. Each backup keeps a copy and can take over.${old}${parted}`,
   };
 }

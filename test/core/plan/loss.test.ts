@@ -193,6 +193,10 @@ test('formats the loss prediction as text', () => {
       'After that, one more node can fail.',
     ],
   );
+  assert.deepEqual(
+    lossText('anser', { ...lead, successors: [] }, quiet, { name: 'branta', afterMs: 30_000 }),
+    ['branta takes over after 30 s and continues alone.'],
+  );
   assert.deepEqual(lossText('anser', { ...lead, successors: [] }, quiet), [
     'The cluster has no leader until anser returns: modules on other nodes keep running, but no new ones start.',
   ]);

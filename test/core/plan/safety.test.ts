@@ -6,7 +6,7 @@ import { safetyOf, type ClusterCounts } from '../../../src/core/plan/explain/saf
 function said(seats: Partial<ClusterCounts>): string {
   const { voters = 1, machines = voters } = seats;
   const whole = { voters, alive: voters, standbys: 0, machines, oneCopy: undefined, quorum: true };
-  const { losses, safer } = safetyOf({ ...whole, ...seats });
+  const { losses, safer } = safetyOf({ ...whole, takeoverMs: 15_000, ...seats });
   return `${losses} | ${safer}`;
 }
 
@@ -18,6 +18,14 @@ test('reports fault tolerance for one and two nodes', () => {
   assert.match(said({ ...two, oneCopy: true }), /still copying the log/);
   assert.match(said(two), /\| add a third node for immediate failover.* \(`--slots 0` /);
   assert.match(said({ machines: 2, hasNonVoter: true }), /--no-vote/);
+});
+
+test('reports the configured takeover delay, and promises no takeover if it is off', () => {
+  const two = { machines: 2, standbys: 1 };
+  assert.match(said({ ...two, takeoverMs: 30_000 }), /continues alone after 30 s/);
+  assert.match(said({ ...two, takeoverMs: undefined }), /^automatic takeover is off/);
+  assert.match(said({ quorum: false, takeoverMs: 30_000 }), /if that lasts 30 s/);
+  assert.match(said({ quorum: false, takeoverMs: undefined }), /waits for the other nodes/);
 });
 
 test('reports fault tolerance for three and five nodes, with some offline', () => {
@@ -39,8 +47,16 @@ test('does not report a node loss as safe while files may have a single replica'
   const advice = (voters: number, alive: number, files: typeof safe): string => {
     const standbys = voters === 1 ? 1 : 0;
     const machines = alive + standbys;
-    return safetyOf({ voters, alive, standbys, machines, oneCopy: false, quorum: true, files })
-      .losses;
+    return safetyOf({
+      voters,
+      alive,
+      standbys,
+      machines,
+      oneCopy: false,
+      quorum: true,
+      takeoverMs: 15_000,
+      files,
+    }).losses;
   };
   for (const [voters, alive] of [
     [1, 1],

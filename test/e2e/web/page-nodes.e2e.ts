@@ -80,7 +80,9 @@ scenario('the Nodes and Queue pages', { size: 3, skip: noBrowser }, async (clust
       .getByText(/^1 module would /)
       .first()
       .waitFor();
-    await cost.getByText('A further failure could pause runs.').waitFor();
+    await cost
+      .getByText('After that, the cluster cannot tolerate another voter failure.')
+      .waitFor();
     await page.getByRole('table', { name: 'HTTP workers' }).getByText('shout').waitFor();
     await assertAccessible(page);
   });

@@ -18,7 +18,7 @@ scenario('exporting the simulator as a standalone file', oneNode, async (cluster
       const file = path.join(folder, 'made.html');
       execFileSync(process.execPath, ['sim/main.ts', '--live', file]);
       const { page, wrong } = await openAddress(addressOf('made.html'));
-      await page.getByText(/^anser is the leader\. .* any 2 nodes fail/).waitFor();
+      await page.getByText(/^anser is the leader\. Any two nodes can fail/).waitFor();
       await page.getByRole('button', { name: /^Kill anser/ }).click();
       await page.getByText('anser is killed.').waitFor();
       await page.getByText(/is elected leader/).waitFor();

@@ -13,7 +13,7 @@ scenario('the simulator', oneNode, async (cluster, step) => {
     const { page, wrong } = await openPage(node, '/simulator');
     // Messages are drawn only if motion is allowed.
     await page.emulateMedia({ reducedMotion: 'no-preference' });
-    await page.getByText(/^anser is the leader\. .* any 2 nodes fail/).waitFor();
+    await page.getByText(/^anser is the leader\. Any two nodes can fail/).waitFor();
     await page.getByRole('button', { name: 'Encode a film' }).click();
     await page.getByText('film starts with 26 modules.').waitFor();
     await page.getByRole('button', { name: /^anser/ }).click();
@@ -106,7 +106,7 @@ scenario('the simulator with a real cluster', oneNode, async (cluster, step) => 
       .getByRole('alert')
       .getByText(/cannot be replayed: .*explode/)
       .waitFor();
-    await page.getByText(/^anser is the leader\. Runs continue/).waitFor();
+    await page.getByText(/^anser is the leader\. Any .* can fail/).waitFor();
     await page.close();
   });
 

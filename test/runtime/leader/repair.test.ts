@@ -53,7 +53,7 @@ class Lab extends Scene {
 }
 
 test("replicates a single node's files to a joining node, and only then reports them as safe", () => {
-  const lab = new Lab();
+  const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first, second, cluster } = lab;
   lab.produce();
   const { cids } = lab;

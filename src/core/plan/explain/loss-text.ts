@@ -4,6 +4,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { formatCount } from '../../text/count.ts';
 import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
+import { furtherFailures } from '../../text/tolerance.ts';
 import type { Affected, WorkLoss } from './loss.ts';
 
 /** A voter or a standby. */
@@ -43,14 +44,19 @@ export function leadLoss(voters: readonly Voter[], node: NodeId, leader: NodeId 
 
 /**
  * Returns one sentence per consequence of losing `node`, starting with the effect on leadership.
- * @param second The standby that would take over in a two-node cluster, or '' if there is none.
+ * @param takeover The standby that would take over in a two-node cluster, and after how long.
  */
-export function lossText(node: string, lead: LeadLoss, work: WorkLoss, second = ''): string[] {
+export function lossText(
+  node: string,
+  lead: LeadLoss,
+  work: WorkLoss,
+  takeover?: { readonly name: string; readonly afterMs: number },
+): string[] {
   const { restarted, effectful, remade, failing, gone, stranded } = work;
   const nobody = lead.successors.length === 0;
   const lines = [
-    nobody && second !== ''
-      ? `${second} takes over after 15 s and continues alone.`
+    nobody && takeover !== undefined
+      ? `${takeover.name} takes over after ${Math.ceil(takeover.afterMs / 1000)} s and continues alone.`
       : nobody
         ? `The cluster has no leader until ${node} returns: modules on other nodes keep running, but no new ones start.`
         : lead.leads
@@ -84,14 +90,8 @@ export function lossText(node: string, lead: LeadLoss, work: WorkLoss, second = 
     ),
   ].filter((line) => line !== '');
   if (lines.length === 1 && !nobody) lines.push('No work is lost.');
-  if (!nobody) lines.push(afterwards(lead));
+  if (!nobody) lines.push(`After that, ${furtherFailures(lead.lossesTolerated)}.`);
   return lines;
-}
-
-function afterwards({ lossesTolerated }: LeadLoss): string {
-  return lossesTolerated === 0
-    ? 'After that, the cluster cannot tolerate another voter failure.'
-    : `After that, ${lossesTolerated === 1 ? 'one more node' : `${lossesTolerated} more nodes`} can fail.`;
 }
 
 function said(

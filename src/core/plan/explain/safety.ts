@@ -5,6 +5,7 @@
 import { majorityOf } from '../../raft/quorum.ts';
 import { formatCount, isOrAre } from '../../text/count.ts';
 import { sizeText } from '../../text/size.ts';
+import { toleratedFailures } from '../../text/tolerance.ts';
 
 export interface ClusterCounts {
   /** Number of voters, including offline ones. */
@@ -42,6 +43,8 @@ export interface ClusterCounts {
   readonly oneCopy: boolean | undefined;
   /** Whether the reporting node can reach a quorum. */
   readonly quorum: boolean;
+  /** How long this node waits before it continues without a quorum. Absent if it never does. */
+  readonly takeoverMs?: number | undefined;
   /**
    * Statistics on stored files that lack a second copy. Absent until the leader has reported them.
    */
@@ -92,11 +95,13 @@ export function safetyOf(seats: ClusterCounts): Safety {
 
 /** Describes the fault tolerance of the log alone, ignoring artifacts. */
 function queueSafety(seats: ClusterCounts): Safety {
-  const { voters, alive, quorum } = seats;
+  const { voters, alive, quorum, takeoverMs } = seats;
   if (!quorum)
     return {
       losses:
-        'this node cannot reach a quorum; if that lasts 15 s, it continues without the other nodes',
+        takeoverMs === undefined
+          ? 'this node cannot reach a quorum, and waits for the other nodes'
+          : `this node cannot reach a quorum; if that lasts ${Math.ceil(takeoverMs / 1000)} s, it continues without the other nodes`,
       safer: '',
     };
   if (voters === 0)
@@ -114,13 +119,14 @@ function queueSafety(seats: ClusterCounts): Safety {
       safer: '',
     };
   }
-  return spare === 1
-    ? { losses: 'any one node can fail', safer: 'with five nodes, any two can fail' }
-    : { losses: 'any two nodes can fail', safer: '' };
+  return {
+    losses: toleratedFailures(spare),
+    safer: spare === 1 ? 'with five nodes, any two can fail' : '',
+  };
 }
 
 function oneVoter(seats: ClusterCounts): Safety {
-  const { standbys, machines, oneCopy, offline = 0, hasNonVoter = false } = seats;
+  const { standbys, machines, oneCopy, takeoverMs, offline = 0, hasNonVoter = false } = seats;
   if (machines === 1 && (offline > 0 || seats.hasAway === true))
     return { losses: 'no other node is online: if this one fails, all work waits', safer: '' };
   if (machines === 1)
@@ -144,7 +150,9 @@ function oneVoter(seats: ClusterCounts): Safety {
     losses:
       oneCopy === true
         ? 'the leader must not fail yet: the other node is still copying the log'
-        : 'either node can fail: the other continues alone after 15 s',
+        : takeoverMs === undefined
+          ? 'automatic takeover is off: if the leader fails, all work waits until it returns'
+          : `either node can fail: the other continues alone after ${Math.ceil(takeoverMs / 1000)} s`,
     safer: `add a third node for immediate failover, including exclusive modules (${SMALL_NODE})`,
   };
 }

@@ -7,7 +7,7 @@ import { majorityOf } from '../../../core/raft/quorum.ts';
 import type { ClusterStatus, NodeTrouble, NodeView, Replication } from '../../api.ts';
 import type { NodeRuntime } from '../../node-runtime.ts';
 import { deliveryProblems } from '../../notifications/views.ts';
-import { healthView, isOffline } from './health-view.ts';
+import { healthView, isOffline, takeoverDelay } from './health-view.ts';
 import { mergeViews } from './merge-views.ts';
 import { nodeViews, ownBuild } from './node-views.ts';
 
@@ -160,6 +160,7 @@ function safety(
     ),
     oneCopy: replica?.oneCopy,
     quorum,
+    ...takeoverDelay(runtime),
     ...(replication && { files: replication }),
   });
   return { advice: losses, safer };

@@ -40,7 +40,6 @@ export function healthView(
     problems: [...problemsOf(status), ...triggerConflicts(runtime.current?.state)],
   });
   const asleep = nodes.filter((one) => one.asleep).map(({ name }) => name);
-  const { init, timing } = runtime.context;
   return {
     ...health,
     online: online.length,
@@ -49,11 +48,15 @@ export function healthView(
     ...(away.length > 0 && { away: away.map(({ name }) => name) }),
     ...(leftOut.length > 0 && { leftOut }),
     ...(rejecting.length > 0 && { rejecting }),
-    ...(init.takeover !== 'never' && { takeoverMs: timing.stalledMs }),
+    ...takeoverDelay(runtime),
     ...(coming && {
       takeover: { inSeconds: Math.max(1, Math.ceil(coming.inMs / 1000)), yields: coming.yields },
     }),
   };
+}
+
+export function takeoverDelay({ context }: NodeRuntime): Pick<ClusterHealth, 'takeoverMs'> {
+  return context.init.takeover === 'never' ? {} : { takeoverMs: context.timing.stalledMs };
 }
 
 /**
