@@ -5,6 +5,7 @@
 import { mutant } from '../../lib/mutants.ts';
 import { cancelRun } from '../rules/finish.ts';
 import { pauseOnce } from '../rules/pause.ts';
+import { FAILURE_STAGE } from '../state/requests/facts.ts';
 import { forgetRun, tombstoneOf } from '../rules/retention.ts';
 import { FINISHED_AGE_MAX_MS, FINISHED_RUNS_MAX } from '../spec/limits.ts';
 import { specOf } from '../state/accessors.ts';
@@ -116,5 +117,5 @@ export function pauseUnknownToSource(
 
 export function pauseStale(state: CellState, run: RunRecord, events: CellEvent[]): void {
   if (!mutant(state.hooks, 'stale-run-continues'))
-    pauseOnce(state, run, `stale ${run.runId}`, sentence('mayBeRemoved'), events);
+    pauseOnce(state, run, `stale ${run.runId}`, sentence('mayBeRemoved'), events, FAILURE_STAGE);
 }

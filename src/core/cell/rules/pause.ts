@@ -18,7 +18,7 @@ import { createRow, deleteRows, emptyTable } from '../tables/table.ts';
 import { encodeValue } from '../tables/values.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { runsOfKey } from '../state/requests/duplicates.ts';
-import { factsChanged, factValue, pauseOfRun } from '../state/requests/facts.ts';
+import { factsChanged, factValue, pausedStageOf, pauseOfRun } from '../state/requests/facts.ts';
 import { lastTurn, sortGroup } from '../state/groups.ts';
 import { isHeldByRestore } from '../state/trigger-runs.ts';
 
@@ -54,11 +54,13 @@ function pauseRequest(
   state: CellState,
   run: RunRecord,
   command: CommandOf<'runPause'>,
+  stageMin = 0,
 ): CellEvent[] {
   const { requestKey: key } = run;
   const { reason, at } = run.paused ?? newPause(state, command.reason);
   const write = `${writeOf(state, command)} ${key}`;
-  if (command.on) createRow(state.tables.runPauses, key, write, factValue(run, reason), at);
+  const value = factValue(run, reason, Math.max(stageMin, pausedStageOf(state, run)));
+  if (command.on) createRow(state.tables.runPauses, key, write, value, at);
   else deleteRows(state.tables.runPauses, key);
   if (mutant(state.hooks, 'run-pauses-not-merged')) state.tables.runPauses.tombstones.clear();
   factsChanged(state, 'runPauses');
@@ -144,9 +146,10 @@ export function pauseOnce(
   cause: string,
   reason: string,
   events: CellEvent[],
+  stageMin = 0,
 ): void {
   if (isRunFinal(run.phase) || run.paused !== null) return;
   const write = `${cause} ${run.requestKey}`;
   const command = { type: 'runPause', now: 0, run: run.number, on: true, reason, write } as const;
-  events.push(...runPause(state, command).events);
+  events.push(...pauseRequest(state, run, command, stageMin));
 }

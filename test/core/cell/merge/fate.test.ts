@@ -4,6 +4,7 @@ import test from 'node:test';
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { pauseStale } from '../../../../src/core/cell/merge/removals.ts';
 import { failRun } from '../../../../src/core/cell/rules/finish.ts';
 import { fullSpecOf } from '../../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
@@ -454,6 +455,7 @@ for (const [title, history, pick, position] of [
       const [cell] = mergesOf(spec, history).next().value as [TestCell];
       const { number: run, modules } = pick(cell);
       assert.equal(pick(cell).phase, 'paused');
+      cell.apply({ type: 'runPause', run, on: true, reason: '', write: 'again' });
       cell.result(run, position, modules[position]!.fence, failed());
       failRun(cell.state, pick(cell), 'OUTPUT_LOST: a node was lost', []);
       assert.equal(pick(copyOf(cell)).phase, 'paused');
@@ -461,6 +463,14 @@ for (const [title, history, pick, position] of [
       assert.deepEqual([pick(cell).phase, modules[2]!.phase], ['running', 'ready']);
     },
   );
+
+test('a run that the other side may have removed does not roll back while it is paused', () => {
+  const spec = specOf([first, module('other'), module('rollback', [0], when(2))]);
+  const [cell] = mergesOf(spec, 'start 1, fail 0||').next().value as [TestCell];
+  pauseStale(cell.state, runOf(cell), []);
+  failRun(cell.state, runOf(cell), 'OUTPUT_LOST: a node was lost', []);
+  assert.equal(phasesOf(copyOf(cell)), 'paused');
+});
 
 test('a merge pauses a run and its rerun although their request keys were used before', () => {
   const history = '|ok 0, start 1|fail 0, rerun';

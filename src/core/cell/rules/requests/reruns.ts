@@ -10,7 +10,7 @@ import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
 import { findRun, specOf } from '../../state/accessors.ts';
 import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
-import { addFact, factsOf, rerunsOf } from '../../state/requests/facts.ts';
+import { addFact, factsOf, FAILURE_STAGE, rerunsOf } from '../../state/requests/facts.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { newRow } from '../../tables/table.ts';
 import { encodeValue } from '../../tables/values.ts';
@@ -113,7 +113,7 @@ function addPause(
   original: RunRecord,
 ): void {
   const reason = sentence('effectRanElsewhere', { run: original.shortId });
-  const stage = mutant(state.hooks, 'paused-rerun-cleans-up') ? 0 : 1;
+  const stage = mutant(state.hooks, 'paused-rerun-cleans-up') ? 0 : FAILURE_STAGE;
   const value = encodeValue('runPauses', { reason, runId, stage });
   addFact(state, 'runPauses', key, newRow(`${role} ${runId} ${key}`, value, state.now));
 }

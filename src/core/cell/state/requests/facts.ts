@@ -20,14 +20,23 @@ type Fact<T extends FactTable = FactTable> = ValueOf<T> & { readonly at: number 
 /** The number of rows that are kept for a key that is used or rerun again and again. */
 const ROWS_PER_KEY_MAX = 4;
 
+/** A pause of this stage also blocks the clean-up after a failure. */
+export const FAILURE_STAGE = 1;
+
 /** Returns 0 for a run at work, 1 during its clean-up after a failure, and 2 after a cancel. */
 function stageOf({ flow }: RunRecord): number {
-  return flow?.ending == null ? 0 : flow.ending.cancelled ? 2 : 1;
+  return flow?.ending == null ? 0 : flow.ending.cancelled ? 2 : FAILURE_STAGE;
 }
 
 /** Encodes the value of a row that is aimed at this run. */
-export function factValue(run: RunRecord, reason: string): string {
-  return encodeValue('runPauses', { reason, runId: run.runId, stage: stageOf(run) });
+export function factValue(run: RunRecord, reason: string, stageMin = 0): string {
+  const stage = Math.max(stageOf(run), stageMin);
+  return encodeValue('runPauses', { reason, runId: run.runId, stage });
+}
+
+/** Returns the last stage that the pauses of a run cover. */
+export function pausedStageOf(state: CellState, run: RunRecord): number {
+  return Math.max(0, ...factsAbout(state, 'runPauses', run).map(({ stage }) => stage));
 }
 
 function rowsOf(state: CellState, table: FactTable, key: string): readonly Row[] {
