@@ -9,12 +9,10 @@ import { SkeinError } from '../errors.ts';
 import type { CliIo } from './io.ts';
 import { PARAMS_FILE_BYTES_MAX } from './limits.ts';
 import { readAll, textOf } from './read-text.ts';
+import type { FlagsOf } from './flags.ts';
+import type { compileOptions } from './options.ts';
 
-export interface ParamFlags {
-  readonly param?: readonly string[];
-  readonly paramsFile?: string;
-  readonly only?: readonly string[];
-}
+export type ParamFlags = FlagsOf<typeof compileOptions>;
 
 /**
  * Returns the given parameters. `-p` overrides the values in `--params-file`.

@@ -7,6 +7,8 @@ import { localSocketOf } from '../../io/data-dir/local-socket.ts';
 import { httpTokenFor } from './http-token.ts';
 import type { CliIo } from '../io.ts';
 import { ENDPOINTS_MAX } from '../limits.ts';
+import type { FlagsOf } from '../flags.ts';
+import type { connectionOptions } from '../options.ts';
 
 const CONNECT_BEFORE_FALLBACK_MS = 5000;
 
@@ -36,14 +38,7 @@ export interface Endpoint {
   readonly connectMs?: number;
 }
 
-export interface EndpointFlags {
-  /** The values of `--api URL`, which is repeatable. */
-  readonly api?: readonly string[];
-  /** The value of `--data-dir DIR`. */
-  readonly dataDir?: string;
-  /** The values of `--tls-fingerprint SHA256`, which is repeatable. */
-  readonly tlsFingerprint?: readonly string[];
-}
+export type EndpointFlags = FlagsOf<typeof connectionOptions>;
 
 /**
  * Returns the endpoints named on the command line, or else those in SKEIN_API, or else the sockets

@@ -14,13 +14,17 @@ import { runningNodeKey } from '../client/node-key.ts';
 import { line, type CliIo } from '../io.ts';
 import { defineCommand } from '../command.ts';
 import { writeOptions } from '../options.ts';
+import type { FlagsOf } from '../flags.ts';
 
 const ADDRESSES_SHOWN_MAX = 3;
 
-interface KeyFlags {
-  readonly keyFile?: string;
-  readonly dataDir?: string;
-}
+const showOptions = {
+  '--key-file <file>': 'Print the key in this file instead',
+  '--data-dir <dir>': 'Print the key of the node that uses this data directory',
+};
+
+/** `show` and `accept` have the same options, with different help. */
+type KeyFlags = FlagsOf<typeof showOptions>;
 
 const show = defineCommand({
   usage: 'show',
@@ -30,10 +34,7 @@ const show = defineCommand({
     'Anyone who has the key can join the cluster and run commands on its nodes, so keep it secret.',
   ],
   examples: [['Print the command to run on a new node', 'skein key show']],
-  options: {
-    '--key-file <file>': 'Print the key in this file instead',
-    '--data-dir <dir>': 'Print the key of the node that uses this data directory',
-  },
+  options: showOptions,
   async run({ io, flags }) {
     const running = flags.keyFile === undefined ? await runningNodeKey(io, flags) : undefined;
     const key = running?.key ?? (await recordedKey(io, flags)) ?? givenKey(io, flags);

@@ -18,11 +18,7 @@ import { line, type CliIo } from '../io.ts';
 import { printData } from '../output/output.ts';
 import type { FlagsOf } from '../flags.ts';
 import type { outputOption } from '../options.ts';
-
-interface RecoverFlags {
-  readonly yes?: boolean;
-  readonly force?: boolean;
-}
+import type { RecoverFlags } from './log-flags.ts';
 
 /** A node's data directory, and the log directory in it that the command operates on. */
 interface Place {

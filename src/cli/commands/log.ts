@@ -4,6 +4,7 @@
  */
 import { outputOption } from '../options.ts';
 import { defineCommand } from '../command.ts';
+import { recoverOptions } from './log-flags.ts';
 
 const DIR_ARGUMENT =
   "The node's data directory (default: `SKEIN_DATA_DIR`, or the user's only data directory)";
@@ -37,11 +38,7 @@ const recover = defineCommand({
       'skein log recover /var/lib/skein --force --yes',
     ],
   ],
-  options: {
-    '--yes': 'Skip the confirmation; required without a terminal',
-    '--force':
-      'Recover even if other nodes may have copies; the node becomes a separate cluster and its runs get new IDs',
-  },
+  options: recoverOptions,
   run: async ({ io, flags }, dir) => (await actions()).recover(io, dir, flags),
 });
 

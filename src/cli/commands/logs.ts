@@ -1,8 +1,6 @@
 /** `skein logs` and `skein module logs`: print or follow the output of modules. */
-import { RETRY_ATTEMPTS_MAX } from '../../core/cell/spec/limits.ts';
 import { SkeinError, usageError } from '../../errors.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
-import { LOG_TAIL_LINES_MAX } from '../../http/limits.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../client/client.ts';
 import { listedName } from '../client/module-name.ts';
@@ -22,50 +20,11 @@ import {
 } from '../client/run-logs.ts';
 import { finalPhases } from '../client/tracker.ts';
 import { clientFor } from '../client/connect.ts';
-import { connectionOptions, outputAs, pointInTime, wholeNumber } from '../options.ts';
-import { GREP_MATCHES_DEFAULT, GREP_MATCHES_MAX } from '../limits.ts';
 import { LogSearch } from './logs/grep.ts';
 import { compileSearch } from './logs/line-matcher.ts';
 import { defineCommand } from '../command.ts';
-import type { FlagsOf } from '../flags.ts';
 import { availableRun } from '../client/available.ts';
-
-export const moduleLogOptions = {
-  ...connectionOptions,
-  '-f, --follow': 'Stream new output until the module or run finishes',
-  '-t, --timestamps': 'Prefix each line with the time at which it was printed, in UTC',
-  '--tail <n>': {
-    help: 'Show only the last n lines of the existing output of each module',
-    parse: wholeNumber(0, LOG_TAIL_LINES_MAX),
-  },
-  '--attempt <n>': {
-    help: 'Show only the output of this attempt',
-    parse: wholeNumber(1, RETRY_ATTEMPTS_MAX),
-  },
-  '--service <name>': "Show the log of one of the module's services",
-  '--grep <pattern>': {
-    help: 'Print only the lines that match this RE2 regular expression',
-    conflicts: ['follow', 'tail', 'timestamps'],
-  },
-  '-i, --ignore-case': 'Make --grep match both upper and lower case',
-  '-F, --fixed-strings': 'Make --grep match plain text instead of a pattern',
-  '--limit <n>': {
-    help: `Print at most this many lines with --grep (default: ${GREP_MATCHES_DEFAULT})`,
-    parse: wholeNumber(1, GREP_MATCHES_MAX),
-  },
-  ...outputAs('text', ['text', 'jsonl']),
-} as const;
-
-const options = {
-  ...moduleLogOptions,
-  '--since <time>': {
-    help: 'Make --grep search all runs submitted since then: a duration such as 2d, or a date such as 2026-03-01',
-    parse: pointInTime,
-  },
-  '--name <name>': 'Filter the runs of --since by pipeline name; `*` matches any characters',
-} as const;
-
-type LogsFlags = FlagsOf<typeof options>;
+import { logsOptions, type LogsFlags } from './logs/flags.ts';
 
 export const logsCommand = defineCommand({
   usage: 'logs [run] [module]',
@@ -83,7 +42,7 @@ export const logsCommand = defineCommand({
     ["Print the log of a module's service", 'skein logs 7f01 test --service db'],
     ['Search the logs of the last two days', "skein logs --grep 'out of memory' -i --since 2d"],
   ],
-  options,
+  options: logsOptions,
   run: ({ io, flags }, run, module) => printLogs(io, run, module, flags),
 });
 

@@ -20,7 +20,8 @@ import type { Column } from '../output/table.ts';
 import { getAvailable, reportUnavailable } from '../client/available.ts';
 import { defineCommand, type Session } from '../command.ts';
 import { readOptions } from '../options.ts';
-import { moduleLogOptions, printLogs } from './logs.ts';
+import { moduleLogOptions } from './logs/flags.ts';
+import { printLogs } from './logs.ts';
 
 const list = defineCommand({
   usage: 'list <run>',

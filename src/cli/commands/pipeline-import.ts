@@ -82,7 +82,7 @@ async function importFile(
   const edges = workflow.tasks.reduce((sum, { parents }) => sum + parents.length, 0);
   line(
     io.stderr,
-    `Imported ${workflow.tasks.length} tasks with ${edges} dependencies${out === undefined ? '' : ` into ${out}`}`,
+    `Imported ${formatCount(workflow.tasks.length, 'task')} with ${formatCount(edges, 'dependency', 'dependencies')}${out === undefined ? '' : ` into ${out}`}`,
   );
   for (const note of notes) line(io.stderr, `note: ${note}`);
   return exitCodes.ok;

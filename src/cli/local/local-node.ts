@@ -10,11 +10,9 @@ import { newRequestKey } from '../client/request-key.ts';
 import { clientFor } from '../client/connect.ts';
 import type { CliIo } from '../io.ts';
 import type { StartReport } from './node-process.ts';
-import type { OptionRow } from '../flags.ts';
+import type { FlagsOf, OptionRow } from '../flags.ts';
 
-export interface LocalFlags extends EndpointFlags {
-  readonly local?: boolean;
-}
+export type LocalFlags = EndpointFlags & FlagsOf<ReturnType<typeof localOption>>;
 
 /** @param conflicts The command's options that need a node which outlives the command. */
 export function localOption(...conflicts: string[]): Record<'--local', OptionRow> {

@@ -1,13 +1,18 @@
 /** Formats numbers and the words that agree with them. */
 
+/** Returns the form of a word that agrees with a count, without the count. */
+export function pluralize(count: number, one: string, many = `${one}s`): string {
+  return count === 1 ? one : many;
+}
+
 /** Formats a count with its noun: `1 module`, `1200 modules`. */
 export function formatCount(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
+  return `${count} ${pluralize(count, one, many)}`;
 }
 
 /** Formats a count with its noun and thousands separators: `1,200 modules`. */
 export function groupedCount(count: number, one: string, many = `${one}s`): string {
-  return `${grouped(count)} ${count === 1 ? one : many}`;
+  return `${grouped(count)} ${pluralize(count, one, many)}`;
 }
 
 /**

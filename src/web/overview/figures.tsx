@@ -1,6 +1,6 @@
 /** The overview's row of figures: capacity in use, queued modules and the last day's runs. */
 import type { ComponentChildren } from 'preact';
-import { grouped } from '../../core/text/count.ts';
+import { grouped, pluralize } from '../../core/text/count.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import { nodes, now, status } from '../api/cluster.ts';
 import { queuedCount } from '../api/queued-count.ts';
@@ -25,13 +25,13 @@ export function Figures({ day }: { day: RunListJson | undefined }) {
       ) : (
         <Gauge label="Nodes online" used={online.length} total={nodes.value.length} tone="ok" />
       )}
-      <Figure label="Queued" value={queued} unit={queued === 1 ? 'module' : 'modules'} />
+      <Figure label="Queued" value={queued} unit={pluralize(queued, 'module')} />
       <Figure
         label="Last 24 hours"
         value={day?.count}
         unit={
           <>
-            {day?.count === 1 ? 'run' : 'runs'}
+            {pluralize(day?.count ?? 0, 'run')}
             {failed > 0 && (
               <>
                 , <span class="toned bad">{grouped(failed)} failed</span>

@@ -1,7 +1,7 @@
 /** The Queue page: why modules and runs are queued, and who holds each mutex and limit. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { grouped, groupedCount } from '../../core/text/count.ts';
+import { grouped, groupedCount, pluralize } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { get, errorText } from '../api/api.ts';
@@ -133,7 +133,7 @@ function PausedBanner({ paused }: { paused: NonNullable<QueueJson['paused']> }) 
 function Totals({ queue: { modules, slots } }: { queue: QueueJson }) {
   const { claimed, ready, waiting, delayed = 0 } = modules;
   const totals = [
-    ['Running', claimed, claimed === 1 ? 'module' : 'modules'],
+    ['Running', claimed, pluralize(claimed, 'module')],
     ['Queued', ready, delayed > 0 ? `${grouped(delayed)} waiting to retry` : 'ready to start'],
     ['Pending', waiting, 'waiting for other modules'],
     ['Free slots', Math.round(slots.free * 100) / 100, `of ${grouped(slots.total)}`],

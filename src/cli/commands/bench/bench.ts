@@ -1,6 +1,6 @@
 /** `skein bench`: measures the user's own cluster. */
-import { connectionOptions, duration, repeatable } from '../../options.ts';
 import { defineCommand } from '../../command.ts';
+import { benchOptions } from './flags.ts';
 
 export const benchCommand = defineCommand({
   usage: 'bench',
@@ -13,15 +13,6 @@ export const benchCommand = defineCommand({
     ['Measure the cluster and keep the figures', 'skein bench --json bench.json'],
     ['Measure one slow link for longer', 'skein bench --node anser --node branta --duration 5s'],
   ],
-  options: {
-    '--json <file>': 'Write the figures to this file too; `-` prints only the JSON',
-    '--node <node>': repeatable('Measure the links of this node; repeat it for 2 to 6 nodes'),
-    '--duration <duration>': {
-      help: 'Limit each transfer to this time (default: 1s)',
-      parse: duration,
-    },
-    '--max-bytes <size>': 'Limit each transfer to this size (default: 128MiB)',
-    ...connectionOptions,
-  },
+  options: benchOptions,
   run: async ({ io, flags }) => (await import('./measure.ts')).bench(io, flags),
 });

@@ -4,7 +4,6 @@ import { resolve } from 'node:path';
 import { SkeinError } from '../../../errors.ts';
 import * as limits from '../../../io/libp2p/bench/limits.ts';
 import { invalid, parseBytes } from '../../../options/values.ts';
-import type { EndpointFlags } from '../../client/endpoints.ts';
 import { clientFor } from '../../client/connect.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
@@ -14,13 +13,7 @@ import { byTransport, chooseNodes, measureLinks } from './links.ts';
 import { measureModules } from './modules.ts';
 import { reportText, type BenchReport } from './report.ts';
 import type { BenchSession } from './session.ts';
-
-interface BenchFlags extends EndpointFlags {
-  readonly json?: string;
-  readonly node?: readonly string[];
-  readonly duration?: number;
-  readonly maxBytes?: string;
-}
+import type { BenchFlags } from './flags.ts';
 
 export async function bench(io: CliIo, flags: BenchFlags): Promise<ExitCode> {
   const stop = new AbortController();

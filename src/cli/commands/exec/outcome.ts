@@ -12,6 +12,7 @@ import { oneLine } from '../../output/format.ts';
 import { mentionedPaths } from './mentioned-paths.ts';
 import { nameOf, type Delivery, type EndedTask } from './results.ts';
 import { STDOUT, type Invocation } from './script.ts';
+import { formatCount } from '../../../core/text/count.ts';
 
 const FAILURES_SHOWN_MAX = 10;
 /** The exit code of a shell that did not find the program. */
@@ -61,7 +62,8 @@ export function reportFailures(delivery: Delivery, { words, isShell }: Invocatio
       `${nameOf(task)} ${phase === 'failed' ? 'failed' : `was ${phase}`}${where}: ${message ?? note}`,
     );
   }
-  if (plan.local.items !== undefined) say(`${failed.length} of ${ended.length} items failed`);
+  if (plan.local.items !== undefined)
+    say(`${failed.length} of ${formatCount(ended.length, 'item')} failed`);
   if (failed.some(({ result }) => result.error?.code === 'MODULE_OUTPUT'))
     say('name the files to download with --out, or use --no-out');
   const codes = failed.map(({ result }) => exitCodeOf(result));

@@ -16,6 +16,7 @@ import { printData } from '../../output/output.ts';
 import type { Find } from './line-matcher.ts';
 import { searchModule, type Match } from './search-module.ts';
 import { availableRun } from '../../client/available.ts';
+import type { LogsFlags } from './flags.ts';
 
 const grepCodes = { match: 0, noMatch: 1, error: 2 } as const;
 /** The number of logs that are read concurrently. */
@@ -25,18 +26,11 @@ const GAPS_SHOWN_MAX = 20;
 /** An estimate of what a short log's timestamps add to its size in the run's record. */
 const INDEX_LENGTH = 32;
 
-export interface SearchFlags {
-  readonly limit?: number;
-  readonly attempt?: number;
-  readonly service?: string;
-  readonly output: 'text' | 'jsonl';
-}
-
 export interface SearchInit {
   readonly io: CliIo;
   readonly client: Client;
   readonly find: Find;
-  readonly flags: SearchFlags;
+  readonly flags: LogsFlags;
   readonly signal: AbortSignal;
 }
 

@@ -7,11 +7,7 @@ import { collapseOverwrites, withoutColours } from '../../../core/lib/terminal-t
 import { usageError } from '../../../errors.ts';
 import { MATCH_PATTERN_LENGTH_MAX } from '../../../pipeline/limits.ts';
 import { GREP_LINE_LENGTH_MAX } from '../../limits.ts';
-
-export interface PatternFlags {
-  readonly ignoreCase?: boolean;
-  readonly fixedStrings?: boolean;
-}
+import type { LogsFlags } from './flags.ts';
 
 /** Returns the position of the first match in a line, or -1. */
 export type Find = (line: string) => number;
@@ -20,7 +16,10 @@ export type Find = (line: string) => number;
  * Compiles an RE2 pattern, which matches in linear time.
  * @throws SkeinError OPTION_INVALID
  */
-export async function compileSearch(pattern: string, flags: PatternFlags): Promise<Find> {
+export async function compileSearch(
+  pattern: string,
+  flags: Pick<LogsFlags, 'ignoreCase' | 'fixedStrings'>,
+): Promise<Find> {
   if (pattern.length > MATCH_PATTERN_LENGTH_MAX || pattern.includes('\n'))
     throw usageError(
       `--grep must be one line of at most ${MATCH_PATTERN_LENGTH_MAX} characters`,

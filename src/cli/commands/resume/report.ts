@@ -10,6 +10,7 @@ import {
 } from '../../../pipeline/compile/resume-plan.ts';
 import type { DryRunModuleJson } from '../../../http/views/dry-run.ts';
 import { subjectOf } from '../../../core/cell/cache/parts.ts';
+import { pluralize } from '../../../core/text/count.ts';
 
 /** Longer lists of modules end with the number of remaining ones. */
 const NAMES_SHOWN_MAX = 20;
@@ -18,7 +19,7 @@ function titleOf({ name, items }: Verdict): string {
   if (items === undefined) return name;
   const { reused, total } = items;
   const count = total === undefined ? `${reused}` : `${reused} of ${total}`;
-  return `${name} (${count} ${(total ?? reused) === 1 ? 'item' : 'items'})`;
+  return `${name} (${count} ${pluralize(total ?? reused, 'item')})`;
 }
 
 /** @throws SkeinError OPTION_INVALID if a succeeded effectful module would run again unasked. */

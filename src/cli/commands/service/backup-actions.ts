@@ -10,26 +10,15 @@ import type { BackupSummary } from '../../../io/backup/format.ts';
 import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
 import type { Restored } from '../../../io/backup/restore.ts';
 import { syncDirectory } from '../../../io/blobs/file-operations.ts';
-import type { EndpointFlags } from '../../client/endpoints.ts';
 import { clientFor } from '../../client/connect.ts';
 import { pathExists } from '../../download/backup-file.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { printOne, type Format } from '../../output/output.ts';
+import { printOne } from '../../output/output.ts';
 import { dataDirOf } from './local-node.ts';
+import type { BackupFlags, RestoreFlags } from './flags.ts';
 
 const READ_BYTES = 1024 ** 2;
-
-interface BackupFlags extends EndpointFlags {
-  readonly force?: boolean;
-  readonly output: Format;
-}
-
-interface RestoreFlags {
-  readonly dataDir?: string;
-  readonly check?: boolean;
-  readonly rehearse?: boolean;
-}
 
 export async function backup(io: CliIo, name: string, flags: BackupFlags): Promise<ExitCode> {
   const file = resolve(io.cwd, name);

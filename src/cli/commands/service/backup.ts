@@ -1,7 +1,6 @@
 /** `skein backup` and `skein restore`. The implementation is imported on demand. */
-import { DATA_DIR_DEFAULT } from './local-node.ts';
 import { defineCommand } from '../../command.ts';
-import { readOptions } from '../../options.ts';
+import { backupOptions, restoreOptions } from './flags.ts';
 
 const actions = () => import('./backup-actions.ts');
 
@@ -14,10 +13,7 @@ export const backupCommand = defineCommand({
   ],
   arguments: { file: 'The file to write, which only you can read' },
   examples: [['Back up the cluster', 'skein backup cluster.backup']],
-  options: {
-    '--force': 'Overwrite an existing file, once the new backup is complete',
-    ...readOptions,
-  },
+  options: backupOptions,
   run: async ({ io, flags }, file) => (await actions()).backup(io, file, flags),
 });
 
@@ -34,10 +30,6 @@ export const restoreCommand = defineCommand({
     ['Rehearse a restore', 'skein restore --rehearse --data-dir rehearsal cluster.backup'],
     ['Verify a backup', 'skein restore --check cluster.backup'],
   ],
-  options: {
-    '--data-dir <dir>': `Use this data directory (${DATA_DIR_DEFAULT})`,
-    '--check': 'Verify the file and change nothing',
-    '--rehearse': 'Create an isolated node that fires no triggers and notifies nobody',
-  },
+  options: restoreOptions,
   run: async ({ io, flags }, file) => (await actions()).restore(io, file, flags),
 });

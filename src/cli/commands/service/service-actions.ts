@@ -9,28 +9,11 @@ import { systemd } from '../../../io/service/systemd.ts';
 import { runProgram } from '../../../process/run-program.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
-import { printOne, type Format } from '../../output/output.ts';
+import { printOne } from '../../output/output.ts';
 import { isRunning, stopNode } from './local-node.ts';
-import { planService, type PlanFlags, type ServicePlan } from './service-plan.ts';
+import { planService, type ServicePlan } from './service-plan.ts';
 import { defaultDirs, firstDataDir, otherHostOf } from '../../../io/data-dir/host-dirs.ts';
-
-interface ScopeFlags {
-  readonly system?: boolean;
-}
-
-interface InstallFlags extends ScopeFlags, PlanFlags {
-  readonly print?: boolean;
-  readonly replace?: boolean;
-}
-
-interface StatusFlags extends ScopeFlags {
-  readonly output: Format;
-}
-
-interface LogsFlags extends ScopeFlags {
-  readonly follow?: boolean;
-  readonly lines: number;
-}
+import type { InstallFlags, StatusFlags, LogsFlags, ScopeFlags } from './flags.ts';
 
 export async function install(io: CliIo, flags: InstallFlags): Promise<ExitCode> {
   const isSystem = flags.system === true || (process.platform === 'linux' && isRoot());

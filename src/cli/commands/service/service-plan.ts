@@ -12,6 +12,7 @@ import { isPathOption, loadConfig } from '../../../options/config-file.ts';
 import { definitions } from '../../../options/definitions.ts';
 import type { CliIo } from '../../io.ts';
 import { stablePath } from '../../../io/service/stable-path.ts';
+import type { InstallFlags } from './flags.ts';
 
 /** The variables through which the service finds the same files as the user's shell. */
 const DIRECTORY_VARIABLES = ['HOME', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_CACHE_HOME'];
@@ -28,11 +29,6 @@ const PROXY_VARIABLES = [
 const NOTABLE_VARIABLE =
   /^(?:\w+_VISIBLE_DEVICES|(?:CUDA|DOCKER|CONTAINERS?|OTEL|SSL_CERT|GIT_SSL)_\w+|\w+_CA_(?:CERTS|BUNDLE)|NODE_(?:OPTIONS|USE_SYSTEM_CA)|(?:DY)?LD_LIBRARY_PATH|PYTHONPATH|VIRTUAL_ENV|CONDA_PREFIX|JAVA_HOME|GIT_SSH_COMMAND|SSH_AUTH_SOCK|ALL_PROXY|all_proxy)$/;
 
-export interface PlanFlags {
-  readonly runAs?: string;
-  readonly dataDir?: string;
-}
-
 export interface ServicePlan extends ServiceDefinition {
   readonly dataDir: string;
   /** Whether other hosts use the same home directory. */
@@ -43,7 +39,7 @@ export interface ServicePlan extends ServiceDefinition {
 /** @throws SkeinError OPTION_INVALID */
 export async function planService(
   { env: given, cwd }: Pick<CliIo, 'env' | 'cwd'>,
-  flags: PlanFlags,
+  flags: InstallFlags,
   isSystem: boolean,
 ): Promise<ServicePlan> {
   if (!isSystem && flags.runAs !== undefined)

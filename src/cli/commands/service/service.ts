@@ -1,10 +1,6 @@
 /** `skein service`: runs the node under systemd or launchd. The implementation is imported on demand. */
-import { outputOption, wholeNumber } from '../../options.ts';
-import { DATA_DIR_DEFAULT } from './local-node.ts';
 import { defineCommand } from '../../command.ts';
-
-const SYSTEM = "Use the system's service, even if this user has one too";
-const LOG_LINES_MAX = 1_000_000;
+import { installOptions, statusOptions, logsOptions, scopeOptions } from './flags.ts';
 
 const actions = () => import('./service-actions.ts');
 
@@ -19,13 +15,7 @@ const install = defineCommand({
     ['Install the service for this user', 'skein service install'],
     ['Print a system unit without installing it', 'skein service install --system --print'],
   ],
-  options: {
-    '--system': 'Set up a system service, which requires root (the default for root)',
-    '--run-as <user>': 'Run the system service as this user (default: the user who ran sudo)',
-    '--data-dir <dir>': `Use this data directory (${DATA_DIR_DEFAULT})`,
-    '--replace': 'Stop a node that is running outside the service',
-    '--print': 'Print the unit and change nothing',
-  },
+  options: installOptions,
   run: async ({ io, flags }) => (await actions()).install(io, flags),
 });
 
@@ -34,7 +24,7 @@ const status = defineCommand({
   summary: 'Show whether the service is running and starts at boot',
   details: ['The exit code is 1 if the service is not running or not installed.'],
   examples: [['Check the service', 'skein service status']],
-  options: { '--system': SYSTEM, ...outputOption },
+  options: statusOptions,
   run: async ({ io, flags }) => (await actions()).status(io, flags),
 });
 
@@ -43,15 +33,7 @@ const logs = defineCommand({
   summary: "Print the node's log",
   details: ['For the output of modules, use `skein logs`.'],
   examples: [['Follow the log', 'skein service logs --follow']],
-  options: {
-    '--system': SYSTEM,
-    '-f, --follow': 'Keep printing new lines',
-    '-n, --lines <n>': {
-      help: 'Start with this many lines',
-      parse: wholeNumber(0, LOG_LINES_MAX),
-      default: 100,
-    },
-  },
+  options: logsOptions,
   run: async ({ io, flags }) => (await actions()).logs(io, flags),
 });
 
@@ -60,7 +42,7 @@ const uninstall = defineCommand({
   summary: 'Stop and remove the service',
   details: ['The data directory, the cluster key and the configuration file are kept.'],
   examples: [['Remove the service', 'skein service uninstall']],
-  options: { '--system': SYSTEM },
+  options: scopeOptions,
   run: async ({ io, flags }) => (await actions()).uninstall(io, flags),
 });
 

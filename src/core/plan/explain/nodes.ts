@@ -4,7 +4,7 @@
  */
 import type { GpuHolder } from '../../../records/gpus.ts';
 import { gpuRequestText } from '../../lib/gpus/text.ts';
-import { formatCount, isOrAre } from '../../text/count.ts';
+import { formatCount, isOrAre, pluralize } from '../../text/count.ts';
 import { formatSpan } from '../../text/duration.ts';
 import { formatList } from '../../text/list.ts';
 import { sizeText } from '../../text/size.ts';
@@ -289,7 +289,7 @@ export function placementReason(
         }
       : {
           code: 'closed',
-          text: `${who(active, stands)} ${active.length === 1 ? 'offers' : 'offer'} no slots right now (see \`skein status\`)`,
+          text: `${who(active, stands)} ${pluralize(active.length, 'offers', 'offer')} no slots right now (see \`skein status\`)`,
         };
   }
   // Use the maximum, not the sum, because the same modules may be waiting for several nodes.
@@ -301,7 +301,7 @@ export function placementReason(
     : full[0]!.shortage;
   const state =
     shortage === 'gpus'
-      ? `${full.length === 1 ? 'has' : 'have'} too few free GPUs`
+      ? `${pluralize(full.length, 'has', 'have')} too few free GPUs`
       : `${isOrAre(full.length)} full`;
   return {
     code: 'full',

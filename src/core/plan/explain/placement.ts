@@ -9,6 +9,7 @@ import type { GpuHold } from '../gpus/hold.ts';
 import type { Reason } from './reason-code.ts';
 import { ELSEWHERE_WAIT_MS_MAX, HOLDER_WAIT_MS_MAX } from '../limits.ts';
 import type { NodeEstimate, Placement } from '../placer.ts';
+import { pluralize } from '../../text/count.ts';
 
 /** Access to the placement decisions of the leader's planner. */
 export interface PlacementSource {
@@ -155,7 +156,7 @@ export function gpuHoldReason(hold: GpuHold | undefined): Reason[] {
  */
 export function avoidedReason(names: readonly string[]): Reason[] {
   if (names.length === 0) return [];
-  const avoided = names.length === 1 ? 'that node is' : 'those nodes are';
+  const avoided = pluralize(names.length, 'that node is', 'those nodes are');
   return [
     {
       code: 'holder',

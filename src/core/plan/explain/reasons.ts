@@ -28,7 +28,7 @@ import {
 } from '../../cell/state/state.ts';
 import type { Limit } from '../../cell/spec/types.ts';
 import { awaitsCondition } from '../../cell/state/waves.ts';
-import { formatCount, ordinal } from '../../text/count.ts';
+import { formatCount, ordinal, pluralize } from '../../text/count.ts';
 import { formatSpan } from '../../text/duration.ts';
 import { commaList, formatList } from '../../text/list.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
@@ -322,11 +322,11 @@ function apartReasons(
     isLeft
       ? {
           code: 'apart',
-          text: `the run is on hold because it may still be in progress on ${who}; if ${names.length === 1 ? 'that node is' : 'those nodes are'} permanently lost, run: skein cluster recover`,
+          text: `the run is on hold because it may still be in progress on ${who}; if ${pluralize(names.length, 'that node is', 'those nodes are')} permanently lost, run: skein cluster recover`,
         }
       : {
           code: 'apart',
-          text: `${who} may still be running this or a conflicting exclusive module; if ${names.length === 1 ? 'that node is' : 'those nodes are'} off, confirm it with: skein node vouch ${shellQuote(names[0]!)}`,
+          text: `${who} may still be running this or a conflicting exclusive module; if ${pluralize(names.length, 'that node is', 'those nodes are')} off, confirm it with: skein node vouch ${shellQuote(names[0]!)}`,
         },
   ];
 }

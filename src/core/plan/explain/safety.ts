@@ -3,7 +3,7 @@
  * more. `skein status`, the web UI and the startup log all show this text.
  */
 import { majorityOf } from '../../raft/quorum.ts';
-import { formatCount, isOrAre } from '../../text/count.ts';
+import { formatCount, isOrAre, pluralize } from '../../text/count.ts';
 import { sizeText } from '../../text/size.ts';
 import { toleratedFailures } from '../../text/tolerance.ts';
 
@@ -78,7 +78,7 @@ export function safetyOf(seats: ClusterCounts): Safety {
   const risk =
     files.singleCopyFiles === 0
       ? 'artifacts and logs are still being checked for second copies'
-      : `${formatCount(files.singleCopyFiles, 'file')} (${sizeText(files.singleCopyBytes)}) ${files.singleCopyFiles === 1 ? 'has' : 'have'} only one copy`;
+      : `${formatCount(files.singleCopyFiles, 'file')} (${sizeText(files.singleCopyBytes)}) ${pluralize(files.singleCopyFiles, 'has', 'have')} only one copy`;
   const promisesSafety = voters === 1 ? standbys > 0 : alive > majorityOf(voters);
   const gone = alive < voters ? `${voters - alive} of ${voters} voters offline; ` : '';
   return {
@@ -115,7 +115,7 @@ function queueSafety(seats: ClusterCounts): Safety {
     const gone = `${voters - alive} of ${voters} voters ${isOrAre(voters - alive)} offline`;
     const left = spare === 0 ? 'no other voter can fail' : 'only one more voter can fail';
     return {
-      losses: `${gone}: ${left} until the offline ${voters - alive === 1 ? 'voter is' : 'voters are'} replaced`,
+      losses: `${gone}: ${left} until the offline ${pluralize(voters - alive, 'voter is', 'voters are')} replaced`,
       safer: '',
     };
   }
