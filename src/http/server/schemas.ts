@@ -481,8 +481,7 @@ const attemptSchema = z.coerce
   .meta({ description: 'Include only this attempt' });
 const logDetails = {
   timestamps: z.enum(['true', 'false']).optional().meta({
-    description:
-      'Prefix each line with the time it was printed, or add `times` to `output` events. Logs from earlier versions have no timestamps',
+    description: 'Prefix each line with the time it was printed, or add `times` to `output` events',
   }),
   steps: z.enum(['true', 'false']).optional().meta({
     description: 'Send a `step` event where a step begins or ends. Ignored for plain text',

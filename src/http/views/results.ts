@@ -29,7 +29,7 @@ export const runResultsSchema = z
           valuesJson,
           valuesDropped: z.boolean().meta({
             description:
-              'Whether the values are missing: an older version dropped them, or they are unavailable',
+              'Whether the values are missing, because they were not kept or are unavailable',
           }),
           valuesUnavailable,
         }),

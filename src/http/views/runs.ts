@@ -231,7 +231,7 @@ export const runViewSchema = z
     policy,
     params: values,
     logsComplete: z.literal(true).exactOptional().meta({
-      description: 'Set if the run has many short logs, and no older version can have dropped any',
+      description: 'Set if the run has many short logs, and all are known to be kept',
     }),
     spelledParams: z
       .record(z.string(), z.string())
@@ -400,7 +400,9 @@ export const acceptedSchema = z
     warnings: z
       .array(z.string())
       .exactOptional()
-      .meta({ description: 'What the run does differently until every node is upgraded' }),
+      .meta({
+        description: 'What the run does differently because the cluster does not support a feature',
+      }),
   })
   .meta({ id: 'Accepted' });
 

@@ -25,7 +25,7 @@ export const linkResultSchema = z
   .strictObject({
     status: z.enum(['measured', 'unreachable', 'outdated', 'busy', 'failed']).meta({
       description:
-        '`outdated`: a node runs an older version. `busy`: the receiver is measuring another link. `failed`: the transfer broke off or stalled',
+        '`outdated`: a node does not support the measurement. `busy`: the receiver is measuring another link. `failed`: the transfer broke off or stalled',
     }),
     figures: z
       .strictObject({
