@@ -13,6 +13,7 @@ import { table, type Column } from '../output/table.ts';
 import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
+import { failIfKeyGiven } from '../client/undone-write.ts';
 
 const stats = defineCommand({
   usage: 'stats',
@@ -44,6 +45,7 @@ const pause = defineCommand({
   options: { '--reason <text>': 'Record a reason for the pause', ...writeOptions },
   async run({ io, write, flags, print }) {
     const queue = await write('POST /api/v1/queue:pause', { body: { reason: flags.reason } });
+    if (queue.paused === null) failIfKeyGiven(flags, 'the queue is not paused');
     const before =
       queue.changed || queue.paused === null
         ? ''
@@ -58,8 +60,9 @@ const resume = defineCommand({
   summary: 'Resume scheduling',
   examples: [['Resume after a pause', 'skein queue resume']],
   options: writeOptions,
-  async run({ write, print }) {
+  async run({ write, flags, print }) {
     const queue = await write('POST /api/v1/queue:resume');
+    if (queue.paused !== null) failIfKeyGiven(flags, 'the queue is paused');
     print(queue, stateOf(queue), `the queue was ${queue.changed ? 'resumed' : 'not paused'}`);
   },
 });

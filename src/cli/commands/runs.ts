@@ -32,6 +32,7 @@ import {
   writeOptions,
 } from '../options.ts';
 import { formats } from '../output/output.ts';
+import { failIfKeyGiven } from '../client/undone-write.ts';
 
 const cancel = defineCommand({
   usage: 'cancel <run>',
@@ -69,6 +70,8 @@ const pause = defineCommand({
   async run({ io, write, flags, print }, run) {
     const body = { reason: flags.reason };
     const found = await write('POST /api/v1/runs/{run}:pause', { run, body });
+    if (found.paused === null && found.finishedAt === null)
+      failIfKeyGiven(flags, `${label(found)} is not paused`);
     const before =
       found.changed || found.paused === null
         ? ''
@@ -83,8 +86,9 @@ const resume = defineCommand({
   summary: 'Resume a paused run',
   examples: [['Resume a run', 'skein runs resume 7f01']],
   options: writeOptions,
-  async run({ write, print }, run) {
+  async run({ write, flags, print }, run) {
     const found = await write('POST /api/v1/runs/{run}:resume', { run });
+    if (found.paused !== null) failIfKeyGiven(flags, `${label(found)} is paused`);
     print(found, found.runId, `${label(found)} was ${found.changed ? 'resumed' : 'not paused'}`);
   },
 });

@@ -5,6 +5,7 @@ import { isHumanReadable } from '../../output/output.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, requestKey, writeOptions } from '../../options.ts';
+import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
 const create = defineCommand({
@@ -72,11 +73,16 @@ const revoke = defineCommand({
     '--id <id>': 'Revoke only this token, if a merge left several with the same name',
     ...writeOptions,
   },
-  async run({ write, flags, print }, name) {
+  async run({ io, client, write, flags, print }, name) {
     const revoked = await write('DELETE /api/v1/tokens/{token}', {
       token: name,
       query: { id: flags.id },
     });
+    const exists = await existsAgain(io, flags, async () => {
+      const { tokens } = await client.call('GET /api/v1/tokens');
+      return tokens.some((one) => one.name === name && (!flags.id || one.id === flags.id));
+    });
+    if (exists) failIfKeyGiven(flags, `the token ${name} exists`);
     print(revoked, name, `Revoked the token ${name}`);
   },
 });

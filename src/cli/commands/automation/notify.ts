@@ -6,6 +6,7 @@ import { exitCodes } from '../../exit-codes.ts';
 import { readSecretValue } from './read-secret.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, writeOptions } from '../../options.ts';
+import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
 
 const NAME = 'The name of a receiver, as shown by `skein notify list`';
 
@@ -112,8 +113,13 @@ const remove = defineCommand({
   arguments: { name: NAME },
   examples: [['Remove a receiver', 'skein notify rm phone']],
   options: writeOptions,
-  async run({ write, print }, name) {
+  async run({ io, client, write, flags, print }, name) {
     const removed = await write('DELETE /api/v1/receivers/{receiver}', { receiver: name });
+    const exists = await existsAgain(io, flags, async () => {
+      const { receivers } = await client.call('GET /api/v1/receivers');
+      return receivers.some((one) => one.name === name);
+    });
+    if (exists) failIfKeyGiven(flags, `the receiver ${name} exists`);
     print(removed, name, `Removed ${name}`);
   },
 });

@@ -8,6 +8,7 @@ import { readSecretValue } from './read-secret.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, writeOptions } from '../../options.ts';
+import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
 
 /** Values below this size are reported as too short to mask. */
 const SHORT_BYTES = 6;
@@ -71,12 +72,17 @@ const remove = defineCommand({
     '--id <id>': 'Remove only this secret, if a merge left several with the same name',
     ...writeOptions,
   },
-  async run({ io, write, flags, print }, name) {
+  async run({ io, client, write, flags, print }, name) {
     checkSecretName(name);
     const changed = await write('DELETE /api/v1/secrets/{secret}', {
       secret: name,
       query: { id: flags.id },
     });
+    const exists = await existsAgain(io, flags, async () => {
+      const { secrets } = await client.call('GET /api/v1/secrets');
+      return secrets.some((one) => one.name === name && (!flags.id || one.id === flags.id));
+    });
+    if (exists) failIfKeyGiven(flags, `the secret ${name} exists`);
     print(changed, name, `Removed the secret ${name}`);
     if (changed.usedBy !== undefined)
       line(

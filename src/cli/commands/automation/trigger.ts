@@ -13,6 +13,7 @@ import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts
 import { defineCommand } from '../../command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
 import { uploading } from '../../client/remote-blobs.ts';
+import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 
@@ -76,8 +77,13 @@ const remove = defineCommand({
   arguments: TRIGGER_ARGUMENT,
   examples: [['Remove a trigger', 'skein trigger rm backup']],
   options: writeOptions,
-  async run({ write, print }, trigger) {
+  async run({ io, client, write, flags, print }, trigger) {
     const removed = await write('DELETE /api/v1/triggers/{trigger}', { trigger });
+    const exists = await existsAgain(io, flags, async () => {
+      const { triggers } = await client.call('GET /api/v1/triggers');
+      return triggers.some((one) => one.name === trigger);
+    });
+    if (exists) failIfKeyGiven(flags, `the trigger ${trigger} exists`);
     print(removed, trigger, `Removed the trigger ${oneLine(trigger)}`);
   },
 });
@@ -151,6 +157,7 @@ const pause = defineCommand({
       trigger,
       body: { reason: flags.reason },
     });
+    if (paused.paused === null) failIfKeyGiven(flags, `the trigger ${paused.name} is not paused`);
     print(paused, paused.name, `Paused the trigger ${paused.name}`);
   },
 });
@@ -161,8 +168,9 @@ const resume = defineCommand({
   arguments: TRIGGER_ARGUMENT,
   examples: [['Resume a trigger', 'skein trigger resume backup']],
   options: writeOptions,
-  async run({ write, print }, trigger) {
+  async run({ write, flags, print }, trigger) {
     const resumed = await write('POST /api/v1/triggers/{trigger}:resume', { trigger });
+    if (resumed.paused !== null) failIfKeyGiven(flags, `the trigger ${resumed.name} is paused`);
     const text = `Resumed the trigger ${resumed.name}. ${nextSentence(resumed)}`;
     print(resumed, resumed.name, text);
   },

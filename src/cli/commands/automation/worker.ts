@@ -5,6 +5,7 @@ import { timeOf } from '../../output/format.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, writeOptions } from '../../options.ts';
+import { existsAgain } from '../../client/undone-write.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -32,9 +33,17 @@ const remove = defineCommand({
   arguments: { id: 'The ID of a worker, as shown by `skein worker list`' },
   examples: [['Remove a worker', 'skein worker remove box-1']],
   options: writeOptions,
-  async run({ write, print }, id) {
+  async run({ io, client, write, flags, print }, id) {
     const removed = await write('DELETE /api/v1/workers/{worker}', { worker: id });
-    print(removed, id, `Removed the worker ${id}`);
+    const exists = await existsAgain(io, flags, async () => {
+      const { workers } = await client.call('GET /api/v1/workers');
+      return workers.some((one) => one.workerId === id);
+    });
+    // A live worker may register again at once, so that is not a failure.
+    const text = exists
+      ? `The worker ${id} has registered again since this request key removed it`
+      : `Removed the worker ${id}`;
+    print(removed, id, text);
   },
 });
 
