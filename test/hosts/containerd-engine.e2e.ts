@@ -66,7 +66,13 @@ async function keepsImages(t: TestContext): Promise<void> {
 }
 
 if (boxEngine === undefined)
-  test("containerd's image store", { skip: skipUnlessBox('containerd') }, () =>
-    testInBox('containerd', import.meta.filename),
+  test(
+    "the image tests pass with containerd's image store",
+    { skip: skipUnlessBox('containerd') },
+    () => testInBox('containerd', import.meta.filename),
   );
-else test('the images of all platforms survive a rebuild until they are removed', keepsImages);
+else
+  test(
+    'images for every platform remain available after a rebuild until explicitly removed',
+    keepsImages,
+  );

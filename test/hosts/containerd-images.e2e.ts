@@ -58,17 +58,19 @@ test("images are transferred to and from containerd's store", { skip }, async (t
     return hosts.every((_, at) => nodes.includes(`"host${at}"`));
   });
 
-  await t.test('a run keeps using its original image on both stores after a rebuild', () =>
-    run(
-      first,
-      expect(first, 'localhost/app', 'one'),
-      on(first, build('localhost/app', 'two')),
-      ...hosts.map((host) => expect(host, 'localhost/app', 'one')),
-    ),
+  await t.test(
+    'a run keeps its original image after a rebuild, with both the classic and containerd image stores',
+    () =>
+      run(
+        first,
+        expect(first, 'localhost/app', 'one'),
+        on(first, build('localhost/app', 'two')),
+        ...hosts.map((host) => expect(host, 'localhost/app', 'one')),
+      ),
   );
 
   await t.test(
-    'a newer image from the classic store runs on hosts that use the containerd store',
+    "a newer image from Docker's classic image store runs on hosts that use the containerd store",
     async () => {
       await classic.run(build('localhost/app', 'three'));
       await run(first, ...[first, second].map((host) => expect(host, 'localhost/app', 'three')));

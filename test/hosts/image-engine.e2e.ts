@@ -84,4 +84,4 @@ if (boxEngine === undefined)
     test(`${engine} loads only verified layers`, { skip: skipUnlessBox(engine) }, () =>
       testInBox(engine, import.meta.filename),
     );
-else test('an image is saved, loaded and removed', roundTrip);
+else test('a container image can be saved, loaded and removed', roundTrip);

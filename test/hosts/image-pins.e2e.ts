@@ -15,11 +15,11 @@ const build = (number: number): string =>
 const report = 'echo "build=$BUILD" >> "$SKEIN_OUTPUT"';
 
 if (boxEngine === undefined)
-  test('image pins on Docker', { skip: skipUnlessBox('docker') }, () =>
+  test('the image pinning tests pass on Docker', { skip: skipUnlessBox('docker') }, () =>
     testInBox('docker', import.meta.filename),
   );
 else
-  scenario('image pins', {}, async (cluster, step) => {
+  scenario('container images are pinned for the duration of a run', {}, async (cluster, step) => {
     const node = await cluster.launch('a', { env: { PATH: process.env['PATH']! } });
     await cluster.leader();
     const project = join(cluster.root, 'project');

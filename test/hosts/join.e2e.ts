@@ -84,7 +84,7 @@ class User {
 }
 
 test(
-  'a host joins once, and doctor diagnoses connection problems',
+  'a host joins the cluster, and `skein doctor` diagnoses connection problems',
   { skip, timeout: TEST_MS_MAX },
   async (t) => {
     const lan = makeLan(2);
@@ -130,19 +130,22 @@ test(
       },
     );
 
-    await t.test('distinguishes a wrong address from a wrong key', async () => {
-      const addresses = [
-        VACANT,
-        `${a.host.address}:9001`,
-        `${a.host.address}:8080`,
-        a.host.address,
-      ];
-      const { failed } = await b.doctor(
-        addresses.flatMap((address) => ['--peer', address]),
-        { SKEIN_KEY: randomBytes(32).toString('base64url') },
-      );
-      assert.deepEqual(failed, ['dial:no-host', 'dial:refused', 'dial:other-program', 'key:key']);
-    });
+    await t.test(
+      'a failed join reports whether the address or the cluster key is wrong',
+      async () => {
+        const addresses = [
+          VACANT,
+          `${a.host.address}:9001`,
+          `${a.host.address}:8080`,
+          a.host.address,
+        ];
+        const { failed } = await b.doctor(
+          addresses.flatMap((address) => ['--peer', address]),
+          { SKEIN_KEY: randomBytes(32).toString('base64url') },
+        );
+        assert.deepEqual(failed, ['dial:no-host', 'dial:refused', 'dial:other-program', 'key:key']);
+      },
+    );
 
     await t.test(
       'a running node reports an unreachable bootstrap address, and joins after a restart',
@@ -171,7 +174,7 @@ test(
       },
     );
 
-    await t.test('doctor measures a working link without joining the cluster', async () => {
+    await t.test('`skein doctor` measures a network link without joining the cluster', async () => {
       const { checks, failed } = await b.doctor([], { SKEIN_NO_MDNS: '0' });
       assert.deepEqual(failed, []);
       const link = checks.filter((check) => check.peer === `${a.host.address}:9000`);

@@ -44,7 +44,7 @@ async function statusOf(url: string, headers: Record<string, string> = {}): Prom
 }
 
 test(
-  "the node's own user needs no valid token, but a forwarded request does",
+  "requests from the node's OS user need no valid token unless they are forwarded",
   { skip: apart },
   async (t) => {
     const { url } = await listen(t);
@@ -62,7 +62,7 @@ test(
 );
 
 test(
-  'a node listening on all interfaces recognises its own user on every local address',
+  'a node listening on all interfaces recognises its OS user on every local address',
   { skip: apart },
   async (t) => {
     const { port } = await listen(t, 'file', '0.0.0.0');
@@ -71,7 +71,7 @@ test(
   },
 );
 
-test('an explicitly configured token is required of every client', async (t) => {
+test('every client must authenticate if a token is explicitly configured', async (t) => {
   const { url } = await listen(t, 'environment');
   assert.equal(await statusOf(url), 401);
   assert.equal(await statusOf(url, { authorization: `Bearer ${TOKEN}` }), 200);
@@ -81,22 +81,26 @@ const asOther = promisify(execFile);
 const script =
   "const [url, token] = process.argv.slice(1); const answer = await fetch(url + '/api/v1/status', { headers: token === '' ? {} : { authorization: 'Bearer ' + token } }); console.log(JSON.stringify([answer.status, await answer.json()]))";
 
-test('another user needs the token, and is not shown its path', { skip: root }, async (t) => {
-  const { url } = await listen(t);
-  const ask = async (token: string): Promise<[number, { detail: string; hint: string }]> => {
-    const args = ['--input-type=module', '-e', script, url, token];
-    const other = { uid: 65533, gid: 65533, cwd: '/', env: {} };
-    return JSON.parse((await asOther(process.execPath, args, other)).stdout);
-  };
-  for (const wrong of ['', 'wrong-token-of-some-length']) {
-    const [status, problem] = await ask(wrong);
-    assert.equal(status, 401);
-    assert.match(problem.detail, /Authorization: Bearer/);
-    assert.match(problem.hint, /http\.token/);
-    assert.doesNotMatch(JSON.stringify(problem), /\/config/);
-  }
-  assert.equal((await ask(TOKEN))[0], 200);
-});
+test(
+  "other OS users need the API token and are not shown the token file's path",
+  { skip: root },
+  async (t) => {
+    const { url } = await listen(t);
+    const ask = async (token: string): Promise<[number, { detail: string; hint: string }]> => {
+      const args = ['--input-type=module', '-e', script, url, token];
+      const other = { uid: 65533, gid: 65533, cwd: '/', env: {} };
+      return JSON.parse((await asOther(process.execPath, args, other)).stdout);
+    };
+    for (const wrong of ['', 'wrong-token-of-some-length']) {
+      const [status, problem] = await ask(wrong);
+      assert.equal(status, 401);
+      assert.match(problem.detail, /Authorization: Bearer/);
+      assert.match(problem.hint, /http\.token/);
+      assert.doesNotMatch(JSON.stringify(problem), /\/config/);
+    }
+    assert.equal((await ask(TOKEN))[0], 200);
+  },
+);
 
 function folder(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'skein-token-'));
@@ -104,7 +108,7 @@ function folder(t: TestContext): string {
   return path;
 }
 
-test('creates the token once with owner-only permissions, beside the key or in the data directory', (t) => {
+test('the API token file is created once, with owner-only permissions', (t) => {
   const home = folder(t);
   const init = {
     token: '',

@@ -44,7 +44,7 @@ test('responses match the OpenAPI schemas', async () => {
   for (const event of api.events) eventView.runEventSchema.parse(eventView.presentEvent(event));
 });
 
-test('submit returns 202 with a Location header, and creates one run per Idempotency-Key', async () => {
+test('submitting a run returns 202 with a Location header, and creates one run per Idempotency-Key', async () => {
   const { api, request } = testServer();
   const submit = (headers: Record<string, string>) =>
     request({ method: 'POST', url: runs, payload: { spec: fakeSpec() }, headers });
@@ -73,7 +73,7 @@ test('submit returns 202 with a Location header, and creates one run per Idempot
   }
 });
 
-test('submit accepts pipeline text, and reports error locations', async () => {
+test('the submit endpoint accepts pipeline text, and reports error locations', async () => {
   const compiled: unknown[] = [];
   const { api, request } = testServer({
     compile: (text, file, params) => {
@@ -121,7 +121,7 @@ test('submit accepts pipeline text, and reports error locations', async () => {
 
 const blobName = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
 
-test('reports the path of every invalid field in a body', async () => {
+test('reports the path of every invalid field in a request body', async () => {
   const { request } = testServer();
   const good = fakeSpec();
   const change = (at: number, patch: object): unknown => ({
@@ -316,7 +316,7 @@ test('HEAD returns the same response as GET without the body', async () => {
   assert.match(String(stream.headers['content-type']), /^text\/event-stream/);
 });
 
-test('runs are paged by cursor', async () => {
+test('the run list supports cursor-based pagination', async () => {
   const { api, request } = testServer();
   for (let i = 0; i < 5; i++) await api.submit(fakeSpec());
   const seen: string[] = [];
@@ -396,7 +396,7 @@ test('counts runs by phase and groups them by pipeline', async () => {
   assert.equal((await request({ url: `${runs}?group=size` })).statusCode, 400);
 });
 
-test('cancel and drain accept any kind of empty body', async () => {
+test('the cancel and drain endpoints accept any form of empty request body', async () => {
   const { api, request } = testServer();
   await api.submit(fakeSpec());
   assert.equal(
@@ -431,7 +431,7 @@ test('cancel and drain accept any kind of empty body', async () => {
   );
 });
 
-test('rerun creates one run per key, and rejects a live run or an invalid body', async () => {
+test('the rerun endpoint is idempotent and rejects unfinished runs and invalid bodies', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   const post = (payload?: object, key = 'k') =>
@@ -461,7 +461,7 @@ test('rerun creates one run per key, and rejects a live run or an invalid body',
   assert.equal((await post({ failed: true }, 'l')).statusCode, 400);
 });
 
-test('pause, resume, explain, module and queue responses match their schemas', async () => {
+test('responses from the pause, resume, explain, module and queue endpoints match their schemas', async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   const post = (url: string, payload?: object) =>
@@ -640,7 +640,7 @@ test('returns 400 for arbitrary text or binary bodies', async () => {
   );
 });
 
-test('every body that passes the schema is a valid RunSpec', () => {
+test('every request body that matches the schema is a valid run specification', () => {
   const checked: RunSpec = runSpecSchema.parse(fakeSpec());
   assert.deepEqual(checked, fakeSpec());
 });
@@ -684,7 +684,7 @@ test('a compiled run cannot refer to paths outside the working directory', async
   }
 });
 
-test('rejects an undocumented route', () => {
+test('registering a route without OpenAPI documentation throws an error', () => {
   const { app } = testServer();
   assert.throws(
     () => app.get('/api/v1/news', () => 'none'),

@@ -186,7 +186,7 @@ test("a pipeline submitted as text can use uploaded files, but not the node's lo
   assert.equal(problemSchema.parse((await submit(`blob:${cid}x`)).json()).code, 'BLOB_INVALID');
 });
 
-test('returns 202 for a blob until it has been fetched', async () => {
+test('a blob request returns 202 until the node has fetched the blob', async () => {
   const { request } = testServer();
   const answer = await request({
     method: 'POST',
@@ -290,7 +290,7 @@ for (const [what, options, status, code] of refused) {
   });
 }
 
-test('pins blobs, lists why they are retained, and previews garbage collection', async () => {
+test('the API can pin blobs, show why they are retained and preview garbage collection', async () => {
   const { request } = testServer();
   const { cid } = blobStoredSchema.parse(
     (
@@ -381,7 +381,7 @@ test('a batch upload stores small files under the same CIDs as single uploads', 
   }
 });
 
-test('parses a pack regardless of chunk boundaries, and rejects truncated or oversized entries', async () => {
+test('parses a batch upload regardless of chunk boundaries, and rejects truncated or oversized entries', async () => {
   const { request } = testServer();
   const whole = Buffer.from(encodePack([Buffer.from('first'), Buffer.from('second')]));
   const send = (payload: Buffer): ReturnType<typeof request> =>
@@ -410,7 +410,7 @@ test('parses a pack regardless of chunk boundaries, and rejects truncated or ove
   );
 });
 
-test('a batch download returns small files in order, and names those that are too large', async () => {
+test('a batch download returns small files in order, and reports those that are too large', async () => {
   const { request } = testServer();
   const files = ['three', '', 'one', 'three'].map((text) => Buffer.from(text));
   const { blobs } = blobPackSchema.parse(
@@ -530,7 +530,7 @@ test('serves a download as an attachment with the requested name', async () => {
   assert.equal((await request({ url: `${url}?as=zip` })).statusCode, 400);
 });
 
-test('downloads a file list as one archive', async () => {
+test('a set of stored files can be downloaded as a single archive', async () => {
   const { request } = testServer();
   const files = [];
   for (const [path, text] of [

@@ -96,7 +96,7 @@ test('reassigns the job of an unresponsive agent, and rejects its late result [f
   assert.deepEqual([beat.statusCode, beat.body], [200, '']);
 });
 
-test("a job cannot be claimed by accident or for another token's agent [full]", async () => {
+test("the compatibility API prevents claiming a job accidentally or with another agent's token [full]", async () => {
   const call = accessCluster('compat-guards', 1).servers[0]!;
   const [own, other] = [
     await createToken(call, 'own', 'worker'),
@@ -128,7 +128,7 @@ test("a job cannot be claimed by accident or for another token's agent [full]", 
   assert.equal((await post(call, '/results', result, own)).statusCode, 409);
 });
 
-test('an invalid execution is refused, and a paused queue holds its jobs [full]', async () => {
+test('the compatibility API rejects invalid executions and hands out no jobs while the queue is paused [full]', async () => {
   const call = accessCluster('compat-errors', 1).servers[0]!;
   const job = { id: 'a', type: 't' };
   for (const [jobs, message] of [
@@ -164,7 +164,7 @@ test('an invalid execution is refused, and a paused queue holds its jobs [full]'
   assert.equal((await next(call, agent))?.id, id);
 });
 
-test('a job is created even if its run cannot be read afterwards [full]', async (t) => {
+test('in the compatibility API, a job is created even if its run cannot be read afterwards [full]', async (t) => {
   const { cluster } = accessCluster('compat-created', 1);
   const api = createNodeApi(cluster.nodes[0]!.runtime!);
   t.mock.method(api, 'summary', () => Promise.reject(new SkeinError('NO_LEADER', 'no leader')));
@@ -173,7 +173,7 @@ test('a job is created even if its run cannot be read afterwards [full]', async 
   await expect(call, 'GET /jobs', { count: 1, jobs: [{ id }] });
 });
 
-test('one query lists the newest jobs, and other runs do not count towards its limit [full]', async (t) => {
+test('the compatibility API lists the newest jobs without counting unrelated runs towards the limit [full]', async (t) => {
   const { cluster } = accessCluster('compat-list', 1);
   const api = createNodeApi(cluster.nodes[0]!.runtime!);
   const list = api.runList.bind(api);

@@ -10,7 +10,7 @@ import {
 const tag = '"a"';
 const part = (range: string, size = 100): unknown => parseRangeHeader({ range }, tag, size);
 
-test('parses open-ended, bounded and suffix ranges', () => {
+test('parses open-ended, bounded and suffix byte ranges', () => {
   assert.deepEqual(part('bytes=0-0'), { from: 0, to: 1 });
   assert.deepEqual(part('bytes=99-'), { from: 99, to: 100 });
   assert.deepEqual(part('Bytes=10-19'), { from: 10, to: 20 });
@@ -18,7 +18,7 @@ test('parses open-ended, bounded and suffix ranges', () => {
   assert.deepEqual(part('bytes=-1000'), { from: 0, to: 100 });
 });
 
-test('ignores an invalid range, and rejects one past the end of the file', () => {
+test('ignores a malformed Range header and rejects a range past the end of the file', () => {
   for (const range of ['', 'bytes=', 'bytes=-', 'bytes=9-1', 'bytes=0-1,5-6', 'lines=1-2', '1-2'])
     assert.equal(part(range), 'whole', range);
   assert.equal(part('bytes=0-', 0), 'whole');
@@ -40,7 +40,7 @@ test('any Range header yields a range within the file', () => {
   );
 });
 
-test('matches an ETag in any form, including in a list', () => {
+test('conditional requests match an ETag in any form, including in a list', () => {
   for (const known of [tag, `W/${tag}`, '*', `"b" , ${tag}`])
     assert.equal(matchesIfNoneMatch({ 'if-none-match': known }, tag), true, known);
   for (const known of ['', 'a', '"ab"'])

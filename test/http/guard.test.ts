@@ -40,7 +40,7 @@ test('rejects an unknown Host header to prevent DNS rebinding', async () => {
   }
 });
 
-test("accepts the node's host name in a local domain only with credentials", async () => {
+test("a Host header with the node's name in a local domain is accepted only with credentials", async () => {
   const { request } = testServer({
     allowedHosts: ['Server', 'nas.local', '127.0.0.1'],
     token: 'secret',
@@ -105,7 +105,7 @@ test('rejects cross-origin requests and accepts same-origin ones', async () => {
   );
 });
 
-test('health paths are guarded against rebinding too, but need no token', async () => {
+test('health endpoints are protected against DNS rebinding but need no token', async () => {
   const { request } = testServer({ token: 'a-token-of-some-length' });
   assert.equal(
     (await request({ url: '/livez', headers: { host: 'evil.example' } })).statusCode,
@@ -144,7 +144,7 @@ test('access checks also apply to unknown paths', async () => {
   );
 });
 
-test('validates host names', () => {
+test('the Host header check accepts only allowed host names', () => {
   assert.equal(hostName('LOCALHOST:1'), 'localhost');
   assert.equal(hostName('[FE80::1]'), 'fe80::1');
   for (const none of [undefined, '', 'a:b:c', ':80']) assert.equal(hostName(none), undefined);

@@ -223,7 +223,7 @@ test('reports that a node without a certificate does not accept HTTPS', async (t
   await assert.rejects(clientOf([url]).request('GET', STATUS), /does not accept HTTPS/);
 });
 
-test('reads fingerprints from the flag or the environment, and rejects malformed ones', () => {
+test('reads certificate fingerprints from the command line or the environment, and rejects malformed ones', () => {
   const [a, b] = ['AB', '0C'].map((byte) => Array.from({ length: 32 }, () => byte).join(':'));
   const env = { SKEIN_TLS_FINGERPRINT: `sha256:${'ab'.repeat(32)}, ${b}` };
   assert.deepEqual(pinnedFingerprints(undefined, env), [a, b]);
@@ -293,7 +293,7 @@ test('the first-request timeout closes idle connections and stalled handshakes',
   assert.match(await ask(active, '/livez'), /^HTTP\/1.1 200/);
 });
 
-test('a full server evicts anonymous TLS connections and keeps authenticated ones', async (t) => {
+test('a server at its connection limit evicts anonymous TLS connections and keeps authenticated ones', async (t) => {
   const { port } = await listen(t, { connectionsMax: 2 });
   const [known, anonymous] = [await open(t, port, 'tls'), await open(t, port, 'tls')];
   await ask(known, '/api/v1/runs', [BEARER]);
@@ -309,7 +309,7 @@ test('a full server evicts anonymous TLS connections and keeps authenticated one
   for (const socket of [first, second]) assert.match(await ask(socket, '/livez'), /^HTTP\/1.1 200/);
 });
 
-test('a broken handshake is dropped, and closing does not wait for silent connections', async (t) => {
+test('the server drops failed TLS handshakes and shuts down without waiting for idle connections', async (t) => {
   const { port, listener } = await listen(t);
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const [silent, broken] = [await open(t, port, 'tcp'), await open(t, port, 'tcp')];

@@ -13,7 +13,7 @@ function join(b: string): string {
   return joinPython(new Map(Object.entries(parts)));
 }
 
-test('orders each Python module after its imports', () => {
+test('the Python bundler places each module after the modules it imports', () => {
   assert.match(
     join('import os\nB = 1\n'),
     /^"""Doc."""\n\nfrom __f.*\n\nimport os\n\n[^]*B = 1[^]*A = B/,

@@ -155,7 +155,7 @@ test('the event stream sends past events, live events, the final run and an end 
   );
 });
 
-test('`valuesOf` adds output values only to the events of runs with that name', async (t) => {
+test('`valuesOf` adds output values only to events of runs with the given name', async (t) => {
   const { api, listener } = await listen(t);
   const spec = fakeSpec({ a: [] });
   api.play((await api.submit(spec)).runId);
@@ -170,7 +170,7 @@ test('`valuesOf` adds output values only to the events of runs with that name', 
   assert.deepEqual(await phasesWithValues(''), []);
 });
 
-test('releases a disconnected reader, and limits the number of readers', async (t) => {
+test('the event stream limits concurrent clients and cleans up after disconnected ones', async (t) => {
   const { api, listener } = await listen(t);
   const stream = await open(`${listener.url}/api/v1/events`);
   assert.equal(api.watcherCount, 1);
@@ -197,7 +197,7 @@ test('closing the server ends event streams without waiting for idle connections
   await assert.rejects(read(`${listener.url}/livez`));
 });
 
-test('disconnects a slow reader at the buffer limit', () => {
+test('a slow event stream client is disconnected when its buffer is full', () => {
   let written = 0;
   const never = new Writable({
     highWaterMark: 1,
@@ -218,7 +218,7 @@ test('disconnects a slow reader at the buffer limit', () => {
   stream.send('run', {});
 });
 
-test('disconnects a reader that reads nothing between two keep-alive comments', async () => {
+test('an event stream client is disconnected if it reads nothing for a whole keep-alive interval', async () => {
   const stuck = new Writable({ highWaterMark: 1, write: () => undefined });
   const response = Object.assign(stuck, { writeHead: () => stuck }) as unknown as ServerResponse;
   const hold = setTimeout(() => undefined, 5000);
@@ -229,7 +229,7 @@ test('disconnects a reader that reads nothing between two keep-alive comments', 
   assert.equal(reason, 'slow');
 });
 
-test('comments keep a quiet stream alive', async () => {
+test('keep-alive comments hold an idle event stream open', async () => {
   const through = new PassThrough();
   const response = Object.assign(through, {
     writeHead: () => through,
@@ -271,7 +271,7 @@ async function rawConnection(t: TestContext, port: number, text: string): Promis
 
 const head = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n`;
 
-test("evicts unauthenticated connections but keeps the owner's connection open", async (t) => {
+test('the server evicts unauthenticated connections but keeps an authenticated one open', async (t) => {
   const { listener } = await listen(t, { token: 'secret', connectionsMax: 4 });
   const status = `${head('/api/v1/status')}Authorization: Bearer secret\r\n\r\n`;
   const owner = await rawConnection(t, listener.port, status);

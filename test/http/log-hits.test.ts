@@ -26,7 +26,7 @@ async function* printed(text: string, piece: number, fence = 1): AsyncGenerator<
   }
 }
 
-test('finds every match across chunk boundaries, and reports line-start offsets', async () => {
+test('log search finds matches across chunk boundaries and reports the offset of each line', async () => {
   const sign = fc.constantFrom('a', 'A', 'b', 'ü', 'Ü', 'ß', '\n', '.', '\u001b[31m');
   await fc.assert(
     fc.asyncProperty(
@@ -56,13 +56,13 @@ test('finds every match across chunk boundaries, and reports line-start offsets'
   );
 });
 
-test('search ignores overwritten text and matches across colour codes', async () => {
+test('log search ignores overwritten text and matches across colour codes', async () => {
   const text = 'error 1 %\rerror 2 %\rdone\r\nan \u001b[1;31merr\u001b[0mor\n';
   const { count, places } = await findInLog(printed(text, 1000), 'Error');
   assert.deepEqual([count, places], [1, [{ fence: 1, offset: text.indexOf('an ') }]]);
 });
 
-test('match offsets stay correct across executions and truncated ranges', async () => {
+test('log search offsets stay correct in truncated logs and across executions', async () => {
   const mark = Buffer.from(truncationMarker(5000));
   const { places } = await findInLog(
     (async function* (): AsyncGenerator<LogEvent> {
@@ -87,7 +87,7 @@ test('match offsets stay correct across executions and truncated ranges', async 
   );
 });
 
-test('counts all matching lines but lists only the last ones', async () => {
+test('log search counts all matching lines but returns only the most recent', async () => {
   const lines = 3 * LOG_HITS_MAX;
   const found = await findInLog(printed('ab ab\n'.repeat(lines), 131_072), 'ab');
   assert.deepEqual(

@@ -115,7 +115,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return text;
 }
 
-test('the raw log contains exactly the printed bytes', async () => {
+test('a raw module log contains exactly the bytes that the module printed', async () => {
   const { request } = await withRun();
   const answer = await request({ url: log });
   assert.deepEqual(
@@ -163,7 +163,7 @@ test('module output cannot inject events, and each log event has a resume ID', a
   assert.deepEqual(events.at(-1)?.data, { type: 'end', phase: 'ready', final: true });
 });
 
-test('resumes from any event ID without duplicates', async () => {
+test('a log stream resumes from any event ID without duplicates', async () => {
   const { request } = await withRun();
   const all = eventsOf((await request({ url: log, headers: asEvents })).payload);
   for (const [at, { id }] of all.entries()) {
@@ -208,7 +208,7 @@ for (const [url, headers, status, detail] of [
   });
 }
 
-test('a disconnect stops both raw and event log streams', async (t) => {
+test('log streaming stops when the client disconnects, in both raw and server-sent event formats', async (t) => {
   for (const headers of [{}, asEvents]) {
     let ended = (): void => undefined;
     const over = new Promise<void>((resolve) => (ended = resolve));
@@ -251,7 +251,7 @@ test('a read error is not presented as the end of the log', async (t) => {
   );
 });
 
-test('applies backpressure for a slow reader', async (t) => {
+test('log streaming applies backpressure when the client is slow', async (t) => {
   let given = 0;
   const piece = Buffer.alloc(100_000, 'x');
   const { saw } = await listen(t, async function* () {
@@ -272,7 +272,7 @@ test('applies backpressure for a slow reader', async (t) => {
   }
 });
 
-test('rejects log streams over the limit', async (t) => {
+test('rejects new log streams when too many are open', async (t) => {
   const { saw } = await listen(t, async function* ({ signal }) {
     yield output(8, 1, 0, Buffer.from('first'));
     await new Promise((resolve) => signal?.addEventListener('abort', resolve));
@@ -301,7 +301,7 @@ test('the progress response matches its schema, and an unknown run has no progre
   assert.equal((await request({ url: '/api/v1/runs/zzz/progress' })).statusCode, 404);
 });
 
-test('the query can set the log range, and a reconnecting reader skips the tail', async (t) => {
+test('query parameters select a log range, and `tail` is ignored when a client reconnects', async (t) => {
   const given: LogOptions[] = [];
   const { saw } = await listen(t, async function* (options) {
     given.push(options);

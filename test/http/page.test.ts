@@ -77,7 +77,7 @@ test('serves only web UI assets, with hashed names and immutable caching', async
     assert.equal((await request({ url })).statusCode, 404, url);
 });
 
-test('a valid token starts a session, and a wrong token does not', async () => {
+test('a valid token starts a web UI session, and a wrong token does not', async () => {
   let user: number | undefined = 1000;
   const { request } = testServer({ token: 'secret', userOf: async () => user });
   const login = (token: string) =>
@@ -96,7 +96,7 @@ test('a valid token starts a session, and a wrong token does not', async () => {
   assert.equal(await status(own), 401);
 });
 
-test('a session survives a restart, but expires after 12 hours or a token change', () => {
+test('a web UI session survives a restart, but expires after 12 hours or a token change', () => {
   const init = { node: 'node', token: 'secret', secret: new Uint8Array(32), now: () => 0 };
   const identity = { name: 'guest', role: 'viewer' } as const;
   const [cookie = ''] = new Sessions(init).begin(identity, 1000).split(';');
@@ -141,7 +141,7 @@ test('a login link requires authentication, works once and expires after a minut
   assert.equal(sessions.takeLink(late), undefined);
 });
 
-test('returns all modules in columnar form, or one by name', async () => {
+test("the API returns all of a run's modules in columnar form, or a single module by name", async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec());
   const table = await request({ url: `/api/v1/runs/${runId}/table` });

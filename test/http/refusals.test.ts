@@ -13,7 +13,7 @@ function poster() {
     call(OWNER, `POST ${path}`, { payload, headers: { 'content-type': 'application/json' } });
 }
 
-test('deeply nested JSON is a client error, unless the route ignores it', async () => {
+test('deeply nested JSON causes a client error unless the route ignores the request body', async () => {
   const post = poster();
   for (const depth of [3000, 7000, 100_000]) {
     const deep = `{"a":${'['.repeat(depth)}${']'.repeat(depth)}}`;
@@ -37,7 +37,7 @@ test('the error for an oversized body states the limit', async () => {
   assert.match(body, /the limit is [\d.]+ [KM]i?B/);
 });
 
-test('the error for a run with too many waits is not retryable', async () => {
+test('a run with too many `wait` modules is rejected with a non-retryable error', async () => {
   const modules = Array.from({ length: 257 }, (_, at) => `  m${at}: { wait: { event: go } }\n`);
   const compile = compileTextWith(sharedBlobs());
   const spec = await compile(`modules:\n${modules.join('')}`, 'waits.yaml', {});

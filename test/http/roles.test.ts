@@ -59,7 +59,7 @@ function routesOf(...lists: readonly string[]): string[] {
     .sort();
 }
 
-test('each role can call exactly its own routes', async () => {
+test('each role can call exactly the routes it is authorised for', async () => {
   const { servers } = accessCluster('roles', 1);
   const call = servers[0]!;
   const document = await call(OWNER, 'GET /api/v1/openapi.json');
@@ -91,7 +91,7 @@ test('each role can call exactly its own routes', async () => {
   }
 });
 
-test('an escaped or repeated verb cannot bypass the role check', async () => {
+test('escaping or repeating the action in a URL cannot bypass the role check', async () => {
   const { servers } = accessCluster('verbs', 1);
   const call = servers[0]!;
   const viewer = await createToken(call, 'eve', 'viewer');

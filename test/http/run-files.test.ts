@@ -6,7 +6,7 @@ import type { Cid } from '../../src/core/lib/ids.ts';
 import { fakeSpec } from '../support/fake-node.ts';
 import { testServer } from './support.ts';
 
-test("a run's files stay inside their modules' directories", async () => {
+test("the paths of a run's output files cannot escape their module's directory", async () => {
   const { api, request } = testServer();
   const { runId } = await api.submit(fakeSpec({ 'a/b': [], '..': [], idle: [] }));
   const put = await request({

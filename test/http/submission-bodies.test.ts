@@ -34,7 +34,7 @@ function uploads(t: TestContext) {
   };
 }
 
-test('large bodies are queued, and small ones bypass the queue', async (t) => {
+test('large request bodies are queued, and small ones bypass the queue', async (t) => {
   const send = uploads(t);
   const all = [await send(3 * MIB), await send(3 * MIB), await send(MIB), await send(10)];
   const states = (): string[] => all.map(({ state }) => state);
@@ -45,7 +45,7 @@ test('large bodies are queued, and small ones bypass the queue', async (t) => {
   assert.equal(states()[1], 'received');
 });
 
-test('drains a body that times out in the queue, and returns a retryable error', async (t) => {
+test('a request body that times out in the queue is discarded with a retryable error', async (t) => {
   const send = uploads(t);
   const [first, second] = [await send(3 * MIB), await send(3 * MIB)];
   t.mock.timers.tick(SUBMISSION_WAIT_MS_MAX);
@@ -55,7 +55,7 @@ test('drains a body that times out in the queue, and returns a retryable error',
   assert.equal((await send(4 * MIB)).state, 'received');
 });
 
-test('a stalled upload loses its reservation only when another upload is waiting', async (t) => {
+test('a stalled upload loses its reserved capacity only when another upload is waiting', async (t) => {
   const send = uploads(t);
   await send(0, 4 * MIB);
   const stalled = await send(MIB, 4 * MIB);
@@ -67,7 +67,7 @@ test('a stalled upload loses its reservation only when another upload is waiting
   assert.deepEqual([stalled.state, next.state], ['retryable', 'received']);
 });
 
-test('aborted, oversized and unknown-length bodies release reserved capacity', async (t) => {
+test('reserved capacity is released for aborted, oversized and unknown-length request bodies', async (t) => {
   const send = uploads(t);
   const broken = await send(MIB, 4 * MIB);
   broken.payload.destroy();

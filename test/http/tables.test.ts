@@ -7,7 +7,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
 import { testServer } from './support.ts';
 
-test('rows are written and read over HTTP, and invalid requests get descriptive errors', async () => {
+test('table rows are written and read over HTTP, and invalid requests get descriptive errors', async () => {
   const cluster = steadyCluster({ seed: 'tables', nodes: 2 });
   const [a, b] = cluster.nodes.map(({ runtime }) => createNodeApi(runtime!));
   const { request } = testServer({ api: a! });
@@ -36,7 +36,7 @@ for (const [level, written, policy] of [
   [6, /^200 {"policy":"packed"}/, 'packed'],
   [5, /^503 .*placement policies need protocol level 6/, 'least-loaded'],
 ] as const)
-  test(`the placement policy is ${policy} after a request to pack at level ${level}`, async () => {
+  test(`requesting the pack placement policy at level ${level} results in ${policy}`, async () => {
     const cluster = steadyCluster({ seed: 'placement', nodes: 1, level });
     const { request } = testServer({ api: createNodeApi(cluster.nodes[0]!.runtime!) });
     const send = async (method: 'GET' | 'PUT', payload?: object): Promise<string> => {

@@ -40,7 +40,7 @@ test('a token is valid on every node from creation until it is revoked [full]', 
   for (const call of servers) assert.equal(await statusOf(call, token, STATUS), 401);
 });
 
-test('retrying a request creates only one token, and no route exposes its digest', async () => {
+test('retrying token creation creates only one token, and the API never exposes its digest', async () => {
   const [a, b] = accessCluster('twice', 2).servers as [Call, Call];
   const sha256 = digestOf(newClusterToken());
   const create = { payload: { name: 'ci', role: 'runner', sha256 } };
@@ -65,7 +65,7 @@ test('retrying a request creates only one token, and no route exposes its digest
   assert.equal(await statusOf(a, OWNER, 'POST /api/v1/tokens', create), 409);
 });
 
-test('sessions and login links inherit the role of their token and are revoked with it', async () => {
+test('web UI sessions and login links inherit the role of their token and are revoked with it', async () => {
   const [call] = accessCluster('sessions', 1).servers as [Call];
   const token = await createToken(call, 'eve', 'viewer');
   const link = async (): Promise<object> => ({
@@ -83,7 +83,7 @@ test('sessions and login links inherit the role of their token and are revoked w
   assert.equal(await statusOf(call, '', 'POST /api/v1/session', { payload: unused }), 403);
 });
 
-test("revoking a token on another node closes only that token's stream [full]", async (t) => {
+test('revoking a token on another node closes only the streams opened with that token [full]', async (t) => {
   const { cluster, servers } = accessCluster('streams', 2);
   const { app } = nodeServer(cluster.nodes[1]!);
   const url = await app.listen({ host: '127.0.0.1', port: 0 });
@@ -118,7 +118,7 @@ test("a trusted local client that sends a cluster token is limited to that token
   assert.equal(await statusOf(call, token, STATUS), 401);
 });
 
-test("a cluster token cannot become a node's own token", () => {
+test("a cluster-wide API token cannot be used as a node's local token", () => {
   const token = newClusterToken();
   assert.throws(
     () => loadHttpToken({ token, tokenFile: '', keyFile: '', dataDir: '' }),

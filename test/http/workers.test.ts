@@ -13,7 +13,7 @@ import type { Claim, Done } from '../../src/runtime/http-workers/api.ts';
 import { sharedBlobs } from '../support/node-blobs.ts';
 import { accessCluster, createToken, OWNER } from './access-cluster.ts';
 
-test("a token cannot act for another token's worker or claim", async () => {
+test('a token cannot be used for a worker or claim that belongs to another token', async () => {
   const call = accessCluster('workers', 1).servers[0]!;
   const [ann, bob] = [
     await createToken(call, 'ann', 'worker'),
@@ -74,7 +74,7 @@ test("a token cannot act for another token's worker or claim", async () => {
   );
 });
 
-test('retrying a removal does not affect a re-registered worker', async () => {
+test('a retried request to remove a worker has no effect after the worker registers again', async () => {
   const call = accessCluster('worker-removal', 1).servers[0]!;
   const payload = { workerId: 'one' };
   const register = (): Promise<unknown> =>
@@ -121,7 +121,7 @@ test('worker routes accept JSON sent with common default content types [full]', 
   assert.match(bytes.body, /must be JSON, with content-type application\/json/);
 });
 
-test('polls are bounded and end when the client disconnects or the server closes', async () => {
+test('worker long polls are limited, and end when the client disconnects or the server closes', async () => {
   const polls = new OpenPolls();
   const open = () => {
     const response = new EventEmitter();

@@ -39,7 +39,7 @@ async function imported(
   return { pipeline, module: pipeline.modules['a']! };
 }
 
-test('`when` infers the types of its operands from their literals', () => {
+test('the Argo importer infers operand types from the literals in a `when` condition', () => {
   const cases = {
     'true == true': true,
     "true == 'true'": false,
@@ -57,7 +57,7 @@ test('`when` infers the types of its operands from their literals', () => {
     assert.equal(readWhen([text]), expected, text);
 });
 
-test('translates template settings to module settings', async () => {
+test('translates Argo template settings to module settings', async () => {
   const { module } = await imported({
     container: {
       image: 'trainer:2',
@@ -88,7 +88,7 @@ test('translates template settings to module settings', async () => {
   });
 });
 
-test('translates schedules, workflow locks and suspend templates', async () => {
+test('translates Argo schedules, workflow locks and suspend templates', async () => {
   const cron = { schedules: ['@daily'], timezone: 'Asia/Tokyo', concurrencyPolicy: 'Forbid' };
   const { pipeline, module } = await imported({ suspend: {} }, {}, cron);
   assert.deepEqual(pipeline['on'], {
@@ -106,7 +106,7 @@ test('translates schedules, workflow locks and suspend templates', async () => {
   assert.deepEqual(locked.module, { wait: { duration: '20s' } });
 });
 
-test('a parameter used as shell code is restricted to its default', async () => {
+test('an imported Argo parameter that is used as shell code accepts only its default value', async () => {
   const { pipeline, module } = await imported({
     container: { image: 'alpine', command: ['sh', '-ec', '{{workflow.parameters.text}}'] },
   });
@@ -116,7 +116,7 @@ test('a parameter used as shell code is restricted to its default', async () => 
   ]);
 });
 
-test('a value inserted into source code must be a literal or safe string content', () => {
+test('a value interpolated into an imported Argo script must be a literal or a safe string', () => {
   const cases = [
     ['python', 'x = ', '[1, -2.5e3, {"a": true}]', 'exit()'],
     ['python', "# it's\nx = ", '1', 'name'],
@@ -134,7 +134,7 @@ test('a value inserted into source code must be a literal or safe string content
   assert.equal(dataPattern('javascript', "/'/.test("), undefined);
 });
 
-test('a script checks an inserted value before it starts', async () => {
+test('an imported Argo script validates interpolated values before running', async () => {
   const source = `print('${unknown}')`;
   for (const template of [
     { script: { image: 'python', command: ['python'], source } },
@@ -150,7 +150,7 @@ test('a script checks an inserted value before it starts', async () => {
   assert.equal(later.module['todo'], undefined);
 });
 
-test('a condition on the Errored status becomes a todo unless it also accepts Failed', async () => {
+test('an Argo condition that matches Errored but not Failed is imported as a TODO', async () => {
   const cases = [
     [{ depends: 'x.Errored' }, true],
     [{ depends: 'x.Failed && !x.Errored' }, true],
@@ -168,7 +168,7 @@ test('a condition on the Errored status becomes a todo unless it also accepts Fa
   }
 });
 
-test('a workflow deadline is translated only for a single pod, and does not apply to the exit handler', async () => {
+test('an Argo deadline is imported only for single-pod workflows and excludes the exit handler', async () => {
   const spec = { activeDeadlineSeconds: 60, onExit: 'work' };
   const several = await imported({ container }, {}, spec);
   assert.match(String(several.pipeline['todo']), /no deadline/);
@@ -177,7 +177,7 @@ test('a workflow deadline is translated only for a single pod, and does not appl
   assert.deepEqual([pipeline['todo'], timeouts], [undefined, ['1m', 0]]);
 });
 
-test('an untranslatable feature becomes a todo on its module', async () => {
+test('an unsupported Argo feature is marked as a TODO on the affected module', async () => {
   const shell = (script: string): Keys => ({
     container: { image: 'alpine', command: ['sh', '-c', script] },
   });

@@ -108,7 +108,7 @@ const cases: readonly (readonly [string, string, readonly (string | RegExp)[]])[
 ];
 
 for (const [what, text, expected] of cases) {
-  test(`rejects ${what}`, async () => {
+  test(`the importer rejects ${what}`, async () => {
     const found = await faults(text);
     assert.equal(found.length, expected.length, found.join('\n'));
     for (const [i, pattern] of expected.entries()) {
@@ -118,7 +118,7 @@ for (const [what, text, expected] of cases) {
   });
 }
 
-test('invalid scales and a task that is too long for a module are rejected', async () => {
+test('the importer rejects invalid scale factors and tasks that exceed the maximum module duration', async () => {
   const text = document([{ id: 'a', runtimeInSeconds: 2_000_000 }]);
   for (const scale of [0, -1, Number.NaN, 1e9])
     await failure(() => importWorkflow(text, { file: 'w', scale }), 'OPTION_INVALID');
@@ -177,7 +177,7 @@ function replaced(value: unknown, path: readonly (string | number)[], by: unknow
   );
 }
 
-test('arbitrary field values produce either a valid pipeline or an error with a location', async () => {
+test('importing arbitrary field values yields either a valid pipeline or an error with a location', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.constantFrom(...pathsOf(base)),
@@ -203,7 +203,7 @@ test('arbitrary field values produce either a valid pipeline or an error with a 
   );
 });
 
-test('placesIn finds the span of any value', () => {
+test('finds the source location of any value in a JSON document', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.nat(), fc.constantFrom(0, 2), (value, pick, indent) => {
       const text = `\n${JSON.stringify(value, null, indent)} `;
@@ -217,7 +217,7 @@ test('placesIn finds the span of any value', () => {
   );
 });
 
-test('syntaxErrorAt finds a stray character anywhere', () => {
+test('locates a stray character at any position in a JSON document', () => {
   const text = JSON.stringify([base, true, null, -1.5e-30], null, 1);
   for (let at = 0; at <= text.length; at++) {
     const broken = `${text.slice(0, at)}\u0001${text.slice(at)}`;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { containerOf, needsImage } from '../../src/import/containers.ts';
 
-test('a basic script on a base image needs no container', () => {
+test('a simple script that uses a base image is imported without a container', () => {
   for (const script of [
     'echo "it\'s ${{ params.x }}; curl" >> "$MARKS/file" 2>&1 # curl',
     'for n in 1 2; do\n  if [ "$n" = 1 ]; then X=1 echo $((n + 1)); fi\ndone',
@@ -11,7 +11,7 @@ test('a basic script on a base image needs no container', () => {
     assert.equal(needsImage('alpine:3.20', [script]), false, script);
 });
 
-test('a script needs its image if it uses other programs, absolute paths or unknown syntax', () => {
+test('an imported script keeps its image if it uses non-standard programs, absolute paths or unknown syntax', () => {
   for (const script of [
     'apk add git',
     'echo a && ./build.sh',
@@ -35,7 +35,7 @@ test('a script needs its image if it uses other programs, absolute paths or unkn
     assert.equal(needsImage(image, ['echo a']), true, image);
 });
 
-test('a container runs as root unless its options name a user', () => {
+test('an imported container runs as root unless its options specify a user', () => {
   assert.deepEqual(containerOf('node'), { image: 'node', options: '--user root' });
   assert.deepEqual(containerOf('node', '--user=0'), { image: 'node', options: '--user=0' });
 });

@@ -49,7 +49,7 @@ test(
 );
 
 test(
-  'a workflow imports to the same pipeline from schema versions 1.3, 1.4 and 1.5',
+  'importing a workflow gives the same pipeline for schema versions 1.3, 1.4 and 1.5',
   { skip },
   async () => {
     const [old, newer, recent] = await Promise.all(
@@ -70,23 +70,27 @@ test(
   },
 );
 
-test('requests cores and memory only where they were recorded', { skip }, async () => {
-  for (const name of [
-    'wfinstances/blast-chameleon-small-001.json',
-    'wfinstances/seismology-chameleon-100p-001.json',
-    'real-builds/lua-build.wfformat.json',
-  ]) {
-    const { workflow } = JSON.parse(readFixture(name)) as {
-      workflow: { execution: { tasks: { coreCount?: number; memoryInBytes?: number }[] } };
-    };
-    const { spec } = await imported(readFixture(name));
-    assert.deepEqual(
-      spec.modules.map(({ requires: { cpu, memory } }) => [cpu, memory]),
-      workflow.execution.tasks.map(({ coreCount = 1, memoryInBytes = 0 }) => [
-        coreCount,
-        memoryInBytes,
-      ]),
-      name,
-    );
-  }
-});
+test(
+  'imported tasks request cores and memory only if the workflow recorded them',
+  { skip },
+  async () => {
+    for (const name of [
+      'wfinstances/blast-chameleon-small-001.json',
+      'wfinstances/seismology-chameleon-100p-001.json',
+      'real-builds/lua-build.wfformat.json',
+    ]) {
+      const { workflow } = JSON.parse(readFixture(name)) as {
+        workflow: { execution: { tasks: { coreCount?: number; memoryInBytes?: number }[] } };
+      };
+      const { spec } = await imported(readFixture(name));
+      assert.deepEqual(
+        spec.modules.map(({ requires: { cpu, memory } }) => [cpu, memory]),
+        workflow.execution.tasks.map(({ coreCount = 1, memoryInBytes = 0 }) => [
+          coreCount,
+          memoryInBytes,
+        ]),
+        name,
+      );
+    }
+  },
+);

@@ -38,7 +38,7 @@ function use(action: string, inputs = ''): string {
   return `{ uses: ${action}@v4, with: { ${inputs} } }`;
 }
 
-test('a setup action becomes a requirement for the requested tool version', () => {
+test('a GitHub setup action becomes a requirement for the requested tool version', () => {
   for (const [step, tools] of [
     [use('actions/setup-node', 'node-version: 18.x'), { node: '18.x' }],
     [use('actions/setup-node', 'node-version-file: .nvmrc'), { node: 'v18.19' }],
@@ -75,7 +75,7 @@ test('each matrix combination requires its own tool version [full]', async () =>
   );
 });
 
-test("a job's source includes .git if the job runs git or sets fetch-depth", () => {
+test("an imported job's checkout includes .git if the job runs git or sets fetch-depth", () => {
   const checkout = use('actions/checkout');
   assert.equal(imported(checkout).source, '.');
   assert.partialDeepStrictEqual(imported(`${checkout}, { run: git diff }`).source, { git: true });
@@ -85,7 +85,7 @@ test("a job's source includes .git if the job runs git or sets fetch-depth", () 
   });
 });
 
-test('restore and save steps with the same key become one project-scoped cache', () => {
+test('GitHub cache restore and save steps with the same key become one project-scoped cache', () => {
   const { module } = imported(
     `{ id: c, uses: actions/cache/restore@v4, with: { path: deps, key: k-1, restore-keys: k- } },
     { uses: actions/cache/save@v4, if: always(), with: { path: deps, key: '\${{ steps.c.outputs.cache-primary-key }}' } }`,
@@ -96,7 +96,7 @@ test('restore and save steps with the same key become one project-scoped cache',
   );
 });
 
-test('a known action is either omitted or replaced by an equivalent command', () => {
+test('a recognised GitHub action is either omitted or replaced by an equivalent command', () => {
   const { module } = imported(
     `${use('codecov/codecov-action', 'fail_ci_if_error: false')}, ${use('step-security/harden-runner', 'egress-policy: audit')}, ${use('actions-rs/cargo', 'command: test, args: --all a;b')}`,
   );
@@ -106,7 +106,7 @@ test('a known action is either omitted or replaced by an equivalent command', ()
   );
 });
 
-test('an action that cannot be translated exactly stops the module [full]', () => {
+test('an imported module stops at a GitHub action that cannot be translated exactly [full]', () => {
   const node = (version: string): string => use('actions/setup-node', `node-version: ${version}`);
   for (const [steps, reason] of [
     [use('someone/deploy'), /someone\/deploy.* is not supported/],
@@ -146,13 +146,13 @@ test('an action that cannot be translated exactly stops the module [full]', () =
     assert.match(String(imported(steps).module.todo), reason);
 });
 
-test('downloading an artifact that several matrix combinations upload becomes a todo', () => {
+test('a download of an artifact uploaded by several matrix jobs is imported as a TODO', () => {
   const steps = `${use('actions/upload-artifact', 'path: x')}, ${use('actions/download-artifact')}`;
   const { module } = imported(steps, 'strategy: { matrix: { os: [a, b] } },');
   assert.match(String(module.todo), /several combinations/);
 });
 
-test('the Redis action becomes a service that holds its port [full]', async () => {
+test('the Redis GitHub action is imported as a service that reserves its port [full]', async () => {
   const { yaml, module } = imported(
     use('supercharge/redis-github-action', 'redis-version: 7, redis-port: 7000'),
   );
@@ -165,7 +165,7 @@ test('the Redis action becomes a service that holds its port [full]', async () =
   });
 });
 
-test('a cache whose key hashes files is omitted from a job without a checkout', () => {
+test('a cache keyed on file hashes is not imported if the job has no checkout step', () => {
   const steps = `${use('actions/setup-node', 'cache: npm')}, ${use('actions/cache', `path: x, key: "\${{ hashFiles('a') }}"`)}`;
   assert.equal(imported(steps).module.cache, undefined);
   assert.partialDeepStrictEqual(imported(`${use('actions/checkout')}, ${steps}`).module.cache, [
@@ -174,7 +174,7 @@ test('a cache whose key hashes files is omitted from a job without a checkout', 
   ]);
 });
 
-test('translates the additional options of setup actions', () => {
+test('imports the additional options of GitHub setup actions', () => {
   const first = (step: string): unknown => imported(step).module.steps?.[0];
   const run = (step: string): string => imported(step).module.steps![0]!.run;
   assert.match(run('{ uses: dtolnay/rust-toolchain@miri }'), /install nightly .*--component miri/);
@@ -188,7 +188,7 @@ test('translates the additional options of setup actions', () => {
   );
 });
 
-test('`**` in an upload follows linked directories to any depth, as on GitHub [full]', (t) => {
+test('`**` in an upload path follows symlinked directories to any depth, as on GitHub [full]', (t) => {
   const cwd = mkdtempSync(join(tmpdir(), 'skein-upload-'));
   t.after(() => rmSync(cwd, { recursive: true }));
   const script = [

@@ -49,7 +49,7 @@ test('skips a job that runs only on failure and has no dependencies', async (t) 
     );
 });
 
-test('a workflow that only calls others may have defaults', async (t) => {
+test('a GitHub workflow that only calls reusable workflows can declare `defaults`', async (t) => {
   const { attention } = await imported(
     t,
     { defaults: { run: { shell: 'sh' } }, jobs: { outer: { uses: `./${CALLED}` } } },
@@ -92,7 +92,7 @@ test('flags composite action inputs and outputs that read a shadowed variable', 
   assert.match(attention.join('\n'), /an output that reads V/);
 });
 
-test('downstream jobs check the result of a called workflow that skips a job', async (t) => {
+test("downstream jobs check a reusable workflow's result when one of its jobs is skipped", async (t) => {
   const jobs = {
     call: { uses: `./${CALLED}` },
     gate: { ...JOB, needs: 'call', if: "always() && !contains(needs.*.result, 'failure')" },

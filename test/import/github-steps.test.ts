@@ -45,7 +45,7 @@ test('braces in hashFiles are treated literally, as on GitHub', () => {
   assert.match(String(step['if']), /hashFiles\('\\\{a,b\}\.lock', '\*\.sum'\)/);
 });
 
-test('determines the context of an expression in a script', () => {
+test('the GitHub importer determines the shell quoting context of an expression in a script', () => {
   const cases = {
     '@ @': 'none program, none argument',
     'a && X=@ sudo -E "@" \\\n @': 'none word, double program, none argument',
@@ -72,7 +72,7 @@ test('determines the context of an expression in a script', () => {
   }
 });
 
-test('keeps an expression unchanged if its value is used only as data', () => {
+test('the GitHub importer keeps an expression unchanged if its value is used only as data', () => {
   for (const run of [
     '@{{ matrix.plain }}',
     'echo \'\' "@{{ matrix.code }}" @{{ steps.first.outputs.a }} @{{ env.FOUND }}',
@@ -83,7 +83,7 @@ test('keeps an expression unchanged if its value is used only as data', () => {
   }
 });
 
-test('only values that the workflow enumerates are inserted as shell code', () => {
+test('only values listed in the GitHub workflow can be interpolated as shell code', () => {
   const { step, attention } = imported({ run: "@{{ inputs.pick }} '@{{ inputs.text }}'" });
   assert.equal(attention, '');
   assert.deepEqual(step['env'], {
@@ -92,7 +92,7 @@ test('only values that the workflow enumerates are inserted as shell code', () =
   });
 });
 
-test('[full] an inexact translation is flagged, and the pipeline stays valid', async () => {
+test('[full] an inexactly translated GitHub step is flagged, and the pipeline stays valid', async () => {
   const cases: [object, RegExp][] = [
     [{ run: '@{{ inputs.text }}' }, /would be run as code/],
     [{ run: 'a && @{{ steps.first.outputs.command }}' }, /would be run as code/],

@@ -78,14 +78,14 @@ ${job('name: A')}
   );
 });
 
-test('the event defaults to push only on branches that match the push filter', async () => {
+test("an imported workflow's event defaults to push only on branches that match the push filter", async () => {
   const text = `on: { push: { branches: [main] }, pull_request: null }
 ${job("if: github.event_name == 'push'")}`;
   assert.equal((await compiled(text, {}, 'main')).params['github_event_name'], 'push');
   assert.equal((await compiled(text, {}, 'topic')).params['github_event_name'], 'pull_request');
 });
 
-test('GITHUB_EVENT_NAME follows the branch even if no condition reads the event', () => {
+test('GITHUB_EVENT_NAME is derived from the branch even if no condition reads the event', () => {
   const text = `on: { push: { branches: [main] }, pull_request: null }\n${job('name: A')}`;
   const template = (imported(text).pipeline['env'] as Keys)['GITHUB_EVENT_NAME'] as string;
   const eventOn = (branch: string): unknown => {
@@ -95,7 +95,7 @@ test('GITHUB_EVENT_NAME follows the branch even if no condition reads the event'
   assert.deepEqual(['main', 'topic'].map(eventOn), ['push', 'pull_request']);
 });
 
-test('derives the event from github_ref, and rejects an event whose payload is missing [full]', async () => {
+test('an imported workflow derives its event from github_ref and rejects events without a required payload [full]', async () => {
   const on = 'on: { push: { branches: [main] }, pull_request: null, release: null }';
   const text = `${on}\n${job("if: github.event_name == 'push'")}`;
   for (const [branch, ref, event] of [
@@ -130,7 +130,7 @@ test('an event with a path filter requires the github_paths_match parameter [ful
   assert.equal(await matches({ github_ref: 'refs/tags/v1' }), true);
 });
 
-test('the suggested webhook has the filters, history and event of the workflow', async () => {
+test("the webhook suggested on import matches the workflow's filters, fetch depth and event", async () => {
   const { yaml } = imported(`on: { push: { branches-ignore: [wip] }, workflow_dispatch: null }
 jobs:
   a:
@@ -145,7 +145,7 @@ jobs:
   });
 });
 
-test('notes the absence of .git only if no job uses git', () => {
+test('the importer mentions the missing .git directory only if no job uses git', () => {
   const checkout = (run: string): string =>
     `{ runs-on: x, steps: [{ uses: actions/checkout@v4 }, { run: ${run} }] }`;
   const isReported = (run: string): boolean =>
@@ -155,7 +155,7 @@ test('notes the absence of .git only if no job uses git', () => {
   assert.deepEqual(['make', 'git log'].map(isReported), [true, false]);
 });
 
-test('notes the default shell on Windows only if a step omits `shell`', () => {
+test('the importer mentions the default shell on Windows only if a step omits `shell`', () => {
   const isReported = (step: string): boolean =>
     imported(`jobs:
   a:
@@ -165,7 +165,7 @@ test('notes the default shell on Windows only if a step omits `shell`', () => {
   assert.deepEqual(['{ run: ls }', '{ run: ls, shell: bash }'].map(isReported), [true, false]);
 });
 
-test('a schedule becomes a trigger unless its runs would see the wrong event', async () => {
+test('a GitHub schedule is imported as a trigger unless its runs would get the wrong event name', async () => {
   const on = 'on: { schedule: [{ cron: 0 3 * * *, timezone: Asia/Tokyo }], push: null }';
   const { yaml } = imported(`${on}\n${job('name: A')}`);
   assert.deepEqual((await load(yaml)).on?.schedule, [
@@ -175,7 +175,7 @@ test('a schedule becomes a trigger unless its runs would see the wrong event', a
   assert.equal(deploying.pipeline['on'], undefined);
 });
 
-test('inputs keep their types, options and defaults [full]', async () => {
+test('imported workflow inputs keep their types, options and defaults [full]', async () => {
   const text = `on:
   workflow_dispatch:
     inputs:
@@ -226,7 +226,7 @@ test('only jobs that run directly on GitHub-hosted runners are prevented from mo
   assert.deepEqual(of('runs-on: ubuntu-latest, container: debian'), [undefined, false]);
 });
 
-test('a matrix may have expressions in its items [full]', async () => {
+test('an imported GitHub matrix can contain expressions [full]', async () => {
   const text = `on: push\n${job(
     `strategy: { matrix: { v: [1, 2], exclude: [{ v: "\${{ github.ref == 'refs/heads/main' && 1 }}" }] } }`,
   )}`;
@@ -254,7 +254,7 @@ ${job('concurrency: Deploy')}`,
   assert.equal(modules[0]!.timeoutMs, 360 * 60_000);
 });
 
-test('a job with an environment waits for approval, even with always()', async () => {
+test('a GitHub job with a deployment environment waits for approval, even with always()', async () => {
   const { yaml, pipeline, a } = imported(job('environment: { name: live }, if: always()'));
   await load(yaml);
   assert.ok('wait' in pipeline.modules['approve-a']!);
@@ -264,7 +264,7 @@ test('a job with an environment waits for approval, even with always()', async (
   );
 });
 
-test('services keep their ports, environment variables and health checks [full]', async () => {
+test('imported GitHub services keep their ports, environment variables and health checks [full]', async () => {
   const { modules } = await compiled(`jobs:
   a:
     runs-on: ubuntu-latest
@@ -334,7 +334,7 @@ test("each call to a reusable workflow passes its own secrets and the run's ref 
   assert.match(modules[2]!.env['URL']!, /needs\['live\/go'\]\.outputs\.url/);
 });
 
-test('an untranslatable feature becomes a todo, and the pipeline still loads [full]', async () => {
+test('an unsupported GitHub feature is marked as a TODO, and the imported pipeline still loads [full]', async () => {
   const deploy = (name: string): string =>
     `${name}: { runs-on: x, environment: ${name}, steps: [{ run: 'go \${{ secrets.KEY }}' }] }`;
   const planned = (matrix: string): string =>

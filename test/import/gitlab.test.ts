@@ -27,7 +27,7 @@ function runs(module: Keys | undefined, params: Params): boolean {
   return (compileCondition(String(condition), params).under & SUCCESS) !== 0;
 }
 
-test('a wildcard in an artifact matches hidden files, as in GitLab', () => {
+test('a wildcard in an artifact path matches hidden files, as in GitLab', () => {
   const { modules } = imported('a: { script: make, artifacts: { paths: [out/*.json] } }');
   const matches = globMatcher((modules['a']!['outputs'] as { files: { path: string } }).files.path);
   for (const name of ['a.json', '.env.json', '.json']) assert.ok(matches(`out/${name}`), name);
@@ -84,7 +84,7 @@ a: { script: ls, variables: { OWN: job }, rules: [{ if: ${JSON.stringify(conditi
   }
 });
 
-test('simplifying any three rules preserves first-match semantics [full]', () => {
+test('simplifying any three GitLab rules preserves first-match semantics [full]', () => {
   const tests: [string, (value: string | null) => boolean][] = [
     ['$A', (value) => Boolean(value)],
     ['$A != "x"', (value) => value !== 'x'],
@@ -108,7 +108,7 @@ test('simplifying any three rules preserves first-match semantics [full]', () =>
       );
 });
 
-test('the first matching rule sets variables and allow_failure', () => {
+test('the first matching GitLab rule sets variables and allow_failure', () => {
   const { modules } =
     imported(`.rules: [{ if: $A == "1", variables: { TO: "one-$A" }, allow_failure: True }]
 a:
@@ -126,7 +126,7 @@ a:
   ]);
 });
 
-test('a manual job blocks later stages unless it is allowed to fail', () => {
+test('a manual GitLab job blocks later stages unless it is allowed to fail', () => {
   const { modules } = imported(`gate: { stage: build, script: ls, rules: [{ when: manual }] }
 optional: { stage: build, script: ls, when: manual }
 later: { script: ls }`);
@@ -138,7 +138,7 @@ later: { script: ls }`);
   });
 });
 
-test("parameters that control a run's behaviour are required", () => {
+test("GitLab variables that control a run's behaviour are imported as required parameters", () => {
   const required = (keys: string): string[] =>
     Object.entries((imported(`a:\n  ${keys}`)['params'] ?? {}) as Record<string, Keys>)
       .filter(([, spec]) => !('default' in spec) && spec['required'] !== false)
@@ -163,7 +163,7 @@ test("parameters that control a run's behaviour are required", () => {
     assert.deepEqual(required(`script: ${JSON.stringify(script)}`), names, script);
 });
 
-test('a job with an environment waits for an approval', () => {
+test('a GitLab job with a deployment environment waits for approval', () => {
   const { modules } = imported(`.deploy: { script: ls, environment: { name: live } }
 plain: { extends: .deploy, rules: [{ if: $A }] }
 always: { extends: .deploy, when: always }
@@ -179,7 +179,7 @@ manual: { extends: .deploy, rules: [{ when: manual }] }`);
   });
 });
 
-test('a secret that is read in several environments becomes a todo', () => {
+test('a secret used in several GitLab environments is marked as a TODO on import', () => {
   const stops = (other: string, name: string): boolean =>
     'todo' in
     imported(`a: { script: deploy $${name}, environment: live }
@@ -202,7 +202,7 @@ test('.pre and .post jobs run only if another job runs', () => {
   assert.equal(imported(`${edges}\na: { script: ls }`).modules['workflow'], undefined);
 });
 
-test('a run fails if a job depends on an omitted job', () => {
+test('an imported GitLab pipeline fails if a job depends on a job excluded by its rules', () => {
   const { modules } = imported(`a: { script: ls, rules: [{ if: $A }] }
 implied: { script: ls, needs: [a], rules: [{ if: $A == "x" }] }
 b: { script: ls, needs: [a] }`);
@@ -213,7 +213,7 @@ b: { script: ls, needs: [a] }`);
   );
 });
 
-test('a matrix is split if rules or needs differ between its jobs', () => {
+test('a GitLab matrix is split up if its jobs have different `rules` or `needs`', () => {
   const { modules } =
     imported(`a: { script: ls, parallel: { matrix: [{ OS: [x, y] }] }, rules: [{ if: $OS == "x" }] }
 b: { script: ls, parallel: { matrix: [{ OS: [x, y] }] } }
@@ -222,7 +222,7 @@ c: { script: ls, needs: [{ job: b, parallel: { matrix: [{ OS: y }] } }] }`);
   assert.deepEqual(modules['c']!['needs'], ['b-y']);
 });
 
-test('resolves includes, inputs, extends, default and inherit', () => {
+test('the GitLab importer resolves `include`, `inputs`, `extends`, `default` and `inherit`', () => {
   const pipeline = imported(
     `include: [{ local: /base.yml, inputs: { text: "a: 'b'" } }]
 variables: { A: a }
@@ -244,7 +244,7 @@ b: { script: ls, inherit: { default: [tags], variables: false } }`,
   assert.equal('A' in { ...(pipeline['env'] as object), ...(b!['env'] as object) }, false);
 });
 
-test('translates containers, secrets and project-scoped names', () => {
+test('the GitLab importer translates containers, secrets and project-scoped names', () => {
   const { modules, params } = imported(`a:
   image: node:22
   services: [{ name: 'mysql:8', alias: db }]
@@ -264,7 +264,7 @@ test('translates containers, secrets and project-scoped names', () => {
   assert.equal(params, undefined);
 });
 
-test('artifact settings that cannot be translated exactly become a todo', () => {
+test('GitLab artifact settings without an exact equivalent are marked as TODOs', () => {
   for (const keys of [
     'artifacts: { paths: [out], exclude: ["out/{a,b}"] }',
     'artifacts: { paths: [out], exclude: [out/*.o] }, cache: { paths: [out] }',
@@ -277,7 +277,7 @@ b: { script: ls out, when: always }`);
   }
 });
 
-test('an untranslatable feature blocks either the affected module or the whole pipeline', () => {
+test('an unsupported GitLab feature blocks either the affected module or the whole pipeline', () => {
   for (const keys of [
     'rules: [{ if: $A =~ /(?=x)/, when: never }]',
     'rules: [{ if: $A = "x" }]',
@@ -310,7 +310,7 @@ test('a PowerShell script is not run in bash', () => {
   assert.ok(!stops('docker push app-$ENV:latest'));
 });
 
-test('reports a lowercase variable that a script tests but never sets', () => {
+test('the GitLab importer reports a lowercase variable that a script checks but never sets', () => {
   const reported = (script: string): string[] =>
     importPipeline(
       JSON.stringify({ a: { script } }),

@@ -193,7 +193,7 @@ const github: Words = [
   ],
 ];
 
-test('accounts for every GitHub Actions key', () => everyKeyCounts(github));
+test('the importer accounts for every GitHub Actions key', () => everyKeyCounts(github));
 
 const gitlabJob: Place = (line) =>
   `other: { stage: build, script: ls, artifacts: { paths: [a] } }\na:\n  script: ls\n  ${line}\n`;
@@ -333,7 +333,7 @@ const gitlab: Words = [
   ],
 ];
 
-test('accounts for every GitLab CI key', () => everyKeyCounts(gitlab));
+test('the importer accounts for every GitLab CI key', () => everyKeyCounts(gitlab));
 
 const argoWith =
   (spec: string, template: string, task: string, more: string): Place =>
@@ -496,4 +496,4 @@ const argo: Words = [
   ],
 ];
 
-test('accounts for every Argo key', () => everyKeyCounts(argo));
+test('the importer accounts for every Argo key', () => everyKeyCounts(argo));

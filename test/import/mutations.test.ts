@@ -79,7 +79,7 @@ function reportedPaths(workflow: unknown): string[] {
 }
 
 for (const [file, exceptions] of Object.entries(harmless))
-  test(`every value of ${file} is translated, reported or listed as harmless [full]`, () => {
+  test(`every value in ${file} is translated, reported or listed as harmless [full]`, () => {
     const workflow: unknown = parse(
       readFileSync(new URL(`workflows/${file}`, import.meta.url), 'utf8'),
     );

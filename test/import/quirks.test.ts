@@ -9,7 +9,7 @@ import { lacks } from '../support/portable.ts';
 import { failure } from '../pipeline/helpers.ts';
 import { document, imported, needsOf } from './support.ts';
 
-test('zero-second tasks become no-ops planned at 1 ms, because 0 means unknown', async () => {
+test('zero-second tasks are imported as empty modules with an estimated duration of 1 ms', async () => {
   const { spec, notes } = await imported(
     document([
       { id: 'a', runtimeInSeconds: 0 },
@@ -48,7 +48,7 @@ test('tasks without a recorded run time are imported with an unknown duration', 
   );
 });
 
-test('ignores CPU usage over 110 %, unusual files, invalid dates and scripts in arguments', async () => {
+test('the importer ignores CPU usage over 110 %, unusual files, invalid dates and scripts in arguments', async () => {
   const text = JSON.parse(
     document(
       [
@@ -82,7 +82,7 @@ test('ignores CPU usage over 110 %, unusual files, invalid dates and scripts in 
   );
 });
 
-test('imports isolated tasks and multiple sources and sinks', async () => {
+test('imports task graphs with isolated tasks and multiple sources and sinks', async () => {
   const { spec } = await imported(
     document([
       { id: 'alone' },
@@ -95,7 +95,7 @@ test('imports isolated tasks and multiple sources and sinks', async () => {
   assert.deepEqual(needsOf(spec), { alone: [], a: [], b: [], c: ['a', 'b'], d: ['b'] });
 });
 
-test('imports one-sided and duplicate edges', async () => {
+test('imports dependencies that are duplicated or declared by only one of the two tasks', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', children: ['b', 'b'] },
@@ -176,7 +176,7 @@ test('arbitrary task IDs produce unique, valid module names', () => {
   );
 });
 
-test('reads the legacy fields and units of schema 1.4 and earlier', async () => {
+test('imports legacy fields and units from WfFormat 1.4 and earlier', async () => {
   const task = { type: 'compute', files: [{ link: 'input', name: '/a', size: 0 }], machine: 'mem' };
   const tasks = [
     { ...task, name: 'first', id: 'ID1', runtime: 2, cores: 2, memory: 14_660 },
@@ -216,7 +216,7 @@ test('reads the legacy fields and units of schema 1.4 and earlier', async () => 
   }
 });
 
-test('distinguishes tasks with the same name by ID, and rejects an ambiguous parent', async () => {
+test('the importer distinguishes same-named tasks by ID and rejects ambiguous parent references', async () => {
   const tasks = [
     { name: 'fetch', id: 'ID1', runtime: 1 },
     { name: 'fetch', id: 'ID2', runtime: 1 },
@@ -247,7 +247,7 @@ test('distinguishes tasks with the same name by ID, and rejects an ambiguous par
   );
 });
 
-test('ignores the extra fields of schema 1.6, and accepts a missing version', async () => {
+test('the importer ignores extra WfFormat 1.6 fields and accepts a missing schema version', async () => {
   const more = { metrics: { numberOfTasks: 1 } };
   for (const schemaVersion of ['1.6', '1.5-head', undefined, 1.5])
     assert.equal(
@@ -256,7 +256,7 @@ test('ignores the extra fields of schema 1.6, and accepts a missing version', as
     );
 });
 
-test('sanitises invalid workflow names and line breaks in the header comment', async () => {
+test('the importer sanitises invalid workflow names and line breaks in the header comment', async () => {
   for (const [name, expected] of [
     ['', 'workflow'],
     ['a\nb', 'a b'],
@@ -272,7 +272,7 @@ test('sanitises invalid workflow names and line breaks in the header comment', a
   }
 });
 
-test('a long task gets a timeout of twice its run time', async () => {
+test('a long imported task gets a timeout of twice its recorded run time', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', runtimeInSeconds: 900 },
@@ -286,7 +286,7 @@ test('a long task gets a timeout of twice its run time', async () => {
   );
 });
 
-test('--scale: run times, durations and timeouts shrink together', async () => {
+test('--scale reduces run times, duration estimates and timeouts together', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', runtimeInSeconds: 12.5 },

@@ -26,7 +26,7 @@ test('imports every fixture workflow [full]', { skip }, async (t) => {
   }
 });
 
-test('the format is detected from the content, and an unknown format is rejected', async () => {
+test("the importer detects a file's format from its content and rejects unknown formats", async () => {
   assert.equal(isRecorded('{"name": "x", "workflow": {}}'), true);
   assert.equal(isRecorded('{"apiVersion": "argoproj.io/v1alpha1"}'), false);
   assert.equal(isRecorded('jobs: {}'), false);
@@ -50,7 +50,7 @@ test('the format is detected from the content, and an unknown format is rejected
   assert.match(String(error.data['hint']), /GitHub Actions, GitLab CI and Argo/);
 });
 
-test('several YAML documents and unindented multi-line strings are accepted', async (t) => {
+test('the importer accepts multi-document YAML and unindented multi-line strings', async (t) => {
   const { yaml, notes } = await importWritten(
     t,
     `kind: ConfigMap

@@ -24,7 +24,7 @@ test('decodes a backup that arrives one byte at a time', async () => {
   assert.deepEqual([summary, seen], [{ runs: 1 }, ['state', 'name 7 content']]);
 });
 
-test('detects truncation, corrupted bytes and trailing data', async () => {
+test('the backup reader detects truncation, corrupted bytes and trailing data', async () => {
   const damaged: Uint8Array[] = [Buffer.concat([file, Buffer.of(0)])];
   for (const [at, byte] of file.entries())
     damaged.push(file.subarray(0, at), file.with(at, byte ^ 1));

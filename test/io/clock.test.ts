@@ -9,7 +9,7 @@ clockConformance('real', () => ({
   pass: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
 }));
 
-test('deferred work runs between the current event and the next', async () => {
+test('a deferred callback runs after the current event and before the next one', async () => {
   const clock = realClock();
   const order: string[] = [];
   await new Promise<void>((resolve) => {
@@ -33,7 +33,7 @@ test('the wall clock matches Date.now(), and random values are in range', () => 
   assert.notDeepEqual(random.bytes(16), random.bytes(16));
 });
 
-test('nested settle callbacks run in the same turn, and an endless chain does not starve other events', async () => {
+test('nested clock callbacks run in the same event loop iteration without starving other events', async () => {
   const clock = realClock();
   const order: string[] = [];
   let rounds = 0;
@@ -57,7 +57,7 @@ test('nested settle callbacks run in the same turn, and an endless chain does no
 });
 
 test(
-  'work caused by an end-of-turn callback settles before the next events',
+  'work scheduled at the end of an event loop iteration finishes before the next event',
   { skip: performance.nodeTiming.uvMetricsInfo === undefined && 'Node.js does not count turns' },
   async () => {
     const clock = realClock();

@@ -10,7 +10,7 @@ function answerOf(command: string, timeoutMs?: number): Promise<{ isOff: boolean
   return new Promise((resolve) => fenceCommand(command, timeoutMs)(node, resolve));
 }
 
-test('passes node details in environment variables, and reports the last line of output', async () => {
+test('the fencing command receives node details in environment variables, and its last output line is reported', async () => {
   const command = 'echo first; echo "$SKEIN_FENCED_NODE $SKEIN_FENCED_ID $SKEIN_FENCED_ADDRESSES"';
   assert.deepEqual(await answerOf(command), {
     isOff: true,
@@ -18,7 +18,7 @@ test('passes node details in environment variables, and reports the last line of
   });
 });
 
-test('a nonzero exit code or a missing command does not confirm fencing', async () => {
+test('a node is not confirmed as off if the fencing command fails or is missing', async () => {
   assert.deepEqual(await answerOf('echo no answer >&2; exit 3'), {
     isOff: false,
     said: 'no answer',
@@ -26,7 +26,7 @@ test('a nonzero exit code or a missing command does not confirm fencing', async 
   assert.equal((await answerOf('/nowhere/plug off')).isOff, false);
 });
 
-test('a command that times out is killed with its children [full]', async () => {
+test('a fencing command that times out is killed along with its child processes [full]', async () => {
   const { isOff, said } = await answerOf('sleep 100 & echo $!; wait', 2000);
   assert.equal(isOff, false);
   assert.match(said, /^\d+$/);

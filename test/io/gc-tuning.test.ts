@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
 
-test('sets the GC flag only if this Node.js supports it', () => {
+test('sets the GC flag only if the Node.js version supports it', () => {
   const { stderr, status } = spawnSync(
     process.execPath,
     [

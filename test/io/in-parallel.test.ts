@@ -8,7 +8,7 @@ import { inParallel } from '../../src/io/in-parallel.ts';
 const items = Array.from({ length: 100 }, (_, i) => i);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('processes each item once, at most 16 at a time', async () => {
+test('a parallel loop processes each item once, at most 16 at a time', async () => {
   const done: number[] = [];
   let now = 0;
   let most = 0;
@@ -21,7 +21,7 @@ test('processes each item once, at most 16 at a time', async () => {
   assert.deepEqual([done.toSorted((a, b) => a - b), most], [items, 16]);
 });
 
-test('starts no more items after an error', async () => {
+test('a parallel loop stops processing new items after an error', async () => {
   let begun = 0;
   await assert.rejects(
     inParallel(items, async (item) => {

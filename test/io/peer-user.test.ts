@@ -34,7 +34,7 @@ async function accepted(t: TestContext, listen: string, dial: string) {
 }
 
 test(
-  'the owner of a connection is found over IPv4, IPv6, and IPv4 on an IPv6 socket',
+  'identifies the OS user of a connection over IPv4, IPv6 and IPv4-mapped IPv6',
   { skip: elsewhere },
   async (t) => {
     const users = new PeerUsers();
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  'concurrent lookups share one non-blocking read of 50,000 sockets',
+  'concurrent user lookups share one non-blocking read of a 50,000-entry socket table',
   { skip: elsewhere },
   async (t) => {
     const rows = Array.from({ length: 50_000 }, (_, i) =>
@@ -131,11 +131,15 @@ test(
   },
 );
 
-test('finds the owner of a port only if it is listening', { skip: elsewhere }, async (t) => {
-  const { socket, client } = await accepted(t, '127.0.0.1', '127.0.0.1');
-  assert.deepEqual(listeningUsers(socket.localPort ?? 0), [process.geteuid?.()]);
-  assert.deepEqual(listeningUsers(client.localPort ?? 0), []);
-});
+test(
+  'finds the user who owns a port only if a socket is listening on it',
+  { skip: elsewhere },
+  async (t) => {
+    const { socket, client } = await accepted(t, '127.0.0.1', '127.0.0.1');
+    assert.deepEqual(listeningUsers(socket.localPort ?? 0), [process.geteuid?.()]);
+    assert.deepEqual(listeningUsers(client.localPort ?? 0), []);
+  },
+);
 
 test('user lookup returns nothing if the socket tables are unavailable', async () => {
   const users = new PeerUsers({ tcp: '/nonexistent/tcp', tcp6: '/nonexistent/tcp6' });
@@ -144,7 +148,7 @@ test('user lookup returns nothing if the socket tables are unavailable', async (
 });
 
 test(
-  "trusts the node's own user where users can be distinguished",
+  'a node trusts its own OS user only on systems that can identify the connecting user',
   { skip: elsewhere },
   async () => {
     const trusted = await trustedUsers();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { executableName, programName } from '../../src/io/program-name.ts';
 
-test('the program name is skein when installed, and the launch command in a checkout', () => {
+test('the displayed program name is `skein` when installed, or the launch command in a source checkout', () => {
   const checkout = 'file:///srv/ada/skein/dist/node.js';
   const installed = 'file:///usr/lib/node_modules/skein/dist/node.js';
   assert.equal(programName('/usr/bin/skein', checkout), 'skein');
@@ -11,7 +11,7 @@ test('the program name is skein when installed, and the launch command in a chec
   assert.equal(programName('/srv/ada/skein/dist/node.js', checkout), 'node dist/node.js');
 });
 
-test('the single executable shows its bare name only if it is on PATH', () => {
+test('the standalone executable shows its name without a directory only if it is on PATH', () => {
   assert.equal(executableName('skein', '/usr/bin'), 'skein');
   assert.equal(executableName('/usr/local/bin/skein', '/usr/bin:/usr/local/bin/'), 'skein');
   assert.equal(executableName('./skein-x64', ':/usr/bin'), './skein-x64');

@@ -33,7 +33,7 @@ test('prefixes colliding file names with the module and item index', () => {
   ]);
 });
 
-test('an archive has a copy of the files behind a directory symlink', () => {
+test('an archive includes copies of the files in a symlinked directory', () => {
   const marks = { mode: 0o755, changedUs: 0 };
   const folders = [
     { path: 'site/v2', marks },

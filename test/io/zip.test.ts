@@ -68,27 +68,31 @@ const hasPython = ((): boolean => {
 })();
 const skip = hasPython ? false : 'there is no python3 here';
 
-test('archives files, executables and directories with any name', { skip }, async (t) => {
-  const entries = [
-    entry('run/Füße 😀.txt', 'one\n'),
-    entry('run/tool', '#!/bin/sh\n', 0o100755),
-    entry('run/empty', ''),
-    entry('run/folder/', '', 0o040755),
-  ];
-  const archive = await bytesOf(entries);
-  assert.equal(archive.length, zipLength(entries));
-  const at = changed.getTime() / 1000;
-  assert.deepEqual(read(t, archive), {
-    bad: null,
-    count: 4,
-    files: [
-      ['run/Füße 😀.txt', 0o100644, at, 'one\n'],
-      ['run/tool', 0o100755, at, '#!/bin/sh\n'],
-      ['run/empty', 0o100644, at, ''],
-      ['run/folder/', 0o040755, at, ''],
-    ],
-  });
-});
+test(
+  'a ZIP archive can contain files, executables and directories with any name',
+  { skip },
+  async (t) => {
+    const entries = [
+      entry('run/Füße 😀.txt', 'one\n'),
+      entry('run/tool', '#!/bin/sh\n', 0o100755),
+      entry('run/empty', ''),
+      entry('run/folder/', '', 0o040755),
+    ];
+    const archive = await bytesOf(entries);
+    assert.equal(archive.length, zipLength(entries));
+    const at = changed.getTime() / 1000;
+    assert.deepEqual(read(t, archive), {
+      bad: null,
+      count: 4,
+      files: [
+        ['run/Füße 😀.txt', 0o100644, at, 'one\n'],
+        ['run/tool', 0o100755, at, '#!/bin/sh\n'],
+        ['run/empty', 0o100644, at, ''],
+        ['run/folder/', 0o040755, at, ''],
+      ],
+    });
+  },
+);
 
 test('archives more files than the classic ZIP format allows [full]', { skip }, async (t) => {
   const entries = Array.from({ length: 70_000 }, (_, at) => entry(`f${at}`, 'text'));
@@ -98,14 +102,14 @@ test('archives more files than the classic ZIP format allows [full]', { skip }, 
   assert.deepEqual([bad, count], [null, 70_000]);
 });
 
-test("aborts the archive if a file's size differs from the declared size", async () => {
+test("aborts writing a ZIP archive if a file's size differs from the declared size", async () => {
   await assert.rejects(
     bytesOf([{ ...entry('a', 'text'), size: 5 }]),
     /a is 4 bytes long, expected 5/,
   );
 });
 
-test('the fallback checksum for old Node.js matches the built-in one', () => {
+test('the fallback CRC-32 for older Node.js versions matches the built-in implementation', () => {
   const [one, other] = [Buffer.from('some text'), Buffer.from([0, 255, 7])];
   assert.equal(ownCrc32(other, ownCrc32(one)), crc32(other, crc32(one)));
 });

@@ -18,7 +18,7 @@ function loads(text: string): boolean {
   }
 }
 
-test('the schema accepts the sample values that the loader accepts, for every key', () => {
+test('the configuration schema and loader both accept the sample value for every key', () => {
   const samples = 'true yes 4 "4" 007 1.5s 12s 7d 50% 2GiB gpu [a,b] cpu=1 10.0.0.1 19-07 ""';
   for (const { flag, choices = [] } of configKeys) {
     const files = ['', ...samples.split(' '), ...choices].map((value) => `${flag}: ${value}`);
@@ -28,7 +28,7 @@ test('the schema accepts the sample values that the loader accepts, for every ke
   assert.ok(validate(parse('# Only a comment.')));
 });
 
-test('the schema and the loader reject unknown keys, secrets and malformed values', () => {
+test('the configuration schema and loader both reject unknown keys, secrets and malformed values', () => {
   for (const text of [
     'slot: 4',
     'key: secret',

@@ -29,7 +29,7 @@ test('converts returned objects, other JSON values and undefined to output value
   assert.deepEqual(kept(new Date(0)), { value: '1970-01-01T00:00:00.000Z' });
 });
 
-test('rejects and names a value that cannot be converted to JSON', () => {
+test('the error for an output value that cannot be converted to JSON includes its name', () => {
   const cycle: Record<string, unknown> = {};
   cycle['self'] = cycle;
   assert.match(refused({ big: 1n }), /value "big" cannot be converted to JSON: .*BigInt/);
@@ -58,7 +58,7 @@ test('replaces lone surrogates so that all replicas store the same value', () =>
   });
 });
 
-test("an execution's outcome stays within the limits, whatever its final message contains", () => {
+test("an execution's result stays within the size limits, whatever its process reports", () => {
   const head = fc.oneof(
     fc.json(),
     fc.string(),

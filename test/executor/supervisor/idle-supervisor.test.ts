@@ -75,7 +75,7 @@ test('a node with nothing to clean up starts its supervisor on demand [full]', a
   assert.deepEqual(readdirSync(workDir), []);
 });
 
-test('deletes old directories at startup even if no module runs [full]', async (t) => {
+test('deletes old working directories at startup even if no module runs [full]', async (t) => {
   for (const old of ['s-0123abcd', 'c-0123456789ab', 'kept/expired']) {
     const { executor, workDir, retirement } = lab(t);
     mkdirSync(join(workDir, 'kept/recent'), { recursive: true });
@@ -89,7 +89,7 @@ test('deletes old directories at startup even if no module runs [full]', async (
   }
 });
 
-test('a kept directory and the log outlive the supervisor [full]', async (t) => {
+test("a failed module's working directory and log remain after the supervisor exits [full]", async (t) => {
   const { run, workDir, retirement } = lab(t);
   const { log } = await run(command('echo clue > file; seq 100000; exit 1', { keepFailed: true }));
   await retirement();
@@ -98,22 +98,26 @@ test('a kept directory and the log outlive the supervisor [full]', async (t) => 
   assert.equal(log?.size, 588_895);
 });
 
-test('ignores an idle report that races with a new job [full]', { skip }, async (t) => {
-  // Without launchers, a command's parent is its supervisor.
-  const { run, executor } = lab(t, { maxLaunchers: 0 });
-  await run(command('true'));
-  const pid = executor.supervisorPid!;
-  process.kill(pid, 'SIGSTOP');
-  await sleep(3 * IDLE_MS);
-  const crossing = run(command('sleep 0.2; echo $PPID'));
-  await sleep(IDLE_MS);
-  process.kill(pid, 'SIGCONT');
-  assert.equal((await crossing).tail, `${pid}\n`);
-});
+test(
+  "the executor ignores a supervisor's idle notification that races with a new job [full]",
+  { skip },
+  async (t) => {
+    // Without launchers, a command's parent is its supervisor.
+    const { run, executor } = lab(t, { maxLaunchers: 0 });
+    await run(command('true'));
+    const pid = executor.supervisorPid!;
+    process.kill(pid, 'SIGSTOP');
+    await sleep(3 * IDLE_MS);
+    const crossing = run(command('sleep 0.2; echo $PPID'));
+    await sleep(IDLE_MS);
+    process.kill(pid, 'SIGCONT');
+    assert.equal((await crossing).tail, `${pid}\n`);
+  },
+);
 
 for (const signal of ['SIGCONT', 'SIGKILL'] as const)
   test(
-    `sending ${signal} to a retiring supervisor does not affect the new supervisor's module [full]`,
+    `sending ${signal} to an exiting supervisor does not affect the new supervisor's module [full]`,
     { skip },
     async (t) => {
       const { run, retiree, workDir } = await withPausedRetiree(t);
@@ -144,12 +148,16 @@ for (const signal of ['SIGCONT', 'SIGKILL'] as const)
     },
   );
 
-test('stopping waits for a retiring supervisor [full]', { skip }, async (t) => {
-  const { executor, retiree } = await withPausedRetiree(t);
-  setTimeout(() => killQuietly(retiree, 'SIGCONT'), 100);
-  await new Promise<void>((resolve) => executor.stop(resolve));
-  assert.equal(lives(retiree), false);
-});
+test(
+  'executor shutdown waits for a supervisor that is still exiting [full]',
+  { skip },
+  async (t) => {
+    const { executor, retiree } = await withPausedRetiree(t);
+    setTimeout(() => killQuietly(retiree, 'SIGCONT'), 100);
+    await new Promise<void>((resolve) => executor.stop(resolve));
+    assert.equal(lives(retiree), false);
+  },
+);
 
 test('jobs that arrive while an idle supervisor is exiting run exactly once [full]', async (t) => {
   const { run, retirement } = lab(t, { supervisorIdleMs: 2 });
@@ -163,7 +171,7 @@ test('jobs that arrive while an idle supervisor is exiting run exactly once [ful
   assert.equal(readFileSync(file, 'utf8'), `${numbers.join('\n')}\n`);
 });
 
-test('a fence deadline set while idle applies to later jobs [full]', async (t) => {
+test('a lease deadline set while the node is idle applies to later jobs [full]', async (t) => {
   for (const isRetired of [false, true]) {
     const { run, executor, retirement } = lab(t, isRetired ? {} : { supervisorIdleMs: 60_000 });
     await run(command('true'));
@@ -177,7 +185,7 @@ test('a fence deadline set while idle applies to later jobs [full]', async (t) =
   }
 });
 
-test('a pooled process keeps the supervisor alive, and a new supervisor receives the bundle again [full]', async (t) => {
+test('a pooled process keeps the supervisor alive, and code bundles are resent to a new supervisor [full]', async (t) => {
   const { run, executor, retirement } = lab(t);
   const call = async (): Promise<number> =>
     Number(
@@ -243,7 +251,7 @@ test('reports a supervisor crash or version mismatch [full]', { skip }, async (t
   assert.match(errors.join('\n'), /\(SIGABRT\)\n.*was updated while this node was running/);
 });
 
-test('retries a failed deletion of a kept directory only once an hour', async (t) => {
+test('retries a failed deletion of a retained working directory only once an hour', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const due = ['stuck'];
   t.mock.method(KeptDirectories.prototype, 'check', async () => due);

@@ -23,7 +23,7 @@ function pidFile(t: TestContext): string {
   return file;
 }
 
-test('the deadline can be extended, and no effectful module starts after it [full]', async (t) => {
+test('no effectful module starts after the lease deadline unless the lease is extended [full]', async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   executor.setFenceDeadline(performance.now() + 1_500);
@@ -44,7 +44,7 @@ test('the deadline can be extended, and no effectful module starts after it [ful
 });
 
 test(
-  'a stalled supervisor honours only deadline extensions that were sent in time',
+  'a stalled supervisor honours only lease renewals that were sent in time',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -94,7 +94,7 @@ test(
 );
 
 test(
-  'a module started during the clean-up of a dead supervisor waits, and can be cancelled [full]',
+  'a new module waits for a crashed supervisor to be cleaned up, and can be cancelled meanwhile [full]',
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -151,7 +151,7 @@ test(
 );
 
 test(
-  "requeues commands killed by a service manager's stop signal, while functions continue [full]",
+  "a service manager's stop signal requeues command modules but does not interrupt function modules [full]",
   { skip },
   async (t) => {
     const { run, executor } = bench(t);

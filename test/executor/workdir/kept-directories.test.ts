@@ -24,11 +24,11 @@ function bed(t: TestContext, isLow: () => boolean = () => false) {
   return { kept, keep, names: () => readdirSync(join(workDir, 'kept')).toSorted() };
 }
 
-test('the name of a kept directory is one safe path segment', () => {
+test("a retained working directory's name is a single safe path segment", () => {
   assert.equal(keptName('7f01-ab', '../build/x[3]', 9), '7f01-ab._build_x_3_.9');
 });
 
-test('limits the number of kept directories per run and per node [full]', async (t) => {
+test('limits the number of retained working directories per run and per node [full]', async (t) => {
   const { kept, keep, names } = bed(t);
   for (let at = 0; at < KEPT_DIRECTORIES_PER_RUN_MAX; at++) assert.ok(keep('old', at, 60_000));
   assert.equal(keep('old', 1000), undefined);
@@ -39,7 +39,7 @@ test('limits the number of kept directories per run and per node [full]', async 
   assert.ok(names().every((name) => name.startsWith('new')));
 });
 
-test('deletes kept directories when they expire or the disk is nearly full', async (t) => {
+test('deletes retained working directories when they expire or the disk is nearly full', async (t) => {
   let room = Infinity;
   const { kept, keep, names } = bed(t, () => names().length > room);
   keep('a', 0, KEPT_DIRECTORY_AGE_MS_MAX + 60_000);
@@ -52,7 +52,7 @@ test('deletes kept directories when they expire or the disk is nearly full', asy
   assert.deepEqual(names(), ['c.test.0']);
 });
 
-test('a failed command keeps its directory across a restart, until an attempt succeeds', async (t) => {
+test("a failed command's working directory is retained across restarts until an attempt succeeds", async (t) => {
   const first = bench(t);
   const failing = 'echo evidence > made.txt; exit 3';
   assert.deepEqual((await first.run(command(failing))).error, {

@@ -20,7 +20,7 @@ import { foldingDirectory, NO_FOLDING_DISK } from '../../support/folding-disk.ts
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command, temporaryFolder, type ExecutionOptions } from '../harness.ts';
 
-test('flags names that could collide on some file system', () => {
+test('detects file names that could collide on some file systems', () => {
   for (const pair of [
     'a|A',
     '\u00E9|E\u0301',
@@ -35,7 +35,7 @@ test('flags names that could collide on some file system', () => {
   assert.deepEqual(similarPaths(['D/a', 'd/b', 'e', 'é', 'x/a', 'x/a']), ['D', 'd']);
 });
 
-test('probes the disk only for names that could collide', async (t) => {
+test('probes the disk only for file names that could collide', async (t) => {
   const folder = temporaryFolder(t);
   assert.deepEqual(await findClashes(join(folder, 'unused'), ['a', 'b']), []);
   write(folder, { a: '' });
@@ -44,7 +44,7 @@ test('probes the disk only for names that could collide', async (t) => {
   assert.deepEqual(readdirSync(folder), ['a']);
 });
 
-test('Unicode forms clash on a simulated disk that normalises names', async (t) => {
+test('equivalent Unicode file names collide on a file system that normalises names', async (t) => {
   const { readFile, writeFile } = fs;
   t.mock.method(fs, 'readFile', (file: string) => readFile(file.normalize(), 'utf8'));
   t.mock.method(fs, 'writeFile', (file: string, text: string, options: object) =>

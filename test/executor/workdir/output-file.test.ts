@@ -24,7 +24,7 @@ function problem(text: string): string {
   return result.message;
 }
 
-test('parses name=value lines as strings, and the last value wins', () => {
+test('parses name=value output lines as strings, keeping the last value of a repeated name', () => {
   assert.deepEqual(values('a=1\nb=true\n\nc={"x":1}\na=2\nempty=\neq=x=y\r\n'), {
     a: '2',
     b: 'true',
@@ -34,7 +34,7 @@ test('parses name=value lines as strings, and the last value wins', () => {
   });
 });
 
-test('here-documents preserve all lines, including those that look like entries', () => {
+test('a here-document in an output file preserves lines that look like assignments', () => {
   assert.deepEqual(values('r<<END\nx=1\n\n  two<<Y\nEND\nz=last<<not a heredoc'), {
     r: 'x=1\n\n  two<<Y',
     z: 'last<<not a heredoc',
@@ -42,7 +42,7 @@ test('here-documents preserve all lines, including those that look like entries'
   assert.deepEqual(values('r<<END\nEND\n'), { r: '' });
 });
 
-test('syntax errors include the line number', () => {
+test('output file syntax errors include the line number', () => {
   assert.match(problem('a=1\nnonsense\n'), /line 2: "nonsense" is neither/);
   assert.match(problem('r<<END\nno end'), /line 1: "r<<END" is not closed by a line "END"/);
   assert.match(problem('r<<\nx\n'), /line 1: "r<<" has no delimiter/);
@@ -69,7 +69,7 @@ test('limits the size of each output value, the total size and the number of val
   );
 });
 
-test('values round-trip in both formats', () => {
+test('output values round-trip in both name=value and here-document syntax', () => {
   const name = fc
     .stringMatching(/^[A-Za-z_][A-Za-z0-9_.-]{0,20}$/)
     .filter((text) => text !== '__proto__');
@@ -96,7 +96,7 @@ test('values round-trip in both formats', () => {
   );
 });
 
-test('never throws on arbitrary bytes, and accepts only values within the limits', () => {
+test('the output file parser enforces its limits and never throws on arbitrary bytes', () => {
   const pieces = fc.constantFrom(
     'a=',
     '<<',

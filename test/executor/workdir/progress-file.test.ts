@@ -37,10 +37,10 @@ const cases: readonly (readonly [string, Progress | undefined])[] = [
 ];
 
 for (const [text, expected] of cases)
-  test(`progress: ${JSON.stringify(text).slice(0, 60)}`, () =>
+  test(`parses a progress file containing ${JSON.stringify(text).slice(0, 60)}`, () =>
     assert.deepEqual(parseProgress(text), expected));
 
-test('parsed progress is bounded for any input', () => {
+test('a parsed progress report stays within its limits for any input', () => {
   fc.assert(
     fc.property(
       fc.oneof(

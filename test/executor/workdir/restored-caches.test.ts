@@ -83,7 +83,7 @@ const texts = (a: number, b: number): object => ({
 });
 
 test(
-  'make rebuilds exactly the sources that differ from the cache [full]',
+  'after a cache is restored, `make` rebuilds only the changed source files [full]',
   { skip: noMake },
   async (t) => {
     const project = new Project(t);
@@ -103,7 +103,7 @@ test(
 );
 
 test(
-  'make rebuilds after an input changes or a cache from an earlier version is restored',
+  '`make` rebuilds after an input changes or a cache from an earlier version is restored',
   { skip: noMake },
   async (t) => {
     const project = new Project(t);
@@ -121,7 +121,7 @@ test(
   },
 );
 
-test('a cache neither overwrites a changed source nor brings back a removed one [full]', async (t) => {
+test('restoring a cache neither overwrites changed source files nor recreates deleted ones [full]', async (t) => {
   const project = new Project(t);
   await project.run('echo 1 > made/own', { 'made/a': 'old\n', 'made/gone': '' });
   assert.equal(await project.run('cat made/a; ls made', { 'made/a': 'new\n' }), 'new a own');
@@ -180,13 +180,17 @@ test('a path-dependent cache is neither restored nor replaced while its path is 
 });
 
 const noVenv = without('python3', '-c', 'import venv');
-test('a cached virtualenv works [full]', { skip: noVenv }, async (t) => {
-  const project = new Project(t);
-  const script = `[ "$SKEIN_CACHE_HIT" = true ] || python3 -m venv --without-pip made
+test(
+  'a virtualenv still works after being restored from a cache [full]',
+  { skip: noVenv },
+  async (t) => {
+    const project = new Project(t);
+    const script = `[ "$SKEIN_CACHE_HIT" = true ] || python3 -m venv --without-pip made
     . made/bin/activate; echo "$SKEIN_CACHE_HIT"; python3 -c 'import sys; print(sys.prefix != sys.base_prefix)'`;
-  assert.equal(await project.run(script, {}, { hit: true }), 'false True');
-  assert.equal(await project.run(script, {}, { hit: true }), 'true True');
-});
+    assert.equal(await project.run(script, {}, { hit: true }), 'false True');
+    assert.equal(await project.run(script, {}, { hit: true }), 'true True');
+  },
+);
 
 const noCMake = noMake || without('cmake', '--version');
 test('a cached CMake directory builds incrementally [full]', { skip: noCMake }, async (t) => {
@@ -207,7 +211,7 @@ const functions = `import { mkdirSync, writeFileSync } from 'node:fs';
   export const exit = () => { write(); process.exit(3); };
   export const load = async ({ workDir }) => { write(); return { text: (await import(workDir + '/text.mjs')).default }; };`;
 
-test('a function at a stable path does not reuse the imports of an earlier call [full]', async (t) => {
+test('a function that runs in the same directory as an earlier call reloads its imports [full]', async (t) => {
   const project = new Project(t);
   for (const text of ['first', 'second']) {
     const inputs = [await inputOf(project.store, { 'text.mjs': `export default '${text}'` })];

@@ -45,7 +45,7 @@ const holders = {
   'was left by the module': 'export SKEIN_EXECUTION=$MARK',
 };
 for (const [what, script] of Object.entries(holders))
-  test(`a directory is not reused while a process ${what}`, { skip }, async (t) => {
+  test(`a source directory is not reused while a process ${what}`, { skip }, async (t) => {
     const { place, pooled } = await pooling(t);
     const { work, mark, give } = await place();
     const env = { ...process.env, WORK: work, MARK: mark };
@@ -64,20 +64,28 @@ const bounds: readonly (readonly [Partial<SourcePoolLimits>, kept: number])[] = 
   [{ diskMargin: Infinity }, 0],
 ];
 for (const [limits, kept] of bounds)
-  test(`the pool obeys ${Object.keys(limits)[0]}`, { skip }, async (t) => {
-    const { place, pooled } = await pooling(t, limits);
-    for (const { give } of [await place(), await place(), await place()]) give();
-    assert.ok(await until(() => pooled().length <= kept));
-  });
+  test(
+    `the source directory pool respects its ${Object.keys(limits)[0]} limit`,
+    { skip },
+    async (t) => {
+      const { place, pooled } = await pooling(t, limits);
+      for (const { give } of [await place(), await place(), await place()]) give();
+      assert.ok(await until(() => pooled().length <= kept));
+    },
+  );
 
-test("deletes a module's files from an idle pooled directory", { skip }, async (t) => {
-  const { folder, place, pooled } = await pooling(t, { checkMs: 10 });
-  const { work, give } = await place();
-  fs.writeFileSync(join(work, 'a/built'), '');
-  give();
-  const isClean = (name: string): boolean => !fs.existsSync(join(folder, name, 'a/built'));
-  assert.ok(await until(() => pooled().every(isClean) && fs.readdirSync(folder).length <= 1));
-});
+test(
+  'files created by a module are deleted once its pooled source directory is idle',
+  { skip },
+  async (t) => {
+    const { folder, place, pooled } = await pooling(t, { checkMs: 10 });
+    const { work, give } = await place();
+    fs.writeFileSync(join(work, 'a/built'), '');
+    give();
+    const isClean = (name: string): boolean => !fs.existsSync(join(folder, name, 'a/built'));
+    assert.ok(await until(() => pooled().every(isClean) && fs.readdirSync(folder).length <= 1));
+  },
+);
 
 test(
   'a pooled directory is reused for different sources unless its module was killed [full]',

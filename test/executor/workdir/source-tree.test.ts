@@ -128,47 +128,51 @@ const round = fc.record({
   }),
 });
 
-test('a restored directory equals a fresh copy, after any changes [both]', { skip }, async (t) => {
-  const sourceOf = sourcesIn(t);
-  const property = fc.asyncProperty(
-    fc.array(round, { minLength: 1, maxLength: 3 }),
-    async (rounds) => {
-      const top = temporaryFolder(t);
-      const outside = join(top, 'outside');
-      fs.mkdirSync(outside);
-      for (const name of ['one', 'two']) fs.writeFileSync(join(outside, name), 'mine');
-      const untouched = contentOf(outside);
-      await copyFiles(join(top, 'work'), sourceOf(0), never);
-      const tree = await SourceTree.of(join(top, 'work'), layoutOf(sourceOf(0)));
-      for (const [at, { variant, changes }] of rounds.entries()) {
-        for (const [name, first, second] of changes) {
-          try {
-            const all = entriesOf(tree.root);
-            // The directory itself can be changed, but the next test covers replacing it.
-            const paths = /^(?:touch|chmod|add)/.test(name) ? all : all.slice(1);
-            mutations[name]!(
-              paths[first % paths.length]!,
-              all[1 + (second % (all.length - 1))]!,
-              outside,
-            );
-          } catch {
-            // Not every change applies to every entry.
+test(
+  'resetting a modified source directory makes it identical to a fresh copy [both]',
+  { skip },
+  async (t) => {
+    const sourceOf = sourcesIn(t);
+    const property = fc.asyncProperty(
+      fc.array(round, { minLength: 1, maxLength: 3 }),
+      async (rounds) => {
+        const top = temporaryFolder(t);
+        const outside = join(top, 'outside');
+        fs.mkdirSync(outside);
+        for (const name of ['one', 'two']) fs.writeFileSync(join(outside, name), 'mine');
+        const untouched = contentOf(outside);
+        await copyFiles(join(top, 'work'), sourceOf(0), never);
+        const tree = await SourceTree.of(join(top, 'work'), layoutOf(sourceOf(0)));
+        for (const [at, { variant, changes }] of rounds.entries()) {
+          for (const [name, first, second] of changes) {
+            try {
+              const all = entriesOf(tree.root);
+              // The directory itself can be changed, but the next test covers replacing it.
+              const paths = /^(?:touch|chmod|add)/.test(name) ? all : all.slice(1);
+              mutations[name]!(
+                paths[first % paths.length]!,
+                all[1 + (second % (all.length - 1))]!,
+                outside,
+              );
+            } catch {
+              // Not every change applies to every entry.
+            }
           }
+          tree.moveTo(join(top, `work-${at}`));
+          await tree.restore(layoutOf(sourceOf(variant)), join(temporaryFolder(t), 'trash'), never);
+          await copyFiles(join(top, `fresh-${at}`), sourceOf(variant), never);
+          assert.deepEqual(contentOf(tree.root), contentOf(join(top, `fresh-${at}`)));
+          assert.deepEqual(contentOf(outside), untouched);
         }
-        tree.moveTo(join(top, `work-${at}`));
-        await tree.restore(layoutOf(sourceOf(variant)), join(temporaryFolder(t), 'trash'), never);
-        await copyFiles(join(top, `fresh-${at}`), sourceOf(variant), never);
-        assert.deepEqual(contentOf(tree.root), contentOf(join(top, `fresh-${at}`)));
-        assert.deepEqual(contentOf(outside), untouched);
-      }
-      await removeTree(top);
-    },
-  );
-  await fc.assert(property, { numRuns: byTier(15, 200) });
-});
+        await removeTree(top);
+      },
+    );
+    await fc.assert(property, { numRuns: byTier(15, 200) });
+  },
+);
 
 test(
-  'keeps unmodified files, and detects changes made right after a file is placed',
+  'resetting a source directory keeps unmodified files and detects edits made just after copying',
   { skip },
   async (t) => {
     const [top, sourceOf] = [temporaryFolder(t), sourcesIn(t)];

@@ -47,7 +47,7 @@ test("deletes a module's context files immediately, and its directories soon aft
   rmSync(root, { recursive: true });
 });
 
-test('reuses a spare directory only if it is pristine [full]', async (t) => {
+test('a pooled directory is reused only if it has not been modified [full]', async (t) => {
   const root = temporaryFolder(t);
   const removed: string[] = [];
   const spare = new DirectoryPool(['in'], (path) => removed.push(path));
@@ -82,7 +82,7 @@ test('reuses a spare directory only if it is pristine [full]', async (t) => {
   assert.equal(spare.take(join(root, 'last')), false);
 });
 
-test('reuses an abandoned input directory, but never a working directory', async (t) => {
+test('input directories can be reused, but working directories cannot', async (t) => {
   const root = temporaryFolder(t);
   for (const isAbandoned of [true, false]) {
     const { path, work, inputs } = makeExecutionDirectory(join(root, `old-${isAbandoned}`), '{}');

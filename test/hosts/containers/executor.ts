@@ -59,7 +59,7 @@ test('a traced execution passes TRACEPARENT into its container', async (t) => {
   assert.equal(tail, `${traceparentOf(traced.runId, traced.fence, 1)}\n`);
 });
 
-test('environment variables reach the command, but not the client, the engine or the disk', async (t) => {
+test('environment variables reach a containerised command without leaking to the container CLI, engine or disk', async (t) => {
   process.env['OF_THE_NODE'] = process.env['http_proxy'] = 'http://localhost:1';
   t.after(() => delete process.env['http_proxy']);
   const { run, container, written, shared, workDir } = lab(t);
@@ -119,7 +119,7 @@ test('steps share a container and its background processes, and a timeout stops 
   );
 });
 
-test('a container requires only sh, prefers bash and receives SIGTERM', async (t) => {
+test('a containerised command uses bash if available, falls back to sh, and receives SIGTERM', async (t) => {
   const { compile, executor, container, shared, written } = lab(t);
   execFileSync('mkfifo', [join(shared, 'silent')]);
   for (const [name, programs, shell] of [
@@ -159,7 +159,7 @@ test("a failure in a pipe fails the module if the image's sh has pipefail", asyn
   );
 });
 
-test('a missing program or interpreter is blamed on the image, even if the node has it', async (t) => {
+test('a program missing from the image is reported as an image problem, even if the node has it installed', async (t) => {
   const { run } = lab(t);
   const [program, interpreter] = await Promise.all([
     run({ container: TEST_IMAGE, run: 'bash -c true' }),
@@ -181,7 +181,7 @@ test('logs a Docker warning about an ignored option only once', async (t) => {
   assert.match(tail, /^docker: WARNING: Published ports are discarded.*\n$/);
 });
 
-test('a node that cannot pass GPUs into a container names the missing toolkit', async (t) => {
+test('a node that cannot pass GPUs into a container reports which toolkit is missing', async (t) => {
   const { compile, executor } = lab(t);
   const gpus = [
     { vendor: 'nvidia', id: '63', name: 'A100', memory: 0, uuid: '', path: '' },
@@ -193,7 +193,7 @@ test('a node that cannot pass GPUs into a container names the missing toolkit', 
   assert.match(error?.message ?? '', /; the node needs the NVIDIA Container Toolkit/);
 });
 
-test('distinguishes exit code 125 from engine failures such as a missing volume', async (t) => {
+test("distinguishes a command's exit code 125 from a container engine failure", async (t) => {
   const { run, shared } = lab(t);
   const absent = join(shared, 'absent');
   const [own, missing, mount, option] = await Promise.all([
@@ -243,7 +243,7 @@ test('two services with the same fixed port are reachable from the host and from
   assert.deepEqual(containers(), []);
 });
 
-test('a service is checked and stopped inside its container, and its failure is reported', async (t) => {
+test('a containerised service supports health checks, shutdown and failure reporting', async (t) => {
   const { run, container, shared } = lab(t);
   const db = {
     container,
@@ -279,7 +279,7 @@ test('a container left behind by a supervisor is removed at the next startup', a
   engine('rm', foreign.trim());
 });
 
-test('a dead engine counts as a node failure, unless the module may have had side effects', async (t) => {
+test('in a container module, a dead engine counts as a node failure, unless the module may have had side effects', async (t) => {
   const { run, container, written } = lab(t);
   // podman has no daemon, so its running containers do not depend on one.
   const running =
@@ -330,7 +330,7 @@ test("modules and services inherit the groups of the node's user", async (t) => 
 // This test comes last, because it gives up root.
 const skip = boxEngine === 'podman' && 'needs an engine that an ordinary user can use';
 test(
-  "the node's user is the owner of all files, even those created by root",
+  "the node's user is the owner of all files created in a container, even those created by root",
   { skip },
   async (t) => {
     if (boxEngine === 'docker') {

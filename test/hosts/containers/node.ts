@@ -10,7 +10,7 @@ import { TEST_IMAGE } from '../support/engine-box.ts';
 
 const EXAMPLE = join(import.meta.dirname, '../../../examples/container');
 
-scenario('containers on a node', {}, async (cluster, step) => {
+scenario('a node runs modules in containers', {}, async (cluster, step) => {
   const node = await cluster.launch('a', { env: { PATH: process.env['PATH']! } });
   await cluster.leader();
   const path = (name: string): string => join(cluster.root, name);

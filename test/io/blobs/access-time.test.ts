@@ -18,7 +18,7 @@ function sealedFile(t: test.TestContext): string {
   return file;
 }
 
-test('setting the access time keeps a file sealed', async (t) => {
+test("updating a blob's access time does not mark it as modified", async (t) => {
   const file = sealedFile(t);
   await setAccessTime(file, USED_AT);
   const stats = statSync(file);
@@ -26,7 +26,7 @@ test('setting the access time keeps a file sealed', async (t) => {
 });
 
 test(
-  'a write that happens while the access time is being set breaks the seal',
+  'a write to a blob is detected even while its access time is being updated',
   { skip: !canOmitTime && 'this version of Node.js must set both times' },
   async (t) => {
     const file = sealedFile(t);

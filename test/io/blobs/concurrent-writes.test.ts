@@ -52,7 +52,7 @@ for (const size of [0, 5, BLOB_CHUNK_BYTES + 5]) {
   });
 }
 
-test('writing to a stored blob breaks its seal', async (t) => {
+test('writing to a stored blob marks it as modified', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-growing-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, 'file');

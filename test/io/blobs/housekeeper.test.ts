@@ -127,7 +127,7 @@ test('garbage collection deletes expired blobs but keeps live, pinned and recent
   );
 });
 
-test('pinning a list pins its files', async (t) => {
+test('pinning a file list also pins every file in it', async (t) => {
   const first = lab(t);
   const member = await first.put('member', 2 * RETENTION_MS);
   const tree = await first.put(
@@ -141,7 +141,7 @@ test('pinning a list pins its files', async (t) => {
   assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
-test('a list pinned during the liveness query keeps its files', async (t) => {
+test('garbage collection keeps the files in a list that is pinned while collection is in progress', async (t) => {
   let asked = (): void => undefined;
   const first = lab(t, {
     read: (_query, _argument, done) => (
@@ -175,7 +175,7 @@ test('a list pinned during the liveness query keeps its files', async (t) => {
   );
 });
 
-test('a damaged file list aborts the sweep', async (t) => {
+test('garbage collection aborts if a file list is corrupt', async (t) => {
   const first = lab(t);
   const member = await first.put('member', 2 * RETENTION_MS);
   const tree = await first.put(
@@ -229,7 +229,7 @@ test('rejects new outputs instead of evicting blobs that runs need', async (t) =
   assert.deepEqual(second.here(), [live]);
 });
 
-test('removes nothing if the cell does not respond', async (t) => {
+test('garbage collection removes nothing if the cell does not respond', async (t) => {
   const silent: HousekeeperInit['read'] = (_query, _argument, done) =>
     done(new SkeinError('NO_LEADER', 'nobody leads'));
   const first = lab(t, { read: silent, quota: { bytes: 1000 } });
@@ -243,7 +243,7 @@ test('removes nothing if the cell does not respond', async (t) => {
   assert.deepEqual([...(await second.node.standings())], []);
 });
 
-test('removes nothing after a malformed response [full]', async (t) => {
+test('garbage collection removes nothing after a malformed response [full]', async (t) => {
   const needs = [null, 7, [[0]], [[99, true, 0, false]], [['0', true, 0, false]]].map((wrong) => ({
     cell: 'cell',
     founded: 1,
@@ -266,7 +266,7 @@ test('removes nothing after a malformed response [full]', async (t) => {
   }
 });
 
-test('neither expires nor evicts blobs that predate the cell', async (t) => {
+test('garbage collection keeps blobs that were stored before the cell was created', async (t) => {
   const founded = { at: Date.now() };
   const read: HousekeeperInit['read'] = (_query, _argument, done) =>
     setImmediate(() => done(undefined, { cell: 'cell', founded: founded.at, needs: [] }));
@@ -285,7 +285,7 @@ test('neither expires nor evicts blobs that predate the cell', async (t) => {
   );
 });
 
-test('removes nothing if the node changes cells during the query', async (t) => {
+test('garbage collection removes nothing if the node changes cells midway', async (t) => {
   let cell = 0;
   const first = lab(t, {
     read: (_query, _argument, done) =>
@@ -302,7 +302,7 @@ test('removes nothing if the node changes cells during the query', async (t) => 
   assert.equal(first.again().here().length, NEEDS_PER_QUERY_MAX + 1);
 });
 
-test('keeps unrecorded outputs and their listed files regardless of age', async (t) => {
+test('garbage collection keeps outputs that are not yet committed, regardless of age', async (t) => {
   const unrecorded: BlobRef[] = [];
   const first = lab(t, { unrecorded: () => unrecorded });
   const member = await first.put('member', 2 * RETENTION_MS);
@@ -316,7 +316,7 @@ test('keeps unrecorded outputs and their listed files regardless of age', async 
   assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
-test('sweeps run sequentially, even if one is requested just as another ends', async (t) => {
+test('garbage collection passes never overlap, even if one is requested just as another ends', async (t) => {
   let asking = 0;
   let most = 0;
   const read: HousekeeperInit['read'] = (_query, _argument, done) => {
@@ -338,7 +338,7 @@ test('sweeps run sequentially, even if one is requested just as another ends', a
   assert.equal(most, 1);
 });
 
-test('handles more blobs than fit in one query [full]', async (t) => {
+test('garbage collection handles more blobs than fit in one query [full]', async (t) => {
   const first = lab(t);
   const cids: Cid[] = [];
   for (let i = 0; i < NEEDS_PER_QUERY_MAX + 5; i += 1) {

@@ -65,7 +65,7 @@ function bed(t: TestContext): Bed {
   };
 }
 
-test('does not reread unchanged files or upload files that the node already has [full]', async (t) => {
+test('an incremental upload does not reread unchanged files or upload files that the node already has [full]', async (t) => {
   const { folder, has, sent, put, local } = bed(t);
   writeFileSync(path.join(folder, 'small'), 'a');
   writeFileSync(path.join(folder, 'same'), 'a');
@@ -83,7 +83,7 @@ test('does not reread unchanged files or upload files that the node already has 
   assert.equal(sent(), 1, 'the node had lost it');
 });
 
-test('reads a changed file even if its modification time was restored [full]', async (t) => {
+test('an incremental upload reads a changed file even if its modification time was restored [full]', async (t) => {
   const { folder, put, local } = bed(t);
   const file = path.join(folder, 'a');
   writeFileSync(file, 'a');
@@ -99,7 +99,7 @@ test('reads a changed file even if its modification time was restored [full]', a
   assert.notEqual((await put([local('a')]))[0]?.cid, second?.cid, 'nor is a quick change missed');
 });
 
-test('omits a deleted file', async (t) => {
+test('an incremental upload omits a deleted file', async (t) => {
   const { folder, put, local } = bed(t);
   writeFileSync(path.join(folder, 'a'), 'a');
   const file = local('a');

@@ -69,7 +69,7 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 2 * BLOB_CHUNK
 }
 
 for (const deleted of ['.', 'whole', 'manifests', 'parts', 'pins', 'new']) {
-  test(`stores new blobs after blobs/${deleted} is deleted, and stops listing lost blobs`, async (t) => {
+  test(`the blob store stores new blobs after blobs/${deleted} is deleted, and stops listing lost blobs`, async (t) => {
     const path = join(folder(t), 'blobs');
     const { node, store, blobs } = testBlobs(path);
     const put = (size: number) => node.put(pieces(randomBytes(size), 100_000));
@@ -121,7 +121,7 @@ test('detects and removes a blob that is corrupt at any position [full]', async 
   );
 });
 
-test('detects a corrupt manifest', async (t) => {
+test('detects a corrupt blob manifest', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
@@ -129,7 +129,7 @@ test('detects a corrupt manifest', async (t) => {
   assert.equal(await node.verify(cid), false);
 });
 
-test('does not list truncated, foreign or incomplete files', async (t) => {
+test('the blob listing excludes truncated, unrecognised and incomplete files', async (t) => {
   const path = folder(t);
   const first = testBlobs(path);
   const big = await first.node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
@@ -143,7 +143,7 @@ test('does not list truncated, foreign or incomplete files', async (t) => {
   assert.deepEqual(readdirSync(join(path, 'new')), []);
 });
 
-test('reports foreign files in the blob directory without touching them', async (t) => {
+test('reports unrecognised files in the blob directory without touching them', async (t) => {
   const path = folder(t);
   const { cid } = await testBlobs(path).node.put(pieces(randomBytes(10), 10));
   const strays = [join(path, 'whole', '.DS_Store'), join(path, 'whole', `${cid}.tmp`)];
@@ -161,7 +161,7 @@ test('reports foreign files in the blob directory without touching them', async 
   assert.ok(strays.every((stray) => existsSync(stray)));
 });
 
-test('detects and rechecks a modified blob, and does not serve it', async (t) => {
+test('a blob that was modified on disk is verified again and is not served', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(300_000), 100_000));
@@ -214,7 +214,7 @@ test('a failing source stream leaves no partial files', async (t) => {
   assert.deepEqual(readdirSync(join(path, 'new')), []);
 });
 
-test('remove deletes the file and its manifest, and reports a missing blob', async (t) => {
+test('removing a blob deletes its file and manifest, or reports that it does not exist', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(BLOB_CHUNK_BYTES + 1), 1_000_000));
@@ -238,7 +238,7 @@ test(
   },
 );
 
-test('a fetch continues after its caller times out or aborts', async (t) => {
+test('a blob fetch continues after its caller times out or aborts', async (t) => {
   const { node } = testBlobs(folder(t));
   const missing = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
   assert.deepEqual(await node.fetch(missing, { waitMs: 1 }), {
@@ -251,7 +251,7 @@ test('a fetch continues after its caller times out or aborts', async (t) => {
   assert.equal(node.progress(missing).whole, false);
 });
 
-test('when files are moved into place together, only the faulty one fails', async (t) => {
+test('one failing file does not prevent the rest of a batch from being stored', async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const names = await Promise.all(
@@ -299,7 +299,7 @@ test('storing a blob again rewrites its file only if the file was modified', asy
   assert.equal(statSync(file).ino, ino);
 });
 
-test('keeps a blob that is stored while it is being removed', async (t) => {
+test('a blob is kept if it is stored again while being removed', async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 1);
   const { cid } = await node.put(pieces(bytes, 100_000));
@@ -379,7 +379,7 @@ test("a module's output replaces a damaged blob that is being verified", async (
   assert.ok(bytes.equals(readFileSync(file)));
 });
 
-test('a blob is unavailable during verification, and stays unsealed if it is modified', async (t) => {
+test('a blob is unavailable during verification and is not marked as intact if it changes meanwhile', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(1000), 1000));
@@ -402,7 +402,7 @@ test('a blob is unavailable during verification, and stays unsealed if it is mod
   assert.equal(await state(), 'broken');
 });
 
-test('a small blob is readable immediately, but sealed only after a sync', async (t) => {
+test('a small blob is readable immediately but is marked as intact only after syncing to disk', async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);
@@ -426,7 +426,7 @@ test('a small blob is readable immediately, but sealed only after a sync', async
   assert.equal(statSync(file).mode & 0o777, 0o400);
 });
 
-test("a module's output replaces an unsynced small blob", async (t) => {
+test("a module's output replaces a small blob that has not been synced to disk", async (t) => {
   const path = folder(t);
   const { store } = testBlobs(path);
   const bytes = randomBytes(4096);
@@ -447,7 +447,7 @@ test("a module's output replaces an unsynced small blob", async (t) => {
   assert.equal(store.isDurable(cid), true);
 });
 
-test('syncs many concurrent small blobs with few open files [full]', async (t) => {
+test('syncing many small blobs concurrently uses few file descriptors [full]', async (t) => {
   const { store } = testBlobs(folder(t));
   const all = Array.from({ length: 1000 }, (_, i) => Buffer.from(`blob ${i}`));
   const cids = all.map((bytes) => cidOf('raw', createHash('sha256').update(bytes).digest()));

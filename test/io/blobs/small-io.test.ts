@@ -43,7 +43,7 @@ function write(
   }).outcomes;
 }
 
-test('reads back written files in a batch that includes missing and truncated ones', (t) => {
+test('a batch read returns intact files even if others are missing or truncated', (t) => {
   const where = folders(t);
   assert.deepEqual(write(where, { a: 'first', empty: '', b: 'second' }), [
     'written',
@@ -66,7 +66,7 @@ test('reads back written files in a batch that includes missing and truncated on
   assert.equal(Buffer.from(bytes).toString('latin1', 0, 14), 'second\0\0\0first');
 });
 
-test('keeps a sealed file, and replaces a modified or wrong-sized one', (t) => {
+test('a batch write keeps intact files and replaces those that were modified or have the wrong size', (t) => {
   const where = folders(t);
   for (const name of ['sealed', 'written', 'short'])
     writeFileSync(join(where.folder, name), 'there');
@@ -101,7 +101,7 @@ test('files left behind by an interrupted thread do not block later writes', (t)
   assert.deepEqual(readdirSync(where.through), []);
 });
 
-test('leaves small batches to the caller, and sends large ones to the worker thread', async (t) => {
+test('only large batches of file operations are sent to the worker thread', async (t) => {
   const { folder, through } = folders(t);
   const batches = new SmallBatches(folder, through);
   t.after(() => batches.close());
@@ -132,7 +132,7 @@ test('leaves small batches to the caller, and sends large ones to the worker thr
   );
 });
 
-test('closing returns in-progress operations to the caller', async (t) => {
+test('the caller takes over pending file operations when the worker thread is closed', async (t) => {
   const { folder, through } = folders(t);
   const batches = new SmallBatches(folder, through);
   const all = Promise.all(

@@ -14,7 +14,7 @@ import type { BlobDone } from '../../../src/ports/blobs.ts';
 
 const MIB = 1024 * 1024;
 
-test('starts a sync every 8 MB, one at a time per file', () => {
+test('a file is synced after every 8 MB written, with no overlapping syncs', () => {
   const begun: { readonly name: string; readonly done: BlobDone }[] = [];
   const ahead = new SyncAhead((name, done) => void begun.push({ name, done }));
   for (let i = 0; i < 3; i++) ahead.written('a', 4 * MIB);
@@ -43,7 +43,7 @@ test('reports a background sync error once, when the file is complete', () => {
   assert.equal(ended(ahead, 'a').failure, undefined);
 });
 
-test('waits for an in-progress sync at the end, because it may report the error', () => {
+test('finishing a file waits for any background sync so that errors are not missed', () => {
   const begun: BlobDone[] = [];
   const ahead = new SyncAhead((_name, done) => void begun.push(done));
   ahead.written('a', 8 * MIB);

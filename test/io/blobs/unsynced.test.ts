@@ -47,7 +47,7 @@ test(
 );
 
 test(
-  'syncs large batches with one call, and small ones file by file',
+  'syncs large batches of blobs with one call, and small batches file by file',
   { timeout: 20_000 },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-unsynced-'));

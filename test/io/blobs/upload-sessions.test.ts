@@ -103,7 +103,7 @@ test('rejects resuming an upload at the wrong offset', async (t) => {
   assert.deepEqual(one.halves(), []);
 });
 
-test('a status query or a resend aborts the stale connection of an upload', async (t) => {
+test('querying or retrying an upload closes its stale connection', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   const silent = new PassThrough({ highWaterMark: 2 * BLOB_CHUNK_BYTES });
@@ -125,7 +125,7 @@ test('a status query or a resend aborts the stale connection of an upload', asyn
   assert.equal(stored.cid, await nameOf(one, bytes));
 });
 
-test('a rejected upload repeats its error and leaves no data', async (t) => {
+test('a rejected upload keeps returning the same error and leaves no data behind', async (t) => {
   const one = lab(t);
   const { makeRoom } = one.store;
   one.store.makeRoom = () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'there is no room'));
@@ -159,7 +159,7 @@ test('evicts the oldest interrupted upload, but never an active one [full]', asy
   assert.equal((await one.sessions.put('more', 0, Readable.from([Buffer.from('x')]))).size, 1);
 });
 
-test('keeps an active upload when its earlier connection closes', async (t) => {
+test('a resumed upload continues when its previous connection closes', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   const silent = new PassThrough();

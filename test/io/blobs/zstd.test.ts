@@ -83,7 +83,7 @@ test(
 );
 
 test(
-  'a corrupt message either fails to decompress or yields exactly its declared size',
+  'a corrupt compressed message either fails to decompress or yields exactly its declared size',
   { skip },
   async () => {
     const bytes = source.subarray(0, 5000);
@@ -127,7 +127,7 @@ test(
   },
 );
 
-test('handles arbitrary bytes as compressed input [full]', { skip }, () => {
+test('decompressing arbitrary bytes does not crash [full]', { skip }, () => {
   fc.assert(
     fc.property(
       fc.boolean(),
@@ -161,7 +161,7 @@ test('rejects data that decompresses to a size other than the declared one', { s
   assert.ok(process.memoryUsage.rss() - before < 64 * 1024 * 1024, 'nothing of it was undone');
 });
 
-test('rejects a frame whose window is larger than a piece', { skip }, () => {
+test('rejects a zstd frame whose window size exceeds the limit', { skip }, () => {
   // The magic number, no content size, the window descriptor, and one final run-length block.
   const length = 1000;
   const block = (length << 3) | (1 << 1) | 1;
@@ -184,7 +184,7 @@ test('rejects a frame whose window is larger than a piece', { skip }, () => {
   }
 });
 
-test('rejects a compressed piece that is oversized or no smaller than the original', () => {
+test('rejects compressed data that is oversized or no smaller than the original', () => {
   const of = (length: number, rawBytes: number): Uint8Array =>
     encodePiece({
       type: 'piece',

@@ -51,7 +51,7 @@ test('version parsing never throws, and returns only digits and dots', () => {
 });
 
 test(
-  'probes tools that work, fail, hang on input or print no version',
+  'tool detection handles programs that succeed, fail, wait for input or print no version',
   { skip: process.platform === 'win32' ? 'shell scripts' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));
@@ -142,7 +142,7 @@ test('detects the capabilities of this host', async (t) => {
 });
 
 test(
-  'detects program changes, and runs a program only if its version is needed',
+  'tool detection notices changed programs and runs them only if their version is needed',
   { skip: process.platform === 'win32' ? 'shell scripts' : false },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));
@@ -179,7 +179,7 @@ test(
 );
 
 test(
-  'a blocked event loop does not make a finished probe time out [full]',
+  'a completed tool version check does not time out because the event loop was blocked [full]',
   { skip: process.platform === 'win32' && 'needs sh' },
   async () => {
     const answer = runProbe('sh', ['-c', 'echo 1.2'], 10);

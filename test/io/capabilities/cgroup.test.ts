@@ -11,7 +11,7 @@ function reader(files: Readonly<Record<string, string | number>>): (file: string
   return (file) => (file in files ? `${files[file]}\n` : '');
 }
 
-test('cgroup v2: the lowest limit applies, even if it is set on a parent slice', () => {
+test('the lowest cgroup v2 limit applies, even if it is set on a parent cgroup', () => {
   const read = reader({
     '/proc/self/cgroup': '0::/work.slice/skein.service',
     '/sys/fs/cgroup/work.slice/cpu.max': '250000 100000',
@@ -27,7 +27,7 @@ test('cgroup v2: the lowest limit applies, even if it is set on a parent slice',
   assert.equal(cgroupMemory(read)?.used(), 700);
 });
 
-test('cgroup v1 in a container: mounts are followed, and the soft limit is ignored', () => {
+test('cgroup v1 detection in a container resolves mount points and ignores the soft limit', () => {
   const read = reader({
     '/proc/self/cgroup': '5:cpuset:/\n4:memory:/docker/c1/inner\n1:cpu,cpuacct:/docker/c1\n0::/',
     '/proc/self/mountinfo': [
@@ -44,7 +44,7 @@ test('cgroup v1 in a container: mounts are followed, and the soft limit is ignor
   assert.equal(cgroupMemory(read)?.bytes, 4 * GIB);
 });
 
-test('without cgroups or quotas there is no limit', () => {
+test('no resource limit is detected on a host without cgroups or quotas', () => {
   const unlimited = reader({
     '/proc/self/cgroup': '1:cpu:/',
     '/sys/fs/cgroup/cpu/cpu.cfs_quota_us': -1,
@@ -56,7 +56,7 @@ test('without cgroups or quotas there is no limit', () => {
   }
 });
 
-test('--reserve reduces slots and memory, and cannot reserve all of either', () => {
+test('--reserve reduces the available slots and memory, but cannot reduce either to zero', () => {
   const offered = (slots: number, ...reserve: string[]) =>
     offeredResources(slots, resolveOptions({ reserve }, {}).reserve, 8 * GIB);
   assert.deepEqual(offered(4, 'cpu=1,memory=2GiB'), { slots: 3, memory: 6 * GIB });

@@ -41,7 +41,7 @@ function declared(texts: string[], detected = bare, env = {}): GpuDevice[] {
   return declaredDevices(parseGpus(texts) as DeclaredGpu[], detected, env);
 }
 
-test("nvidia-smi: lists GPUs by index, and replaces a MIG-enabled GPU with its slices' UUIDs", () => {
+test('NVIDIA GPUs are listed by index, and MIG instances by UUID', () => {
   assert.deepEqual(
     detectedDevices(host, {}).map(({ id, name, memory }) => [id, name, memory]),
     [
@@ -57,7 +57,7 @@ test("nvidia-smi: lists GPUs by index, and replaces a MIG-enabled GPU with its s
     assert.deepEqual(parseNvidia(text, text), []);
 });
 
-test('a node owns only the devices in its own CUDA_VISIBLE_DEVICES', () => {
+test('a node uses only the GPUs listed in its CUDA_VISIBLE_DEVICES', () => {
   const cases: [string, string[]][] = [
     ['1', ['1']],
     ['1, 0,1', ['1', '0']],
@@ -72,7 +72,7 @@ test('a node owns only the devices in its own CUDA_VISIBLE_DEVICES', () => {
     assert.deepEqual(ids(detectedDevices(host, { CUDA_VISIBLE_DEVICES: value })), expected, value);
 });
 
-test('AMD: device numbers match ROCm, and integrated GPUs are ignored', (t) => {
+test('AMD GPUs are numbered as in ROCm, and integrated GPUs are ignored', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'skein-kfd-'));
   t.after(() => rmSync(root, { recursive: true }));
   const write = (path: string, text = ''): void => {
@@ -175,7 +175,7 @@ test('AMD devices are selected by ROCR_VISIBLE_DEVICES alone', () => {
   assert.deepEqual(gpuOptions('docker', undetected), ['--device=/dev/kfd', '--device=/dev/dri']);
 });
 
-test('a device stays reserved as long as a killed process is still running', async () => {
+test('a GPU stays reserved until the killed process using it has exited', async () => {
   const answers = [false, false, false, true];
   const events: string[] = [];
   await killGpuUsers(

@@ -9,7 +9,7 @@ const chassis = 'class/dmi/id/chassis_type';
 const board = 'firmware/devicetree/base/model';
 const declared = 'firmware/devicetree/base/chassis-type';
 
-test('the machine type comes from the chassis or the device tree', async (t) => {
+test('the machine type is detected from the chassis type or the device tree', async (t) => {
   const cases: [Record<string, string>, string | undefined][] = [
     [{ [chassis]: '3\n' }, 'desktop'],
     [{ [chassis]: '10\n' }, 'laptop'],

@@ -18,41 +18,52 @@ function program(name: string, script: string, shell = '/bin/sh'): string {
   return join(bin, name);
 }
 
-test('a probe reports program failures but ignores missing programs', { skip }, async () => {
-  const errors: string[] = [];
-  const record = (error: string): unknown => errors.push(error);
-  for (const file of [
-    program('loud', 'echo usage; echo "no https://me:hush@x.test" >&2; echo more >&2; exit 1'),
-    program('quiet', 'exit 3'),
-    program('orphan', '', '/no/such/shell'),
-    'no-such-program',
-  ])
-    await runProbe(file, [], undefined, record);
-  await runProbe(program('slow', 'exec sleep 60'), [], 10, record);
-  await probeEngine(program('engine', `echo '{"OSType":"","ServerErrors":["no daemon"]}'`), record);
-  assert.deepEqual(errors, [
-    'loud failed: no https://x.test more',
-    'quiet failed: exit code 3',
-    'orphan failed: its interpreter or loader does not exist (ENOENT)',
-    'slow failed: no answer within 0.01 s',
-    'engine failed: no daemon',
-  ]);
-});
+test(
+  'capability detection reports program failures but ignores missing programs',
+  { skip },
+  async () => {
+    const errors: string[] = [];
+    const record = (error: string): unknown => errors.push(error);
+    for (const file of [
+      program('loud', 'echo usage; echo "no https://me:hush@x.test" >&2; echo more >&2; exit 1'),
+      program('quiet', 'exit 3'),
+      program('orphan', '', '/no/such/shell'),
+      'no-such-program',
+    ])
+      await runProbe(file, [], undefined, record);
+    await runProbe(program('slow', 'exec sleep 60'), [], 10, record);
+    await probeEngine(
+      program('engine', `echo '{"OSType":"","ServerErrors":["no daemon"]}'`),
+      record,
+    );
+    assert.deepEqual(errors, [
+      'loud failed: no https://x.test more',
+      'quiet failed: exit code 3',
+      'orphan failed: its interpreter or loader does not exist (ENOENT)',
+      'slow failed: no answer within 0.01 s',
+      'engine failed: no daemon',
+    ]);
+  },
+);
 
-test('doctor shows failed probes and recommends upgrading bash 3.2', { skip }, async () => {
-  const warnings = async (): Promise<string> =>
-    (await programChecks([], bin, { git: 'git failed: locked' }))
-      .map(({ detail }) => detail)
-      .join('\n');
-  program('python3', 'echo "pyenv: no such version" >&2; exit 127');
-  program('bash', 'echo "GNU bash, version 3.2.57(1)-release"');
-  assert.match(
-    await warnings(),
-    /python3 failed: pyenv[^]*running node, git failed[^]*bash 3\.2\.57/,
-  );
-  program('bash', 'echo "GNU bash, version 5.3.2(1)-release"');
-  assert.doesNotMatch(await warnings(), /bash/);
-});
+test(
+  '`skein doctor` shows failed capability checks and recommends upgrading bash 3.2',
+  { skip },
+  async () => {
+    const warnings = async (): Promise<string> =>
+      (await programChecks([], bin, { git: 'git failed: locked' }))
+        .map(({ detail }) => detail)
+        .join('\n');
+    program('python3', 'echo "pyenv: no such version" >&2; exit 127');
+    program('bash', 'echo "GNU bash, version 3.2.57(1)-release"');
+    assert.match(
+      await warnings(),
+      /python3 failed: pyenv[^]*running node, git failed[^]*bash 3\.2\.57/,
+    );
+    program('bash', 'echo "GNU bash, version 5.3.2(1)-release"');
+    assert.doesNotMatch(await warnings(), /bash/);
+  },
+);
 
 test('the hint for an unreachable host mentions Local Network Privacy only on macOS', () => {
   const address = '/ip4/192.0.2.1/tcp/9000';

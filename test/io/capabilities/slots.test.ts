@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { launchersAllowed, slotsAllowed } from '../../../src/io/capabilities/slots.ts';
 
-test('caps slots to fit the open file and process limits', () => {
+test('caps the number of slots to fit the open file and process limits', () => {
   assert.deepEqual(slotsAllowed(8, 1024, Infinity), { slots: 8, why: '' });
   const byFiles = slotsAllowed(300, 256, Infinity);
   assert.equal(byFiles.slots, 64);
@@ -15,7 +15,7 @@ test('caps slots to fit the open file and process limits', () => {
   assert.equal(slotsAllowed(0, 20, 20).slots, 0, 'none were asked for');
 });
 
-test('launchers use only the resources left over by slots', () => {
+test('launcher processes are limited to the resources that module slots do not need', () => {
   assert.equal(launchersAllowed(64, 256, Infinity), 0);
   assert.equal(launchersAllowed(18, 20_000, 100), 0);
   assert.equal(launchersAllowed(1, 20, 20), 0);

@@ -36,7 +36,7 @@ test('separates status reports from container output regardless of chunk boundar
   }
 });
 
-test('builds engine-specific arguments for the user, mounts and GPUs', () => {
+test('builds the user, mount and GPU arguments for each container engine', () => {
   const gpus = [{ vendor: 'nvidia', id: '2', path: '' }] as GpuDevice[];
   const request = { image: 'a', reference: 'a', options: [], volumes: ['./a,b:/data:ro'] };
   const argumentsOf = (name: Engine['name'], isRootless: boolean): string[] =>
@@ -70,7 +70,7 @@ function optionsOf(engine: Partial<Engine>, options: string[], gpus?: GpuDevice[
     .join(' ');
 }
 
-test("the node's groups are passed only where the engine accepts them", () => {
+test("the node user's groups are passed only to container engines that support them", () => {
   const rootless = { name: 'podman', isRootless: true } as const;
   assert.equal(optionsOf({}, []), '--group-add=6 --group-add=44');
   assert.equal(optionsOf(rootless, []), '--group-add=keep-groups');

@@ -95,7 +95,7 @@ test('uses the first free numbered data directory by default', async (t) => {
   assert.ok(DEFAULT_DATA_DIRS_MAX > 3);
 });
 
-test('takes over the stale socket of a killed process', async (t) => {
+test('a node takes over the stale socket left by a killed process', async (t) => {
   const env = { ...process.env, XDG_DATA_HOME: temporaryFolder(t) };
   const [starter] = await starters(t, 1, env);
   assert.deepEqual(await starter!.ask({ type: 'acquire' }), {
@@ -120,7 +120,7 @@ test('takes over the stale socket of a killed process', async (t) => {
   );
 });
 
-test("respects another host's lock on a shared directory, and names its owner", async (t) => {
+test("a node respects another host's lock on a shared data directory and reports which host holds it", async (t) => {
   const here = { name: 'anser', machine: 'a1', boot: 'first' };
   const root = temporaryFolder(t);
   const dataDir = path.join(root, 'skein', '0');
@@ -175,7 +175,7 @@ test('a suspended process keeps the lock on its data directory', async (t) => {
   await assert.rejects(acquireDataDir({ dataDir }), isLocked);
 });
 
-test('exactly one of several nodes starting concurrently gets the lock, even if it is stale [full]', async (t) => {
+test('exactly one of several concurrently starting nodes locks the data directory, even with a stale lock [full]', async (t) => {
   const dataDir = temporaryFolder(t);
   let all = await starters(t, 4);
   for (let round = 0; round < 12; round++) {
@@ -236,7 +236,7 @@ const linux = only(process.platform === 'linux', 'elsewhere such a start is refu
 const root = only(process.geteuid?.() === 0, 'only root can give files away');
 
 test(
-  'avoids a socket directory that is not private, and the CLI still finds the node',
+  'the CLI still finds a node that has avoided an insecure socket directory',
   { skip: linux },
   async (t) => {
     const places = ['link', 'other'].slice(0, root === false ? 2 : 1);
@@ -305,7 +305,7 @@ test('warns if other users can write to the data directory or its parents', asyn
   assert.equal(await warnings(), '', 'as in /tmp, where only its owner can');
 });
 
-test('the bound server closes connections until a handler is attached', async (t) => {
+test("the data directory's socket closes incoming connections until a handler is attached", async (t) => {
   const dir = await acquire(t, { dataDir: temporaryFolder(t) });
   const early = net.connect(dir.socketPath).resume();
   await once(early, 'close');
@@ -317,7 +317,7 @@ test('the bound server closes connections until a handler is attached', async (t
   assert.equal(chunks.join(''), 'hello');
 });
 
-test('names the directory in the error if it cannot be created', async (t) => {
+test('the error for a data directory that cannot be created includes its path', async (t) => {
   const file = path.join(temporaryFolder(t), 'file');
   fs.writeFileSync(file, '');
   await assert.rejects(

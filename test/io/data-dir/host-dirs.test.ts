@@ -28,7 +28,7 @@ async function visit(host: LockHost, dataDir?: string): Promise<DataDir> {
   return dir;
 }
 
-test('each host reuses its own directory, even if a lower-numbered one is free', async (t) => {
+test('each host reuses its own data directory, even if a lower-numbered one is free', async (t) => {
   t.after(removeHome);
   const server = { name: 'files', machine: 'f', boot: 'f1', hasLocalDisk: true };
   const slots = [];
@@ -40,14 +40,14 @@ test('each host reuses its own directory, even if a lower-numbered one is free',
   assert.equal((await visit(server)).slot, 1);
 });
 
-test('a directory on a local disk is reused after the host name and machine ID change', async (t) => {
+test('a data directory on a local disk is reused after the host name and machine ID change', async (t) => {
   t.after(removeHome);
   await visit({ ...anser, hasLocalDisk: true });
   const { slot, warnings } = await visit({ ...branta, hasLocalDisk: true });
   assert.deepEqual([slot, warnings], [0, []]);
 });
 
-test('a cloned host gets a separate directory and a hint about renamed hosts', async (t) => {
+test('a cloned host gets a separate data directory and a hint about renamed hosts', async (t) => {
   t.after(removeHome);
   await visit(anser);
   const clone = { ...branta, machine: anser.machine };
@@ -56,7 +56,7 @@ test('a cloned host gets a separate directory and a hint about renamed hosts', a
   assert.equal((await visit(clone)).slot, 0);
 });
 
-test('a container without a machine ID keeps its directory under a new host name', async (t) => {
+test('a container without a machine ID keeps its data directory under a new host name', async (t) => {
   t.after(removeHome);
   const pod = (name: string): LockHost => ({ name, machine: '', boot: name });
   await visit(pod('a'));
@@ -67,7 +67,7 @@ test('a container without a machine ID keeps its directory under a new host name
   assert.equal((await visit(anser)).slot, 2);
 });
 
-test("a new host warns if it skips a stopped node's directory", async (t) => {
+test("a new host warns if it skips a stopped node's data directory", async (t) => {
   t.after(removeHome);
   const running = await acquireDataDir({ env, host: anser });
   assert.deepEqual((await visit(branta).finally(() => running.release())).warnings, []);
@@ -75,7 +75,7 @@ test("a new host warns if it skips a stopped node's directory", async (t) => {
   assert.match((await visit(replacement)).warnings.join(), /new node.*the host anser/);
 });
 
-test("rejects another host's default directory, but takes over a custom directory with a warning", async (t) => {
+test("a node rejects another host's default data directory but takes over a custom one with a warning", async (t) => {
   t.after(removeHome);
   await visit(anser, dirOf('0'));
   await assert.rejects(visit(branta, dirOf('0')), /belongs to the host anser/);
@@ -95,7 +95,7 @@ test('a renamed or reinstalled host can reuse an explicit data directory', async
   }
 });
 
-test('the CLI and the service use the first directory of their own host', async (t) => {
+test('the CLI and the system service use the first data directory that belongs to their host', async (t) => {
   await visit(anser);
   const own = await acquireDataDir({ env, isFirstNode: true });
   t.after(() => own.release());
@@ -109,7 +109,7 @@ test('the CLI and the service use the first directory of their own host', async 
   assert.deepEqual(dataDirsOfAllHosts(env), [dirOf('0'), dirOf('1'), elsewhere]);
 });
 
-test("remembers which host locked an older version's data directory", async (t) => {
+test('a node records which host locked a data directory created by an older version', async (t) => {
   t.after(removeHome);
   const earlier = await acquireDataDir({ env, host: anser });
   rmSync(dirOf('0/node.host'));

@@ -31,7 +31,7 @@ function create(): DiskHarness & { readonly disk: DirectoryDisk } {
 
 diskConformance('real', create);
 
-test('the directory and its files are private', async () => {
+test('the storage directory and its files have owner-only permissions', async () => {
   const { disk, settle, dispose } = create();
   const inner = new DirectoryDisk(path.join(disk.path, 'cell'));
   await settle((done) => inner.writeAt('a', 0, bytes('x'), done));
@@ -50,7 +50,7 @@ test('does not list directories, sockets or symlinks as files', async () => {
 });
 
 test(
-  'limits the number of open files, and releases them all on close',
+  'disk storage limits the number of open files, and releases them all on close',
   { skip: process.platform !== 'linux' && 'counts open files in /proc' },
   async () => {
     const { disk, settle, dispose } = create();

@@ -14,7 +14,7 @@ import {
 } from '../../../src/io/elastic/power-source.ts';
 import { wakeAddressOf } from '../../../src/io/elastic/wake-on-lan.ts';
 
-test('the power source is read from sysfs, pmset and Windows, and is never guessed', async (t) => {
+test('the power source is detected on Linux, macOS and Windows, and is never guessed', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'skein-power-'));
   t.after(() => rmSync(root, { recursive: true }));
   const battery = (status: string): object => ({ type: 'Battery', status });
@@ -54,7 +54,7 @@ test('the power source is read from sysfs, pmset and Windows, and is never guess
     assert.equal(typeof found, 'object');
 });
 
-test('--wake-on-lan auto refuses to choose between interfaces', () => {
+test('--wake-on-lan auto fails if the choice of network interface is ambiguous', () => {
   const link = (mac: string): NetworkInterfaceInfo[] => {
     const ip = { address: '192.168.5.7', netmask: '255.255.252.0', cidr: '192.168.5.7/22' };
     return [{ ...ip, mac, family: 'IPv4', internal: false }];
@@ -68,12 +68,19 @@ test('--wake-on-lan auto refuses to choose between interfaces', () => {
 
 const skip = process.platform === 'win32' && 'the commands are for a POSIX shell';
 
-test('passes context to a hook command, and reports failures and timeouts', { skip }, async (t) => {
-  const alive = setInterval(() => undefined, 1000);
-  t.after(() => clearInterval(alive));
-  const run = (command: string, timeoutMs = 60_000): Promise<string> =>
-    new Promise((done) => hookCommand(command, timeoutMs, () => ({ FACT: 'x' }))({ n: 1 }, done));
-  assert.equal(await run('test "$FACT $(cat)" = \'x {"n":1}\''), '');
-  assert.match(await run('echo quota exceeded >&2; sleep 0.1; exit 3'), /code 3: quota exceeded$/);
-  assert.match(await run('sleep 100', 50), /^timed out/);
-});
+test(
+  'a hook command receives its context, and its failures and timeouts are reported',
+  { skip },
+  async (t) => {
+    const alive = setInterval(() => undefined, 1000);
+    t.after(() => clearInterval(alive));
+    const run = (command: string, timeoutMs = 60_000): Promise<string> =>
+      new Promise((done) => hookCommand(command, timeoutMs, () => ({ FACT: 'x' }))({ n: 1 }, done));
+    assert.equal(await run('test "$FACT $(cat)" = \'x {"n":1}\''), '');
+    assert.match(
+      await run('echo quota exceeded >&2; sleep 0.1; exit 3'),
+      /code 3: quota exceeded$/,
+    );
+    assert.match(await run('sleep 100', 50), /^timed out/);
+  },
+);

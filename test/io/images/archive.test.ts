@@ -76,14 +76,14 @@ const layouts: Record<string, Files> = {
   'containerd with zstd': ociLayout((layer) => zstdCompressSync(layer)),
 };
 for (const [name, files] of Object.entries(layouts))
-  test(`reads the archive of ${name}`, { skip }, async (t) => {
+  test(`reads the image archive of ${name}`, { skip }, async (t) => {
     const image = await saved(t, files);
     assert.equal(image.id, ID);
     for (const content of [CONFIG, ...LAYERS])
       assert.equal(await text(image.read(digestOf(content))), content);
   });
 
-test('rejects a modified or truncated layer', { skip }, async (t) => {
+test('rejects a modified or truncated image layer', { skip }, async (t) => {
   const other = await saved(
     t,
     ociLayout((layer) => `${layer}!`),
@@ -107,7 +107,7 @@ function written(top: string): AsyncIterable<Uint8Array> {
   );
 }
 
-test('writes omitted layers to the archive as empty files', { skip }, async () => {
+test('omitted layers are written to an image archive as empty files', { skip }, async () => {
   const input = await buffer(written('top'));
   const read = (name: string): string =>
     execFileSync('tar', ['-xO', '-f-', name], { input }).toString();
@@ -115,7 +115,7 @@ test('writes omitted layers to the archive as empty files', { skip }, async () =
   assert.deepEqual(Layers.map(read), ['', 'top', 'top']);
 });
 
-test('scans a streamed archive regardless of chunk boundaries', async () => {
+test('scans a streamed image archive regardless of chunk boundaries', async () => {
   const whole = await buffer(written('top'));
   for (const size of [7, 511, 512, 513, whole.length]) {
     const pieces = Array.from({ length: Math.ceil(whole.length / size) }, (_, at) =>
@@ -136,7 +136,7 @@ test('a layer digest mismatch aborts the archive before the manifest is written'
   assert.doesNotMatch(sent, /manifest\.json/);
 });
 
-test('supports layers larger than 8 GiB', { skip }, async (t) => {
+test('supports image layers larger than 8 GiB', { skip }, async (t) => {
   const size = 9 * 1024 ** 3;
   const path = join(scratch(t), 'sparse.tar');
   const file = await open(path, 'w+');

@@ -62,7 +62,7 @@ test("a standalone node switches to the cluster's key, and keeps it after a rest
 });
 
 for (const source of ['SKEIN_KEY', '--key-file', 'the default file'])
-  test(`a member waits until a changed key from ${source} is reverted or accepted`, (t) => {
+  test(`a member waits until a changed cluster key from ${source} is reverted or accepted`, (t) => {
     const { start, dataDir, keyFile } = host(t);
     start({ key: A }).keyring.notePeer();
     start();
@@ -86,7 +86,7 @@ for (const source of ['SKEIN_KEY', '--key-file', 'the default file'])
     assert.deepEqual(outcome(startWith(A)), [A, 'ready']);
   });
 
-test('a restart discards an unaccepted key, and the node keeps waiting', (t) => {
+test('restarting a node does not accept a changed cluster key, so the node keeps waiting', (t) => {
   const { start, keyFile } = host(t);
   start({ key: A }).keyring.notePeer();
   start({ key: B });
@@ -96,7 +96,7 @@ test('a restart discards an unaccepted key, and the node keeps waiting', (t) => 
   assert.deepEqual(outcome(start({ key: A })), [A, 'ready']);
 });
 
-test('a confirmed or accepted key persists across restarts', (t) => {
+test('a confirmed or accepted cluster key persists across restarts', (t) => {
   const { start, dataDir } = host(t);
   start({ key: A }).keyring.notePeer();
   start({ key: B });
@@ -106,7 +106,7 @@ test('a confirmed or accepted key persists across restarts', (t) => {
   assert.deepEqual(outcome(start()), [C, 'ready']);
 });
 
-test('a mistyped key does not undo a pending or completed rotation', (t) => {
+test('a mistyped cluster key does not undo a pending or completed key rotation', (t) => {
   const { start } = host(t);
   const { keyring } = start({ key: A });
   keyring.notePeer();
@@ -120,14 +120,14 @@ test('a mistyped key does not undo a pending or completed rotation', (t) => {
   assert.equal(start({ key: A }).key.text, B);
 });
 
-test('a former member accepts any key after its log is deleted', (t) => {
+test('a former member accepts any cluster key after its log is deleted', (t) => {
   const { start, dataDir } = host(t);
   start({ key: A }).keyring.notePeer();
   rmSync(join(dataDir, 'log'), { recursive: true });
   assert.equal(start({ key: B }).key.text, B);
 });
 
-test('a saved key applies at the next start, and the previous one is kept', (t) => {
+test('a saved cluster key takes effect at the next startup, and the previous key is retained', (t) => {
   const { start, env } = host(t);
   const { key, keyring } = start();
   keyring.notePeer();
@@ -136,7 +136,7 @@ test('a saved key applies at the next start, and the previous one is kept', (t) 
   assert.equal(start().key.text, B);
 });
 
-test('a key that was rotated out is ignored', (t) => {
+test('a cluster key that was rotated out is ignored', (t) => {
   const { start } = host(t);
   start({ key: A }).keyring.commit(toB);
   const { key, keyring } = start({ key: A });
@@ -144,7 +144,7 @@ test('a key that was rotated out is ignored', (t) => {
   assert.match(key.warnings.join(), /SKEIN_KEY, which was rotated out/);
 });
 
-test('starting with the new key completes a pending rotation', (t) => {
+test('starting a node with the new cluster key completes a pending key rotation', (t) => {
   const { start } = host(t);
   const { keyring } = start({ key: A });
   keyring.notePeer();
@@ -155,7 +155,7 @@ test('starting with the new key completes a pending rotation', (t) => {
 });
 
 for (const isWritable of [true, false])
-  test(`finishing a rotation at startup ${isWritable ? 'keeps' : 'warns if it cannot keep'} the retired key`, (t) => {
+  test(`finishing a key rotation at startup ${isWritable ? 'keeps' : 'warns if it cannot keep'} the retired key`, (t) => {
     const { start, keyFile } = host(t);
     start({ key: A });
     start().keyring.prepare(toB);
@@ -175,7 +175,7 @@ test('a damaged keyring stops the node without printing its contents', (t) => {
   });
 });
 
-test('a saved key also applies to a data directory outside the default location', (t) => {
+test('a saved cluster key also applies to a data directory outside the default location', (t) => {
   const { env, dataDir: usual } = host(t);
   const dataDir = join(usual, '../../../elsewhere');
   mkdirSync(join(dataDir, 'log'), { recursive: true });

@@ -31,7 +31,7 @@ function folder(t: TestContext): string {
   return path;
 }
 
-test('a key encodes to one line of 43 characters and round-trips', () => {
+test('a cluster key round-trips through its 43-character text encoding', () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ minLength: CLUSTER_KEY_BYTES, maxLength: CLUSTER_KEY_BYTES }),
@@ -65,7 +65,7 @@ test('the error for an invalid key gives the source and reason, but not the key'
   }
 });
 
-test('accepts only well-formed keys', () => {
+test('accepts only well-formed cluster keys', () => {
   fc.assert(
     fc.property(fc.string({ maxLength: 60 }), (text) => {
       try {
@@ -77,7 +77,7 @@ test('accepts only well-formed keys', () => {
   );
 });
 
-test('a key in the environment overrides the key file and does not create one', (t) => {
+test('a cluster key set in the environment takes precedence, and no key file is created', (t) => {
   const keyFile = join(folder(t), 'cluster.key');
   const key = loadClusterKey({ key: formatKey(new Uint8Array(32).fill(7)), keyFile });
   assert.equal(key.source, 'environment');
@@ -92,7 +92,7 @@ test('a key in the environment overrides the key file and does not create one', 
   );
 });
 
-test('the first start creates an owner-only key file, and later starts read it', (t) => {
+test('an owner-only key file is created on first startup and reused afterwards', (t) => {
   const env = { XDG_CONFIG_HOME: folder(t) };
   const first = loadClusterKey({ env });
   assert.equal(first.source, 'created');

@@ -131,7 +131,7 @@ test('key rotation keeps connections open and is idempotent [full]', async (t) =
   assert.ok(await admits(c, a.keyring.key));
 });
 
-test('the old key is saved privately before a rotation takes effect', async (t) => {
+test('the old cluster key is saved to a private file before a key rotation takes effect', async (t) => {
   const { keyring, rotator } = await new World(t).start('a', undefined, true);
   const retired = `${keyring.keyFile}.retired-${fingerprintOf(OLD)}`;
   const commit = keyring.commit.bind(keyring);
@@ -153,7 +153,7 @@ test('a node accepts only the old and new keys during a rotation [full]', async 
   assert.deepEqual(await Promise.all(keys.map((key) => admits(a, key))), [true, true, false]);
 });
 
-test('only one of two concurrent rotations takes effect', async (t) => {
+test('only one of two concurrent key rotations takes effect', async (t) => {
   const world = new World(t);
   const [a, b] = await world.three();
   const results = await Promise.allSettled([a.rotator.rotate(plain), b.rotator.rotate(plain)]);
@@ -164,7 +164,7 @@ test('only one of two concurrent rotations takes effect', async (t) => {
   assert.deepEqual(a.keyring.earlierKeys, [OLD]);
 });
 
-test('an older node prevents a rotation, even a forced one', async (t) => {
+test('a node on an older version blocks key rotation, even when it is forced', async (t) => {
   const world = new World(t);
   const a = await world.start('a');
   await connect(a, await world.start('old', 4));
@@ -183,7 +183,7 @@ test('no node switches keys unless all nodes can store the new key', async (t) =
   );
 });
 
-test('a forced rotation disconnects and locks out the excluded node [full]', async (t) => {
+test('a forced key rotation disconnects and locks out the excluded node [full]', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   const { keys } = b.transport;
@@ -198,7 +198,7 @@ test('a forced rotation disconnects and locks out the excluded node [full]', asy
   assert.equal(c.keyring.key, OLD);
 });
 
-test('a minority cannot force a rotation', async (t) => {
+test('a minority of nodes cannot force a key rotation', async (t) => {
   const world = new World(t);
   const [a, b] = await world.three();
   await crash(a);
@@ -206,7 +206,7 @@ test('a minority cannot force a rotation', async (t) => {
 });
 
 for (const direction of ['dials', 'is dialled'])
-  test(`a node that crashes before the commit catches up when it ${direction} [full]`, async (t) => {
+  test(`a node that crashes before a key rotation commits catches up when it ${direction} [full]`, async (t) => {
     const world = new World(t);
     const [a, b, c] = await world.three();
     before(t, 'commit', [a, c], () => crash(c));
@@ -219,7 +219,7 @@ for (const direction of ['dials', 'is dialled'])
     assert.deepEqual(again.keyring.earlierKeys, [OLD]);
   });
 
-test('a rotation is undone if its coordinator crashes before deciding [full]', async (t) => {
+test('a key rotation is rolled back if its coordinator crashes before committing it [full]', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   for (const node of [a, b, c]) await crash(node);
@@ -232,7 +232,7 @@ test('a rotation is undone if its coordinator crashes before deciding [full]', a
   assert.equal((await again[2].rotator.rotate(plain)).nodeCount, 3);
 });
 
-test('a forced rotation replaces a pending rotation that lost its coordinator', async (t) => {
+test('a forced key rotation replaces a pending rotation that lost its coordinator', async (t) => {
   const world = new World(t);
   const [a, b, c] = await world.three();
   await crash(c);

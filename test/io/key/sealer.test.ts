@@ -26,7 +26,7 @@ function simulated(...keys: string[]): Sealer {
 }
 
 for (const sealerOf of [real, simulated])
-  test(`the ${sealerOf.name} sealer decrypts text only with the right key and table row`, () => {
+  test(`a secret can be decrypted only with the right key and table row (${sealerOf.name})`, () => {
     const text = 'pass.wörd\n😀';
     const sealed = sealText(sealerOf(first), place, text);
     assert.equal(openText(sealerOf(first, second), place, sealed), text);
@@ -67,7 +67,7 @@ test('Web Crypto can decrypt a stored value using AES-256-GCM and an HKDF-derive
   assert.equal(Buffer.from(plain).toString(), 'value');
 });
 
-test('a node decrypts text with a pending rotation key, and does not re-encrypt it', () => {
+test('a node can decrypt a secret with the new key of a pending rotation, without re-encrypting it', () => {
   const pending = { key: second, requestKey: '', coordinator: '', nodes: [], leftOut: [] };
   const sealer = new KeyringSealer({ key: first, earlierKeys: [], pending });
   assert.equal(openText(sealer, place, sealText(real(second), place, 'value')), 'value');

@@ -43,7 +43,7 @@ test('refuses a peer with a different cluster key and logs how to fix it', async
   assert.deepEqual(ups, []);
 });
 
-test('a different cluster name is rejected on both sides without a dial storm', async (t) => {
+test('peers with different cluster names reject each other without redialling excessively', async (t) => {
   const notes: Note[][] = [[], []];
   const a = await makeTransport({ clusterName: 'one' }, notes[0]);
   const b = await makeTransport({ clusterName: 'two' }, notes[1]);
@@ -106,7 +106,7 @@ async function write(
   return stream;
 }
 
-test('garbage from an authenticated peer closes its streams without crashing the node', async (t) => {
+test('invalid data from an authenticated peer closes its streams without crashing the node', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const b = await makeTransport();
@@ -162,7 +162,7 @@ test('garbage from an authenticated peer closes its streams without crashing the
   await until(() => heard === 1, 'and is heard');
 });
 
-test('rejects a peer with a newer protocol version, and names both versions [full]', async (t) => {
+test('rejects a peer with a newer protocol version, and reports both versions [full]', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const newer = await stranger();
@@ -193,7 +193,7 @@ test('rejects a peer with a newer protocol version, and names both versions [ful
   assert.deepEqual(ups, []);
 });
 
-test('rejects a peer that claims another ID', async (t) => {
+test("rejects a peer that presents another node's ID", async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const liar = await stranger();

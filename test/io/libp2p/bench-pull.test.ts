@@ -45,7 +45,7 @@ for (const [rate, tripMs, durationMs] of [
   [12_500_000, 40, 1000],
   [2_500_000, 300, 5000],
 ] as const)
-  test(`a link of ${rate} bytes/s and ${tripMs} ms is measured without being flooded`, async () => {
+  test(`measures a link with ${rate} bytes/s bandwidth and ${tripMs} ms latency without flooding it`, async () => {
     const link = new ModelLink(rate, tripMs);
     const { bytesPerSecond, roundTripMs } = await pull(link, { durationMs, bytesMax: 2 ** 27 });
     assert.ok(Math.abs(bytesPerSecond / rate - 1) < 0.1, `${bytesPerSecond} bytes/s`);
@@ -54,7 +54,7 @@ for (const [rate, tripMs, durationMs] of [
     assert.ok(link.now() < durationMs + 10 * tripMs + 500, `ended after ${link.now()} ms`);
   });
 
-test('measuring a fast link stops at the size limit', async () => {
+test('a bandwidth test on a fast link stops at the transfer size limit', async () => {
   const { bytes } = await pull(new ModelLink(1e9, 1), { durationMs: 1000, bytesMax: 2 ** 20 });
   assert.equal(bytes, 2 ** 20);
 });

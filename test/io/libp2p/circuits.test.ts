@@ -29,7 +29,7 @@ function open(circuits: Circuits, byteLength = 0): StalledStream {
   return target;
 }
 
-test('a full relay refuses connections until one closes [full]', () => {
+test('a relay at its connection limit refuses new connections until one closes [full]', () => {
   const circuits = new Circuits();
   const all = Array.from({ length: limits.RELAY_CIRCUITS_MAX }, () => open(circuits));
   assert.equal(all.at(-1)!.status, 'open');

@@ -24,7 +24,7 @@ async function clone(t: TestContext, given: Partial<Libp2pTransportInit> = {}) {
 }
 
 for (const way of ['address', 'address with node ID', 'report to the earlier one'] as const) {
-  test(`the clone that started later shuts down (discovery: ${way})`, async (t) => {
+  test(`when two nodes share an identity, the one started later shuts down (discovery: ${way})`, async (t) => {
     const first = await clone(t);
     const bootstrap = {
       address: [`127.0.0.1:${first.transport.port}`],
@@ -63,10 +63,13 @@ test('a node that reaches itself through a forwarded port is not treated as a cl
   );
 });
 
-test('clones find each other by mDNS [full]', { skip: noOwnNetwork }, () => {
-  const stopped = inOwnNetwork(
-    ['10.9.0.1/24', '10.9.0.2/24'],
-    `const { generateKeyPair } = await import('@libp2p/crypto/keys');
+test(
+  'nodes that share an identity detect each other through mDNS [full]',
+  { skip: noOwnNetwork },
+  () => {
+    const stopped = inOwnNetwork(
+      ['10.9.0.1/24', '10.9.0.2/24'],
+      `const { generateKeyPair } = await import('@libp2p/crypto/keys');
     const privateKey = await generateKeyPair('Ed25519');
     const stopped = [];
     const clones = [];
@@ -80,6 +83,7 @@ test('clones find each other by mDNS [full]', { skip: noOwnNetwork }, () => {
     await until(() => stopped.length > 0, 'one is told to stop');
     await stopAll(clones);
     console.log(JSON.stringify([...new Set(stopped)]));`,
-  );
-  assert.deepEqual(stopped, ['10.9.0.2']);
-});
+    );
+    assert.deepEqual(stopped, ['10.9.0.2']);
+  },
+);

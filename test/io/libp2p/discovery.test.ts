@@ -17,7 +17,7 @@ async function occupy(t: TestContext): Promise<number> {
   return address.port;
 }
 
-test('tries the next port if the default is busy, but fails if an explicit port is busy', async (t) => {
+test('the peer listener tries the next port if the default is busy, but fails if an explicit port is busy', async (t) => {
   const port = await occupy(t);
   const moved = await makeTransport({ listen: { hosts: ['127.0.0.1'], port, fixed: false } });
   t.after(() => stopAll([moved]));
@@ -29,7 +29,7 @@ test('tries the next port if the default is busy, but fails if an explicit port 
   );
 });
 
-test('announces only the addresses it listens on', async (t) => {
+test('a node announces only the addresses it listens on', async (t) => {
   // A Mac has only one IPv4 address on its loopback interface.
   const hosts = ['127.0.0.1', process.platform === 'darwin' ? '::1' : '127.0.0.2'];
   const node = await makeTransport({ listen: { hosts, port: 0, fixed: true } });

@@ -85,7 +85,7 @@ test("small frames bypass libp2p's buffers in both directions", async (t) => {
   for (const { mock } of longWays) assert.ok(mock.callCount() < frames, `${mock.callCount()}`);
 });
 
-test('blob data takes the fast path, even if every record arrives in three parts', async (t) => {
+test("blob data bypasses libp2p's buffers even if each encrypted record arrives in three parts", async (t) => {
   const world = await pair(t);
   world.send('blob', Uint8Array.of(0));
   await until(() => world.got.length === 1, 'the blob channel is open');
@@ -113,7 +113,7 @@ test('blob data takes the fast path, even if every record arrives in three parts
   for (const { mock } of longWays) assert.ok(mock.callCount() < 200, `${mock.callCount()}`);
 });
 
-test('frames of all sizes and channels keep their order however the stream is split [full]', async (t) => {
+test('frames of any size and on any channel stay in order regardless of how the stream is split [full]', async (t) => {
   const world = await pair(t);
   // Hold back the end of each piece until the next turn, so that reads end inside lengths, headers
   // and tags.

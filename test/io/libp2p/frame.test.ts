@@ -24,7 +24,7 @@ function pieces(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   return cut;
 }
 
-test('frames round-trip however the stream is split', () => {
+test('frames round-trip regardless of how the stream is split', () => {
   fc.assert(
     fc.property(
       frames,
@@ -44,7 +44,7 @@ test('frames round-trip however the stream is split', () => {
   );
 });
 
-test('with buffer reuse, a payload stays valid until the next chunk', () => {
+test('when the frame decoder reuses its buffer, a payload stays valid until more data arrives', () => {
   fc.assert(
     fc.property(
       frames,
@@ -64,7 +64,7 @@ test('with buffer reuse, a payload stays valid until the next chunk', () => {
   );
 });
 
-test('garbage input yields an error code without exceeding buffer or message size limits', () => {
+test('the frame decoder rejects invalid input without exceeding its buffer or message size limits', () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 20 }),
@@ -93,7 +93,7 @@ test('garbage input yields an error code without exceeding buffer or message siz
   );
 });
 
-test('a flipped bit yields different messages or an error code, never a crash', () => {
+test('a flipped bit in a frame changes the decoded messages or causes an error, but never a crash', () => {
   fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 8 }),
@@ -115,7 +115,7 @@ test('a flipped bit yields different messages or an error code, never a crash', 
   );
 });
 
-test('rejects an oversized length before buffering', () => {
+test('rejects an oversized frame before buffering its payload', () => {
   const parser = new FrameParser();
   const length = new Uint8Array(LENGTH_BYTES);
   new DataView(length.buffer).setUint32(0, FRAME_BYTES_MAX + 1);
@@ -158,7 +158,7 @@ test('enforces message size and count limits within a frame', () => {
   );
 });
 
-test('a message of maximal size fits into one frame', () => {
+test('a maximum-size message fits in one frame', () => {
   const bytes = encodeFrame([new Uint8Array(MESSAGE_BYTES_MAX)]);
   const [payload] = new FrameParser().push(bytes);
   assert.equal(splitPayload(payload!)[0]?.byteLength, MESSAGE_BYTES_MAX);

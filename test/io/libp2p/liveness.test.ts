@@ -35,7 +35,7 @@ test('a connection that carries messages is not pinged [full]', async (t) => {
   assert.ok(!sizes.includes(PING_BYTES));
 });
 
-test('a silent connection is pinged repeatedly, but only from one end [full]', async (t) => {
+test('an idle connection is pinged repeatedly, but only from one end [full]', async (t) => {
   const { sizes } = await pair(t);
   // A round may be spoilt by a stall of this process, after which both ends are due.
   let single = 0;

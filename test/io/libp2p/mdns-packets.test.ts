@@ -38,7 +38,7 @@ test('converts a cluster name to a valid DNS label', () => {
   assert.match(serviceTag('Büro 3. Stock/'.repeat(20)), /^_skein-[a-z0-9-]{1,56}\._udp\.local$/);
 });
 
-test("parses the first release's queries and responses", () => {
+test("parses mDNS queries and responses sent by Skein's first release", () => {
   assert.deepEqual(decodeMdnsPacket(released.question, tag, ''), { type: 'question' });
   assert.deepEqual(decodeMdnsPacket(released.answer, tag, ''), {
     type: 'answer',
@@ -49,7 +49,7 @@ test("parses the first release's queries and responses", () => {
   });
 });
 
-test('sends queries and TXT records that the first release understands', () => {
+test("sends mDNS queries and TXT records that are compatible with Skein's first release", () => {
   assert.deepEqual(Buffer.from(encodeMdnsQuery(tag)), Buffer.from(released.question));
   const address = `/ip4/192.168.1.5/tcp/9000/p2p/${self}`;
   const { type, answers } = decode(Buffer.from(encodeMdnsResponse(tag, self, [address])));
@@ -82,7 +82,7 @@ test('scopes a link-local address to the interface that received it', () => {
   });
 });
 
-test('announces as many addresses as fit in one packet', () => {
+test('mDNS announces as many addresses as fit in one packet', () => {
   const addresses = Array.from(
     { length: 500 },
     (_, i) => `/ip4/10.0.${i >> 8}.${i & 255}/tcp/9000/p2p/${self}`,
@@ -94,7 +94,7 @@ test('announces as many addresses as fit in one packet', () => {
   assert.deepEqual(said.addresses, addresses.slice(0, said.addresses.length));
 });
 
-test('ignores malformed and unrelated packets', () => {
+test('ignores malformed and unrelated mDNS packets', () => {
   const printer = '_ipp._tcp.local';
   const name = `x.${tag}`;
   const ptr = { type: 'PTR', name: tag, data: name } as const;

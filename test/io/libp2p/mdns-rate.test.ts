@@ -15,7 +15,7 @@ function queryTimes(nodes: readonly QuerySchedule[], count: number): number[] {
   return times;
 }
 
-test('the query interval backs off to 16 seconds and resets on restart', () => {
+test('the mDNS query interval backs off to 16 seconds and resets on restart', () => {
   const node = new QuerySchedule();
   node.restart(0);
   assert.deepEqual(queryTimes([node], 8), [0, 1, 2, 4, 8, 16, 32, 48]);
@@ -23,7 +23,7 @@ test('the query interval backs off to 16 seconds and resets on restart', () => {
   assert.deepEqual(queryTimes([node], 4), [50, 51, 52, 54]);
 });
 
-test('a hundred idle nodes send a total of one query per interval', () => {
+test('a hundred idle nodes send a total of one mDNS query per interval', () => {
   const nodes = Array.from({ length: 100 }, () => new QuerySchedule());
   for (const node of nodes) node.queried(60_000, 0);
   const times = queryTimes(nodes, 110).slice(100);
@@ -34,7 +34,7 @@ test('a hundred idle nodes send a total of one query per interval', () => {
 });
 
 test(
-  'limits responses to one round per second while staying compatible with @libp2p/mdns [full]',
+  'mDNS responses are limited to once per second and remain compatible with @libp2p/mdns [full]',
   { skip: noOwnNetwork },
   () => {
     const { responses, seconds } = inOwnNetwork(
@@ -77,7 +77,7 @@ test(
 );
 
 test(
-  'an early query shortens the discovery wait, unless another node responds [full]',
+  'an mDNS query sent early in startup shortens peer discovery unless another node responds [full]',
   { skip: noOwnNetwork },
   () => {
     const headStarts = inOwnNetwork(
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  'an early query does not shorten the discovery wait if the network changes [full]',
+  'an mDNS query sent early in startup does not shorten peer discovery if the network changes [full]',
   { skip: noOwnNetwork },
   () => {
     const [before, after] = inOwnNetwork(

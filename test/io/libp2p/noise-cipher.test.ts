@@ -21,7 +21,7 @@ function inTwo(whole: Uint8Array, cut: number): never {
   }) as never;
 }
 
-test('both cipher implementations interoperate, on whole or chunked input', () => {
+test('the two Noise cipher implementations interoperate on both whole and chunked input', () => {
   fc.assert(
     fc.property(bytes, key, nonce, ad, fc.nat(), (plain, k, n, data, at) => {
       const cut = at % (plain.byteLength + 1);
@@ -36,7 +36,7 @@ test('both cipher implementations interoperate, on whole or chunked input', () =
   );
 });
 
-test('rejects a flipped bit, different associated data or a wrong key', () => {
+test('decryption fails if a bit is flipped, the associated data differs or the key is wrong', () => {
   fc.assert(
     fc.property(bytes, key, nonce, fc.nat(), (plain, k, n, at) => {
       const sealed = Uint8Array.from(

@@ -48,7 +48,7 @@ const hello: Hello = {
   level: 1,
 };
 
-test('a hello message round-trips, and fields from later versions are ignored', () => {
+test('a handshake message round-trips, and fields from later versions are ignored', () => {
   assert.deepEqual(decodeHello(encodeHello(hello)), hello);
   assert.deepEqual(
     decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v', 2, { more: true }])).bootId,
@@ -56,11 +56,11 @@ test('a hello message round-trips, and fields from later versions are ignored', 
   );
 });
 
-test('treats a hello message without a level as coming from the first release', () => {
+test("a peer whose handshake omits the level is assumed to run Skein's first release", () => {
   assert.equal(decodeHello(encode([WIRE_VERSION, 'n', 'b', 'c', 'v'])).level, 0);
 });
 
-test('the hello decoder fails only with FRAME_INVALID or FRAME_TOO_LARGE', () => {
+test('the handshake decoder fails only with FRAME_INVALID or FRAME_TOO_LARGE', () => {
   const junk = fc.oneof(
     fc.uint8Array({ maxLength: 100 }),
     fc.uint8Array({ minLength: HELLO_BYTES_MAX + 1, maxLength: HELLO_BYTES_MAX + 50 }),
@@ -104,14 +104,14 @@ test('both peers reject a handshake for the same reason', () => {
     assert.equal(refusal(own, theirs), 'cluster-name-mismatch');
 });
 
-test('a version mismatch names the node to upgrade and the version to install', () => {
+test('a version mismatch error says which node to upgrade and which version to install', () => {
   const newer = { ...hello, wireVersion: WIRE_VERSION + 1, version: '9.9.9' };
   assert.match(versionAdvice(hello, 'there', newer), /too old .*: install Skein 9\.9\.9 here$/);
   assert.match(versionAdvice(newer, 'there', hello), /too new .*: install Skein 9\.9\.9 there$/);
   assert.match(versionAdvice(hello, 'there', undefined), /install the same version on both$/);
 });
 
-test("detects a peer's protocol version without a hello message", () => {
+test("detects a peer's protocol version without a handshake message", () => {
   const protocols = ['/ipfs/id/1.0.0', '/skein/raft/7', '/skein/work/7'];
   assert.deepEqual(versionsFromIdentify(protocols, 'skein/9.9.9 node/24'), {
     wireVersion: 7,
@@ -120,7 +120,7 @@ test("detects a peer's protocol version without a hello message", () => {
   assert.equal(versionsFromIdentify(['/ipfs/id/1.0.0'], 'js-libp2p/3'), undefined);
 });
 
-test('the send queue keeps order, bounds frame sizes and rejects overflow', () => {
+test('the send queue preserves order, limits frame sizes and rejects messages when full', () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(90_000), { maxLength: 60 }),
@@ -182,7 +182,7 @@ test('dials a link-local address on its interface, or on each interface in turn'
   assert.deepEqual(inZones([told, known, ...others], ['wlan0']), [known, ...others]);
 });
 
-test("announces link-local addresses when listening on their family's wildcard address", () => {
+test('a node listening on a wildcard address announces link-local addresses of the same IP version', () => {
   const own = ['192.168.1.5', '169.254.7.7', 'fe80::1', 'fd00::1'];
   const told = (...hosts: string[]): string[] => linkLocalAddresses(own, { hosts, port: 9000 });
   assert.deepEqual(told('0.0.0.0', '::'), ['/ip4/169.254.7.7/tcp/9000', '/ip6/fe80::1/tcp/9000']);
@@ -231,7 +231,7 @@ test('the join command prefers a LAN IPv4 address', () => {
   ]);
 });
 
-test('classifies dial errors', () => {
+test('dial errors are classified by cause', () => {
   const refused = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
   const named = (name: string, message: string): Error =>
     Object.assign(new Error(message), { name });
@@ -267,7 +267,7 @@ test('the backoff delay grows but stays between its minimum and maximum', () => 
   );
 });
 
-test('redials a returning peer within half of its downtime, for any jitter', () => {
+test('the delay before redialling a recovered peer is at most half its downtime, regardless of jitter', () => {
   fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: 20, maxLength: 20 }),

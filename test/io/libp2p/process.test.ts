@@ -21,7 +21,7 @@ async function remote(t: TestContext): Promise<Remote> {
   return { child, ...hello };
 }
 
-test('reports a peer as down after SIGKILL, and the redial is refused [full]', async (t) => {
+test('a peer killed with SIGKILL is reported as down, and reconnection attempts are refused [full]', async (t) => {
   const peer = await remote(t);
   const transport = await makeTransport();
   t.after(() => stopAll([transport]));

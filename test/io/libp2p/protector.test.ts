@@ -48,7 +48,7 @@ test('a multi-megabyte write is encrypted in small chunks and arrives intact', a
   a.abort(new Error('done'));
 });
 
-test('reuses the slots of closed connections', async () => {
+test('the cipher memory of closed connections is reused', async () => {
   const places = new Set<number>();
   for (let i = 0; i < 50; i++) {
     const pair = await boxes();

@@ -42,7 +42,7 @@ async function answersTo(prepare: (stream: Stream) => void): Promise<number> {
   return answers;
 }
 
-test('a receiver does not send a window update for every frame', async () => {
+test('a receiver does not send a flow control update for every frame', async () => {
   assert.ok(
     (await answersTo(() => undefined)) >= FRAMES,
     'yamux does so by itself: if this fails the mend can go',
@@ -50,7 +50,7 @@ test('a receiver does not send a window update for every frame', async () => {
   assert.ok((await answersTo(batchWindowUpdates)) < FRAMES / 20);
 });
 
-test('a stream transfers many windows of data with infrequent window updates', async () => {
+test('a long stream transfer needs only infrequent flow control updates', async () => {
   const [near, far] = multiaddrConnectionPair();
   const muxer = yamux({ enableKeepAlive: false })();
   const [sender, receiver] = [muxer.createStreamMuxer(near), muxer.createStreamMuxer(far)];
@@ -129,7 +129,7 @@ test('a Raft message overtakes megabytes of bulk data', async (t) => {
   );
 });
 
-test("forwards libp2p's log at debug level only when enabled", () => {
+test("libp2p's log messages are forwarded at debug level only when enabled", () => {
   const notes: Note[] = [];
   const log = libp2pLogger({ notify: (note) => notes.push(note) }).forComponent('libp2p:x');
   log('dialling %a at %d with %o', { toString: () => '/ip4/1.2.3.4' }, 7, { a: 1 });

@@ -75,7 +75,7 @@ test('a message containing % is printed verbatim', () => {
   );
 });
 
-test('masks secrets by name and by value at any nesting depth', () => {
+test('the logger masks secrets by name and by value at any nesting depth', () => {
   const secret = 'kGx7-secret-key';
   const data = {
     token: 'abc',
@@ -139,7 +139,7 @@ test('arbitrary data is logged as a single valid line', () => {
   );
 });
 
-test('tee delivers every event to each observer even if one throws', () => {
+test('every event is delivered to each observer even if one throws', () => {
   const counts = eventCounts();
   const both = tee({ notify: () => assert.fail('broken observer') }, counts);
   both.notify(note);
@@ -148,7 +148,7 @@ test('tee delivers every event to each observer even if one throws', () => {
   assert.deepEqual(counts.byLevel(), { debug: 0, info: 1, warn: 0, error: 1 });
 });
 
-test('limits the number of event kinds that are counted separately', () => {
+test('metrics track only a limited number of distinct event types', () => {
   const counts = eventCounts();
   for (let i = 0; i < EVENT_KINDS_MAX + 10; i++) counts.notify({ ...note, event: `event-${i}` });
   assert.equal(counts.counts().size, EVENT_KINDS_MAX + 1);

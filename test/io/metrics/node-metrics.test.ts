@@ -27,7 +27,7 @@ async function scrape({ request }: TestServer): Promise<string[]> {
   return answer.payload.split('\n');
 }
 
-test('exports cluster, run and node metrics', async () => {
+test('a node exports cluster, run and node metrics', async () => {
   const server = testServer();
   const { api, app } = server;
   api.now = Date.now();
@@ -64,7 +64,7 @@ test('exports cluster, run and node metrics', async () => {
   assert.equal(api.watcherCount, 0);
 });
 
-test('only the leader counts runs, and the number of names is bounded', async () => {
+test('only the leader reports run counts, for a limited number of pipeline names', async () => {
   const server = testServer();
   const { api, app } = server;
   api.now = Date.now();

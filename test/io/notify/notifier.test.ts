@@ -62,7 +62,7 @@ skein logs 019c-run 'load[1]'`,
   });
 });
 
-test('every event has its own title and a command', () => {
+test('each type of notification has its own title and a suggested command', () => {
   const messages = [...eventNames, 'replaced' as const, 'test' as const].map((event) =>
     messageOf({ ...failure, event }),
   );
@@ -70,7 +70,7 @@ test('every event has its own title and a command', () => {
   for (const { commands } of messages) assert.match(commands[0]!, /^skein /);
 });
 
-test('a redirect is an error, and is not followed', async (t) => {
+test('notification delivery treats a redirect as an error and does not follow it', async (t) => {
   const { host, received } = await startWebhook(t, (response, url) =>
     response.writeHead(Number(url.slice(1)), { location: '/200' }).end(),
   );
@@ -82,7 +82,7 @@ test('a redirect is an error, and is not followed', async (t) => {
   assert.equal(received.length, 4);
 });
 
-test('temporary errors are retried, after the delay that the receiver asks for', async (t) => {
+test('a notification is retried after a temporary error, using the delay requested by the receiver', async (t) => {
   let [status, delay] = [0, ''];
   const { host } = await startWebhook(t, (response) =>
     response.writeHead(status, { 'retry-after': delay }).end(),
@@ -100,7 +100,7 @@ test('temporary errors are retried, after the delay that the receiver asks for',
   assert.equal(await attempt(404, '1'), 'refused');
 });
 
-test('errors do not expose the address or the response text', async (t) => {
+test("notification errors do not expose the receiver's address or the response body", async (t) => {
   const { host } = await startWebhook(t, (response, url) =>
     response.writeHead(404, `No ${url}`).end(`Cannot POST ${url}`),
   );
@@ -124,12 +124,12 @@ test('errors do not expose the address or the response text', async (t) => {
   }
 });
 
-test('does not read an endless response body', async (t) => {
+test('notification delivery does not read an endless response body', async (t) => {
   const { host } = await startWebhook(t, (response) => response.write('x'));
   assert.deepEqual(await send(`http://${host}/`), DELIVERED);
 });
 
-test('a hanging receiver does not delay others, and is disconnected on abort', async (t) => {
+test('a hung notification receiver does not delay others, and is disconnected on abort', async (t) => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   const silentHost = await listen(t, silent);
   const { host } = await startWebhook(t);

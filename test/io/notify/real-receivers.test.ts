@@ -57,49 +57,60 @@ test('ntfy accepts a token or a password [full]', needsNtfy, async (t) => {
   assert.equal((await ntfy.read('ops')).length, 2);
 });
 
-test('mail is plain text with a stable Message-ID [full]', needsMailpit, async (t) => {
-  const mailpit = await startMailpit(t, ['--smtp-allowed-recipients', String.raw`@ok\.test$`]);
-  const server = `smtp://${mailpit.host}`;
-  for (const notification of [failure, marked])
-    assert.deepEqual(await send(`${server}?to=a+b@ok.test,c@ok.test`, notification), DELIVERED);
-  const mails = await mailpit.read();
-  for (const { MessageID, HTML, To, Bcc, Text } of mails) {
-    assert.deepEqual([MessageID, HTML, Bcc], [`${failure.id}@ok.test`, '', []]);
-    assert.equal(To.map(({ Address }) => Address).join(), 'a+b@ok.test,c@ok.test');
-    assert.match(Text, /skein logs 019c-run 'load\[1\]'/);
-  }
-  const [first, second] = mails.map(({ Subject }) => Subject).toSorted();
-  assert.match(first!, /^\[Skein\] <!channel> .* Bcc: x@x\.test failed$/);
-  assert.equal(second, '[Skein] raw → clean failed');
-  assert.match(await errorOf(`${server}?to=a@no.test`), /^refused: .* 550 to the recipients/);
-  assert.match(await errorOf(`${server}?to=a@no.test,a@ok.test`), /^refused: .* 1 of 2 recipients/);
-  assert.match(await errorOf(`${server}?to=a@ok.test&starttls=true`), /^refused: .* to STARTTLS/);
-});
+test(
+  'email notifications are plain text with a stable Message-ID [full]',
+  needsMailpit,
+  async (t) => {
+    const mailpit = await startMailpit(t, ['--smtp-allowed-recipients', String.raw`@ok\.test$`]);
+    const server = `smtp://${mailpit.host}`;
+    for (const notification of [failure, marked])
+      assert.deepEqual(await send(`${server}?to=a+b@ok.test,c@ok.test`, notification), DELIVERED);
+    const mails = await mailpit.read();
+    for (const { MessageID, HTML, To, Bcc, Text } of mails) {
+      assert.deepEqual([MessageID, HTML, Bcc], [`${failure.id}@ok.test`, '', []]);
+      assert.equal(To.map(({ Address }) => Address).join(), 'a+b@ok.test,c@ok.test');
+      assert.match(Text, /skein logs 019c-run 'load\[1\]'/);
+    }
+    const [first, second] = mails.map(({ Subject }) => Subject).toSorted();
+    assert.match(first!, /^\[Skein\] <!channel> .* Bcc: x@x\.test failed$/);
+    assert.equal(second, '[Skein] raw → clean failed');
+    assert.match(await errorOf(`${server}?to=a@no.test`), /^refused: .* 550 to the recipients/);
+    assert.match(
+      await errorOf(`${server}?to=a@no.test,a@ok.test`),
+      /^refused: .* 1 of 2 recipients/,
+    );
+    assert.match(await errorOf(`${server}?to=a@ok.test&starttls=true`), /^refused: .* to STARTTLS/);
+  },
+);
 
 for (const [mode, scheme, query] of [
   ['starttls', 'smtp', '&starttls=true'],
   ['tls', 'smtps', ''],
 ] as const)
-  test(`mail uses ${mode}, and checks the certificate [full]`, needsMailpit, async (t) => {
-    const directory = temporaryDirectory(t);
-    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    const certificate = issueSelfSigned(privateKey, ['127.0.0.1'], Date.now());
-    const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
-    writeFileSync(certFile, certificate);
-    writeFileSync(keyFile, privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    const mailpit = await startMailpit(
-      t,
-      ['--smtp-tls-cert', certFile, '--smtp-tls-key', keyFile, `--smtp-require-${mode}`],
-      { MP_SMTP_AUTH: 'me:p@ss' },
-    );
-    const url = (password: string): string =>
-      `${scheme}://me:${password}@${mailpit.host}?to=a@ok.test${query}`;
-    assert.match(await errorOf(url('p%40ss')), /^retry: .*certificate is not trusted/);
-    tls.setDefaultCACertificates([certificate]);
-    assert.match(await errorOf(url('wrong')), /^refused: .* 535 to the login/);
-    assert.deepEqual(await send(url('p%40ss')), DELIVERED);
-    assert.deepEqual(
-      (await mailpit.read()).map(({ Username }) => Username),
-      ['me'],
-    );
-  });
+  test(
+    `email delivery uses ${mode} and verifies the server's certificate [full]`,
+    needsMailpit,
+    async (t) => {
+      const directory = temporaryDirectory(t);
+      const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+      const certificate = issueSelfSigned(privateKey, ['127.0.0.1'], Date.now());
+      const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+      writeFileSync(certFile, certificate);
+      writeFileSync(keyFile, privateKey.export({ type: 'pkcs8', format: 'pem' }));
+      const mailpit = await startMailpit(
+        t,
+        ['--smtp-tls-cert', certFile, '--smtp-tls-key', keyFile, `--smtp-require-${mode}`],
+        { MP_SMTP_AUTH: 'me:p@ss' },
+      );
+      const url = (password: string): string =>
+        `${scheme}://me:${password}@${mailpit.host}?to=a@ok.test${query}`;
+      assert.match(await errorOf(url('p%40ss')), /^retry: .*certificate is not trusted/);
+      tls.setDefaultCACertificates([certificate]);
+      assert.match(await errorOf(url('wrong')), /^refused: .* 535 to the login/);
+      assert.deepEqual(await send(url('p%40ss')), DELIVERED);
+      assert.deepEqual(
+        (await mailpit.read()).map(({ Username }) => Username),
+        ['me'],
+      );
+    },
+  );

@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { ReceiverListJson } from '../../../src/http/automation/receivers.ts';
 import { accessCluster, OWNER } from '../../http/access-cluster.ts';
 
-test('validates, replaces and removes receivers without exposing their addresses [full]', async () => {
+test('the API validates, replaces and removes notification receivers without exposing their addresses [full]', async () => {
   const { servers } = accessCluster('receivers', 1);
   const call = async (route: string, status: number, payload?: object): Promise<string> => {
     const { statusCode, body } = await servers[0]!(OWNER, route, payload && { payload });

@@ -33,7 +33,7 @@ const check = async (
 ): Promise<PipelineCheckJson> =>
   pipelineCheckSchema.parse(await checkPipelineText(body({ pipeline, ...more }), on, place));
 
-test("reports a valid pipeline's parameters, steps and unschedulable modules", async () => {
+test("validation reports a valid pipeline's parameters, steps and unschedulable modules", async () => {
   const found = await check(`
 name: film
 params:
@@ -80,7 +80,7 @@ modules:
   assert.deepEqual(found.assumedTools, ['exiftool']);
 });
 
-test('locates every error, and suggests a command if the pipeline needs local files', async () => {
+test('pipeline validation locates every error and suggests a command if the pipeline needs local files', async () => {
   const wrong = await check('modules:\n  a: { rnu: x }\n  b: { run: x, needs: [c] }\n');
   assert.deepEqual(
     wrong.problems.map(({ line, column, message }) => [line, column, message]),
@@ -114,7 +114,7 @@ test('validates supplied parameters and reports errors by parameter name', async
   );
 });
 
-test('distinguishes drained or unresponsive nodes from nodes that lack a requirement', async () => {
+test('pipeline validation distinguishes drained or unresponsive nodes from those that do not meet a requirement', async () => {
   const all = (state: OfferedNode['state']): OfferedNode[] =>
     nodes.map((node) => ({ ...node, state }));
   const text = async (on: readonly OfferedNode[]): Promise<string | undefined> =>
@@ -125,7 +125,7 @@ test('distinguishes drained or unresponsive nodes from nodes that lack a require
   assert.equal(await text(all('dead')), 'no node is connected');
 });
 
-test('counts all 3,000 modules but truncates the list [full]', async () => {
+test('validating a 3,000-module pipeline reports the full count but truncates the module list [full]', async () => {
   const lines = Array.from(
     { length: 3000 },
     (_, i) => `  m${i}: { run: x, requires: { labels: [rocket] } }`,
@@ -135,7 +135,7 @@ test('counts all 3,000 modules but truncates the list [full]', async () => {
   assert.deepEqual([found.unplaced[0]?.count, found.unplaced[0]?.modules.length], [3000, 10]);
 });
 
-test('a worker thread gives the same result, and rejects a body that is not pipeline text [full]', async () => {
+test('pipeline validation gives the same result in a worker thread and rejects non-pipeline input [full]', async () => {
   const threads = new SubmissionThreads({ place });
   try {
     const given = { pipeline: 'modules: { a: { run: x } }' };
@@ -152,7 +152,7 @@ test('a worker thread gives the same result, and rejects a body that is not pipe
   }
 });
 
-test('parameter values determine skipped modules, item counts and waiting modules', async () => {
+test('pipeline validation uses parameter values to count items and predict which modules are skipped or wait', async () => {
   const pipeline = `
 params: { ship: { type: boolean, default: false }, tag: {}, sizes: { default: '[1, 2]' } }
 concurrency: release

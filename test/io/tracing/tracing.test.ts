@@ -33,7 +33,7 @@ class Member {
   }
 }
 
-test('a leader exports each run once, and skips runs from before a restart or from a merged cell', () => {
+test("a leader exports each run's trace once, and skips runs from before a restart or from a merged cell", () => {
   const node = new Member();
   node.finish('before the restart', START - 2 * TRACE_HANDOVER_MS);
   node.finish('own', START + 1);
@@ -43,7 +43,7 @@ test('a leader exports each run once, and skips runs from before a restart or fr
   assert.deepEqual(node.sends(), ['own']);
 });
 
-test('a new leader exports only runs that finished shortly before the election', () => {
+test('a new leader exports traces only for runs that finished shortly before the election', () => {
   const node = new Member();
   node.finish('sent by the old leader', START);
   node.observe('follower', START);
@@ -55,7 +55,7 @@ test('a new leader exports only runs that finished shortly before the election',
   assert.deepEqual(node.sends(), ['last']);
 });
 
-test('a leader that merges into another cell still sends its backlog', () => {
+test('a leader still exports its queued traces after merging into another cell', () => {
   const node = new Member();
   node.finish('partitioned', START);
   node.observe('leader', START);
@@ -63,7 +63,7 @@ test('a leader that merges into another cell still sends its backlog', () => {
   assert.deepEqual(node.sends(), ['partitioned']);
 });
 
-test('a full backlog drops its oldest runs', () => {
+test('the trace export queue drops the oldest runs when it is full', () => {
   const node = new Member();
   for (let i = 0; i < TRACE_BACKLOG_RUNS_MAX + 2; i++) node.finish(`run ${i}`, START);
   assert.equal(node.observe('leader', START), 2);
@@ -72,7 +72,7 @@ test('a full backlog drops its oldest runs', () => {
   assert.deepEqual(node.sends(), ['large']);
 });
 
-test('the standard environment variables set the export URL or disable tracing', () => {
+test('the standard OpenTelemetry environment variables set the export URL or disable tracing', () => {
   const base = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318/otlp/' };
   const cases: readonly (readonly [Record<string, string>, string | undefined, RegExp])[] = [
     [{}, undefined, /^$/],
@@ -100,7 +100,7 @@ test('the standard environment variables set the export URL or disable tracing',
   });
 });
 
-test('reads the sampling ratio from the environment, and warns about invalid values', () => {
+test('reads the trace sampling ratio from the environment, and warns about invalid values', () => {
   for (const [sampler, argument, ratio, warning] of [
     ['', '0.1', 1, /^$/],
     ['parentbased_always_on', 'unused', 1, /^$/],
@@ -124,7 +124,7 @@ test('reads the sampling ratio from the environment, and warns about invalid val
   }
 });
 
-test('the leader exports exactly the runs whose modules were marked as sampled', () => {
+test('the leader exports traces for exactly those runs whose modules were marked as sampled', () => {
   const ids = Array.from({ length: 400 }, (_, at) => `run-${at}`);
   const runs = ids.map(
     (runId) => ({ runId, finishedAt: START, modules: [] }) as unknown as RunRecord,

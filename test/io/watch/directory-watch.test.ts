@@ -30,7 +30,7 @@ async function twoChecks(bench: WatchBench): Promise<void> {
   await bench.after(FORGET_AFTER_MS);
 }
 
-test('a slowly written file starts a single run once it stops growing', async (t) => {
+test('a slowly written file in a watched directory triggers one run after it stops growing', async (t) => {
   const bench = new WatchBench(t);
   for (const piece of 'abcd') {
     fs.appendFileSync(bench.at('scan'), piece);
@@ -43,7 +43,7 @@ test('a slowly written file starts a single run once it stops growing', async (t
   assert.deepEqual(bench.runs, ['scan=abcd']);
 });
 
-test("waits for a preallocated file's ctime to stop changing", async (t) => {
+test("the directory watcher waits for a preallocated file's ctime to stop changing", async (t) => {
   const bench = new WatchBench(t);
   bench.write('copy', '....');
   for (const text of ['a', 'ab', 'abc', 'abcd']) {
@@ -55,7 +55,7 @@ test("waits for a preallocated file's ctime to stop changing", async (t) => {
   assert.deepEqual(bench.runs, ['copy=abcd']);
 });
 
-test('empty, hidden and temporary files are ignored until they are filled or renamed', async (t) => {
+test('the directory watcher ignores empty, hidden and temporary files until they are written to or renamed', async (t) => {
   const bench = new WatchBench(t, { glob: ['**'] });
   bench.write('empty', '');
   for (const name of ['.a.Xy12', 'b.part', 'c.CRDOWNLOAD', '~$d.docx', 'Thumbs.db', '.git/e'])
@@ -73,14 +73,14 @@ for (const [glob, expected] of [
   [['**/*.pdf', '!done/**'], 'a.pdf x/c.pdf x/y/d.pdf'],
   [['x/*.{pdf,txt}'], 'x/c.pdf'],
 ] as const)
-  test(`the patterns ${glob.join(' ')} select ${expected}`, async (t) => {
+  test(`the watch patterns ${glob.join(' ')} select ${expected}`, async (t) => {
     const bench = new WatchBench(t, { glob });
     for (const name of ['a.pdf', 'b.txt', 'x/c.pdf', 'x/y/d.pdf', 'done/e.pdf']) bench.write(name);
     await bench.settle();
     assert.equal(bench.runs.toSorted().join(' ').replaceAll('=x', ''), expected);
   });
 
-test('existing files settle before starting runs, oldest first', async (t) => {
+test('existing files in a watched directory trigger runs, oldest first, once they stop changing', async (t) => {
   const bench = new WatchBench(t);
   for (const [name, seconds] of Object.entries({ a: 3000, b: 1000, c: 4e9 })) {
     bench.write(name);
@@ -94,7 +94,7 @@ test('existing files settle before starting runs, oldest first', async (t) => {
   assert.deepEqual(bench.runs, ['b=x', 'a=x', 'c=x']);
 });
 
-test('recognises a file at another mount point with coarser timestamps', async (t) => {
+test('the directory watcher recognises a known file on another mount with coarser timestamps', async (t) => {
   const bench = new WatchBench(t);
   const path = temporaryDirectory(t);
   bench.write('a');
@@ -110,7 +110,7 @@ test('recognises a file at another mount point with coarser timestamps', async (
   assert.deepEqual(bench.runs, ['a=x', 'a=y']);
 });
 
-test('new content starts a run even with the same size and modification time', async (t) => {
+test('changing a watched file triggers a run even if its size and modification time stay the same', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   for (const text of ['x', 'x', 'y', 'y']) {
@@ -122,7 +122,7 @@ test('new content starts a run even with the same size and modification time', a
   assert.deepEqual([bench.runs, bench.problem], [['a=x', 'a=y'], '']);
 });
 
-test('after a restart, a new ctime starts a run only if the content changed', async (t) => {
+test('after a restart, a watched file with a new ctime triggers a run only if its content changed', async (t) => {
   const bench = new WatchBench(t);
   const directory = `${bench.dataDir}/n1`;
   bench.write('a');
@@ -142,7 +142,7 @@ test('after a restart, a new ctime starts a run only if the content changed', as
   assert.deepEqual(fs.readdirSync(directory), []);
 });
 
-test('a ctime-only edit starts a run, or causes a warning if the file was never read', async (t) => {
+test('an edit detectable only by ctime triggers a run, or a warning if the watched file was never read', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -173,7 +173,7 @@ test('a node warns once about a file that may have been replaced before watching
   assert.match(bench.warnings.join('\n'), /^no run starts for "a" in .*touch a file.*$/);
 });
 
-test('a node does not warn about a new file that another node processes first', async (t) => {
+test('a node does not warn about a new watched file that another node processes first', async (t) => {
   const bench = new WatchBench(t, { labels: ['share'] });
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -185,7 +185,7 @@ test('a node does not warn about a new file that another node processes first', 
   assert.deepEqual([bench.runs, bench.warnings], [['a=x'], []]);
 });
 
-test('runs start even if the checksums cannot be saved', async (t) => {
+test('watched files trigger runs even if their checksums cannot be saved', async (t) => {
   const bench = new WatchBench(t);
   fs.writeFileSync(`${bench.dataDir}/n1`, '');
   bench.write('a');
@@ -201,7 +201,7 @@ for (const [glob, expected] of [
   [['x/*'], '"x/.f.csv"'],
   [['[!.]*'], ''],
 ] as const)
-  test(`hidden files that ${glob.join(' ')} skips are reported once`, async (t) => {
+  test(`hidden files skipped by the watch pattern ${glob.join(' ')} are reported once`, async (t) => {
     const bench = new WatchBench(t, { glob });
     const quiet = ['.DS_Store', '._a.csv', '.git/c.csv', '.a.tmp', 'done/.g.csv', 'done/.h/i.csv'];
     for (const name of ['.a.csv', '.b', '.d/e.csv', 'x/.f.csv', ...quiet]) bench.write(name);
@@ -213,7 +213,7 @@ for (const [glob, expected] of [
     assert.deepEqual([named, bench.runs, bench.problem], [expected, [], '']);
   });
 
-test('a file deleted before it is read starts a run only if it reappears', async (t) => {
+test('a watched file that is deleted before being read triggers a run only if it reappears', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   bench.write('b');
@@ -226,7 +226,7 @@ test('a file deleted before it is read starts a run only if it reappears', async
   assert.deepEqual(bench.runs, ['b=x', 'a=x']);
 });
 
-test('a file modified during a read is reread once it stops changing', async (t) => {
+test('a watched file modified during a read is reread once it stops changing', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a', 'o'.repeat(READ_BYTES + 1));
   fs.utimesSync(bench.at('a'), 1000, 1000);
@@ -239,24 +239,28 @@ test('a file modified during a read is reread once it stops changing', async (t)
   assert.deepEqual(summary, [['a=newo', READ_BYTES + 3]]);
 });
 
-test('symlinks are not followed, and unusable names are reported', { skip }, async (t) => {
-  const bench = new WatchBench(t, { glob: ['**'] });
-  const outside = temporaryDirectory(t);
-  fs.writeFileSync(`${outside}/private`, 'x');
-  fs.symlinkSync(`${outside}/private`, bench.at('file'));
-  fs.symlinkSync(outside, bench.at('directory'));
-  fs.writeFileSync(Buffer.concat([Buffer.from(bench.at('caf')), Buffer.of(0xe9)]), 'x');
-  bench.write('good');
-  await bench.settle();
-  assert.deepEqual(bench.runs, ['good=x']);
-  assert.match(bench.problem, /caf.: its name is not valid UTF-8$/);
-  fs.rmSync(bench.settings.path, { recursive: true });
-  bench.write('a\\b');
-  await bench.settle();
-  assert.match(bench.problem, /its name has a backslash/);
-});
+test(
+  'the directory watcher does not follow symlinks and reports unusable file names',
+  { skip },
+  async (t) => {
+    const bench = new WatchBench(t, { glob: ['**'] });
+    const outside = temporaryDirectory(t);
+    fs.writeFileSync(`${outside}/private`, 'x');
+    fs.symlinkSync(`${outside}/private`, bench.at('file'));
+    fs.symlinkSync(outside, bench.at('directory'));
+    fs.writeFileSync(Buffer.concat([Buffer.from(bench.at('caf')), Buffer.of(0xe9)]), 'x');
+    bench.write('good');
+    await bench.settle();
+    assert.deepEqual(bench.runs, ['good=x']);
+    assert.match(bench.problem, /caf.: its name is not valid UTF-8$/);
+    fs.rmSync(bench.settings.path, { recursive: true });
+    bench.write('a\\b');
+    await bench.settle();
+    assert.match(bench.problem, /its name has a backslash/);
+  },
+);
 
-test('files are not read until the trigger can start runs again', async (t) => {
+test('watched files are not read until the trigger has capacity for more runs', async (t) => {
   const bench = new WatchBench(t);
   for (const name of 'abc') bench.write(name);
   bench.capacity = 0;
@@ -271,7 +275,7 @@ test('files are not read until the trigger can start runs again', async (t) => {
   }
 });
 
-test('no files are lost during an outage, and a rejected file does not delay others', async (t) => {
+test('no watched files are missed during an outage, and a rejected file does not delay others', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   bench.write('b');
@@ -294,7 +298,7 @@ test('no files are lost during an outage, and a rejected file does not delay oth
   assert.deepEqual([bench.runs, bench.problem], [['b=x', 'a=x'], '']);
 });
 
-test('a missing directory is reported until it exists', async (t) => {
+test('a watched directory is reported as missing until it is created', async (t) => {
   const bench = new WatchBench(t);
   fs.rmdirSync(bench.settings.path);
   await bench.settle();
@@ -304,7 +308,7 @@ test('a missing directory is reported until it exists', async (t) => {
   assert.deepEqual([bench.runs, bench.problem], [['a=x'], '']);
 });
 
-test('excluded output files in the watched directory start no runs', async (t) => {
+test('excluded output files in the watched directory do not trigger runs', async (t) => {
   const bench = new WatchBench(t, { glob: ['*.csv', '!*.out.csv'] });
   bench.beforeFire = (path) => bench.write(path.replace(/csv$/, 'out.csv'));
   bench.write('a.csv');
@@ -313,7 +317,7 @@ test('excluded output files in the watched directory start no runs', async (t) =
   assert.deepEqual(bench.runs, ['a.csv=x']);
 });
 
-test('a file counts as deleted only after two non-empty listings of the same directory', async (t) => {
+test('a watched file is considered deleted only after it is absent from two non-empty directory listings', async (t) => {
   const bench = new WatchBench(t);
   const { path } = bench.settings;
   bench.write('kept');
@@ -371,7 +375,7 @@ test('when the file tracking limit is reached, new files wait until deleted file
   assert.deepEqual([bench.runs, bench.problem, bench.seen.size], [['a=x', 'b=x'], '', 2]);
 });
 
-test('scanning takes linear work for new files, and constant work for known files [both]', async (t) => {
+test('the cost of a directory scan is linear for new files and constant for known files [both]', async (t) => {
   const count = byTier(120, 10_000);
   const bench = new WatchBench(t);
   for (let at = 0; at < count; at++) fs.writeFileSync(bench.at(`f${at}`), 'x');

@@ -29,7 +29,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-test('the scanner process runs only while a directory is open, and is replaced if it dies [full]', async (t) => {
+test('the scanner process runs only while a directory is being watched, and is replaced if it dies [full]', async (t) => {
   const link = new ScannerLink();
   const path = temporaryDirectory(t);
   fs.writeFileSync(join(path, 'a'), 'text');

@@ -28,7 +28,7 @@ function outcome(...args: Parameters<typeof read>): string {
   return typeof result === 'string' ? result : 'run';
 }
 
-test('pings, other events, other refs and deletions are ignored with a reason', () => {
+test('webhooks for pings, deletions and non-matching events or refs are ignored with a stated reason', () => {
   const main = { ref: 'refs/heads/main', after };
   const tag = { ref: 'refs/tags/v1', after };
   assert.deepEqual(
@@ -59,14 +59,14 @@ test('pings, other events, other refs and deletions are ignored with a reason', 
   );
 });
 
-test('a push with an invalid ref or commit is refused', () => {
+test('a push webhook with an invalid ref or commit is rejected', () => {
   for (const ref of ['main', '--all', 'refs/heads/a:b', 'refs/heads/../x', 'refs/heads/a\nb', 1])
     assert.throws(() => read({}, { ref, after }), /valid full ref/);
   for (const commit of ['HEAD', 'abc123', `${after}\n`, null])
     assert.throws(() => read({}, { ref: 'refs/heads/a', after: commit }), /full commit ID/);
 });
 
-test('braces in a pattern match their alternatives, and also match literally', () => {
+test('a webhook filter with braces matches both the listed alternatives and the literal text', () => {
   const names = ['wip/x', 'tmp/y', 'fix/z', '{wip,tmp}/x'];
   assert.deepEqual(
     names.filter((name) => isSelected(['**', '!{wip,tmp}/*'], name)),
@@ -87,7 +87,7 @@ test('brace patterns support any number of alternatives', () => {
   }
 });
 
-test('patterns match efficiently and follow GitHub Actions semantics', () => {
+test('webhook filter patterns match efficiently and follow GitHub Actions semantics', () => {
   const names = ['main', 'release/1', 'release/1/fix', 'release/old', 'mainly', 'v1x0', 'v1.0'];
   const selected = (...patterns: string[]) => names.filter((name) => isSelected(patterns, name));
   assert.deepEqual(selected('main', 'v1.*'), ['main', 'v1.0']);
@@ -97,7 +97,7 @@ test('patterns match efficiently and follow GitHub Actions semantics', () => {
   assert.equal(isSelected([`${'*a'.repeat(50)}b`], 'a'.repeat(1000)), false);
 });
 
-test('only mapped fields become parameters, and a missing field is an error', () => {
+test('only mapped webhook payload fields become parameters, and a missing field is an error', () => {
   const json = { list: [{ id: 7 }], none: null, big: 2 ** 60, other: 'x' };
   const paramsOf = (path: string) => {
     const result = read({ params: { p: path } }, json, 'issues');
@@ -111,7 +111,7 @@ test('only mapped fields become parameters, and a missing field is an error', ()
   assert.throws(() => paramsOf('big'), /would be rounded/);
 });
 
-test('decodes a form-encoded payload', () => {
+test('decodes a form-encoded webhook payload', () => {
   const payload = JSON.stringify({ ref: 'refs/heads/a+b&c', after });
   const result = readDelivery(plain, {
     headers: { 'x-github-event': 'push', 'content-type': 'application/x-www-form-urlencoded' },
@@ -124,7 +124,7 @@ test('decodes a form-encoded payload', () => {
   });
 });
 
-test('a float such as 1.0 in the payload keeps its type', () => {
+test('a float such as 1.0 in a webhook payload keeps its type', () => {
   const wanted = readDelivery(
     { ...plain, params: { a: 'a', b: 'b' } },
     { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 1.0, "b": 1}') },
@@ -132,7 +132,7 @@ test('a float such as 1.0 in the payload keeps its type', () => {
   assert.deepEqual(typeof wanted === 'object' && wanted.params, { a: '1.0', b: 1 });
 });
 
-test('a decimal in the payload keeps its exact digits', () => {
+test('a decimal in a webhook payload keeps its exact digits', () => {
   const wanted = readDelivery(
     { ...plain, params: { a: 'a', b: 'b' } },
     { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 3.10, "b": 3.1}') },

@@ -78,7 +78,7 @@ class Bench {
   }
 }
 
-test('a delivery is retried while there is no leader, and respects a concurrent trigger edit', async () => {
+test('a webhook delivery is retried while there is no leader, and respects a concurrent trigger edit', async () => {
   const bench = new Bench();
   bench.beforeFire.push(
     () => assert.fail(new SkeinError('NO_LEADER', 'there is no leader')),
@@ -90,7 +90,7 @@ test('a delivery is retried while there is no leader, and respects a concurrent 
   assert.equal(bench.cell.state.runs.size, 1);
 });
 
-test('a cell accepts a delivery even if a diverged cell has priority', async () => {
+test('a cell accepts a webhook delivery even if a diverged cell has priority', async () => {
   const bench = new Bench();
   const other = { cell: cellName, after: 0, since: 0, absent: [], vouched: new Map() };
   const diverged = { ...other, exclusive: true, yields: true, over: false };
@@ -98,7 +98,7 @@ test('a cell accepts a delivery even if a diverged cell has priority', async () 
   assert.equal(await bench.deliver(), 'started');
 });
 
-test('a missing secret is logged, but looks like a wrong signature to the sender', async () => {
+test('a missing webhook secret is logged, but the sender sees only a signature error', async () => {
   const bench = new Bench();
   bench.put({ secret: 'LOST' });
   for (let sent = 0; sent < 2; sent++)
@@ -106,7 +106,7 @@ test('a missing secret is logged, but looks like a wrong signature to the sender
   assert.deepEqual(bench.warnings, ['trigger hook: there is no secret LOST']);
 });
 
-test('the history keeps the most advanced outcome of a delivery, and only "fired" starts a run', () => {
+test('trigger history records the furthest stage of a webhook delivery, and a run starts only when the trigger fires', () => {
   const bench = new Bench();
   const { trigger } = bench;
   const after = (reason?: 'fetching' | 'failed'): unknown[] => {

@@ -32,7 +32,7 @@ const verdict = (
   nowMs = signedAtMs,
 ) => verify(provider, secret, { headers, body: Buffer.from(body) }, nowMs);
 
-test('accepts the published example signatures and rejects any modification', () => {
+test('webhook verification accepts the published example signatures and rejects modified ones', () => {
   const examples: readonly (readonly [
     WebhookProvider,
     typeof github | typeof standard,
@@ -60,7 +60,7 @@ test('accepts the published example signatures and rejects any modification', ()
   assert.equal(verdict('github', github, { 'x-gitlab-token': github.secret }).type, 'invalid');
 });
 
-test('Standard Webhooks accepts multiple signatures, but not stale or future timestamps', () => {
+test('Standard Webhooks verification accepts multiple signatures, but not stale or future timestamps', () => {
   const right = standard.headers['webhook-signature'];
   const old = `v1,${'A'.repeat(43)}=`;
   const withList = (list: string) =>
@@ -74,7 +74,7 @@ test('Standard Webhooks accepts multiple signatures, but not stale or future tim
   }
 });
 
-test('a GitLab token must equal the secret, and an empty secret never matches', () => {
+test('a GitLab webhook token must equal the secret, and an empty secret never matches', () => {
   const token = (given: string, secret = 'tökén') =>
     verdict(
       'gitlab',
@@ -87,7 +87,7 @@ test('a GitLab token must equal the secret, and an empty secret never matches', 
   );
 });
 
-test('deduplication ignores an unsigned delivery ID', () => {
+test('webhook deduplication ignores an unsigned delivery ID', () => {
   const sent = (id: string) =>
     verdict('gitea', github, { 'x-gitea-signature': github.hex, 'x-gitea-delivery': id });
   assert.deepEqual(sent('1'), sent('2'));
@@ -110,7 +110,7 @@ test('only Gitea signatures are verified against the decoded form payload', () =
 
 const skip = spawnSync('openssl', ['version']).status !== 0 && 'openssl is not installed';
 
-test('verifies an OpenSSL signature of a non-UTF-8 body [full]', { skip }, () => {
+test('verifies an OpenSSL signature of a non-UTF-8 webhook body [full]', { skip }, () => {
   const body = Buffer.from(Array.from({ length: 256 }, (_, byte) => 255 - byte));
   const secret = 'sécret';
   const hex = execFileSync('openssl', ['dgst', '-sha256', '-binary', '-hmac', secret], {
