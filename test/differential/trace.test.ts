@@ -27,7 +27,7 @@ const cases: readonly [Partial<Trace>, ...string[]][] = [
   [{ jobs: { b: 'skipped' } }, 'job b: expected succeeded, got skipped'],
 ];
 
-test('trace comparison checks lines, order and results, but ignores the interleaving of lanes', () => {
+test('trace comparison checks lines, order and results, but ignores the interleaving of parallel jobs', () => {
   for (const [change, ...expected] of cases)
     assert.deepEqual(differences(given, reference, { ...reference, ...change }), expected);
 });

@@ -30,25 +30,31 @@ function compose(t: TestContext, file: string, lines: string): { stdout: string;
 }
 
 for (const file of ['host.yml', 'bridge.yml'])
-  test(`${file} requires a key and a name, and produces valid options [full]`, { skip }, (t) => {
-    assert.match(compose(t, file, '').stderr, /set it in \.env/);
-    const filled =
-      'SKEIN_KEY=k\nSKEIN_NAME=anser\nMACHINE_ADDRESS=192.168.1.6\nSKEIN_P2P_PORT=9100\n';
-    const { services } = JSON.parse(compose(t, file, filled).stdout) as {
-      services: { node: Service };
-    };
-    const { environment, ports = [] } = services.node;
-    assert.deepEqual(suspectVariables(environment), []);
-    const { name, announce, httpHost, p2pPort } = resolveOptions({}, environment);
-    assert.deepEqual([name, p2pPort.port], ['anser', 9100]);
-    const published = ports.map((port) => `${port.host_ip ?? ''}:${port.published}:${port.target}`);
-    assert.deepEqual(
-      [httpHost, announce, published],
-      file === 'host.yml'
-        ? ['127.0.0.1', [], []]
-        : ['0.0.0.0', ['/ip4/192.168.1.6/tcp/9100'], [':9100:9100', '127.0.0.1:8080:8080']],
-    );
-  });
+  test(
+    `${file} requires a cluster key and name, and produces valid options [full]`,
+    { skip },
+    (t) => {
+      assert.match(compose(t, file, '').stderr, /set it in \.env/);
+      const filled =
+        'SKEIN_KEY=k\nSKEIN_NAME=anser\nMACHINE_ADDRESS=192.168.1.6\nSKEIN_P2P_PORT=9100\n';
+      const { services } = JSON.parse(compose(t, file, filled).stdout) as {
+        services: { node: Service };
+      };
+      const { environment, ports = [] } = services.node;
+      assert.deepEqual(suspectVariables(environment), []);
+      const { name, announce, httpHost, p2pPort } = resolveOptions({}, environment);
+      assert.deepEqual([name, p2pPort.port], ['anser', 9100]);
+      const published = ports.map(
+        (port) => `${port.host_ip ?? ''}:${port.published}:${port.target}`,
+      );
+      assert.deepEqual(
+        [httpHost, announce, published],
+        file === 'host.yml'
+          ? ['127.0.0.1', [], []]
+          : ['0.0.0.0', ['/ip4/192.168.1.6/tcp/9100'], [':9100:9100', '127.0.0.1:8080:8080']],
+      );
+    },
+  );
 
 interface StatefulSet {
   readonly serviceName: string;

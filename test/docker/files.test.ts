@@ -37,7 +37,7 @@ function defaulted(text: string): string {
   return text.replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1');
 }
 
-test('the four services differ only in name, data volume and published port', () => {
+test('the four Docker Compose services differ only in name, data volume and published port', () => {
   assert.equal(names.length, 4);
   const plain = services.map(([name, service]) => {
     assert.equal(service.environment['SKEIN_NAME'], name);
@@ -56,12 +56,12 @@ test('the four services differ only in name, data volume and published port', ()
   );
 });
 
-test('HTTP is published on the loopback address only', () => {
+test('Docker Compose publishes HTTP ports only on the loopback address', () => {
   const ports = services.flatMap(([, service]) => service.ports ?? []).map(defaulted);
   assert.deepEqual(ports, ['127.0.0.1:8080:8080']);
 });
 
-test('all volumes are named volumes, not host paths', () => {
+test('all Docker Compose volumes are named volumes, not host paths', () => {
   const sources = services.flatMap(([, service]) =>
     service.volumes.map((volume) => volume.split(':')[0] ?? ''),
   );
@@ -72,7 +72,7 @@ test('all volumes are named volumes, not host paths', () => {
   );
 });
 
-test('every node has valid options', () => {
+test('every node in the Docker Compose file has valid options', () => {
   for (const [name, service] of services) {
     const env = Object.fromEntries(
       Object.entries(service.environment).map(([key, value]) => [key, defaulted(value)]),
@@ -155,7 +155,7 @@ async function healthExit(port: number): Promise<number> {
   return code;
 }
 
-test('the health check succeeds only if /readyz does', async () => {
+test('the container health check succeeds only if /readyz reports that the node is ready', async () => {
   let ready = true;
   const paths: (string | undefined)[] = [];
   const server = createServer((request, response) => {

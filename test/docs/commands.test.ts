@@ -94,7 +94,7 @@ const commands = distinct(shown).filter(({ text }) =>
   notRun.every(([pattern]) => !pattern.test(text)),
 );
 
-test('finds the documented commands, and has no stale exclusions', () => {
+test('the docs check finds the documented commands and has no stale exclusions', () => {
   assert.ok(commands.length > 20, `${commands.length}`);
   for (const [pattern, reason] of notRun)
     assert.ok(
@@ -103,7 +103,7 @@ test('finds the documented commands, and has no stale exclusions', () => {
     );
 });
 
-test('commands that start a node have valid options', async (t) => {
+test('documented commands that start a node have valid options', async (t) => {
   const starts = commands.filter(({ text }) => isStart(text));
   assert.ok(starts.length >= 4);
   const bed = new TestBed(t);
@@ -118,7 +118,7 @@ test('commands that start a node have valid options', async (t) => {
   }
 });
 
-test('commands that use a running node succeed [full]', async (t) => {
+test('documented commands succeed against a running node [full]', async (t) => {
   const bed = new TestBed(t);
   const node = await startNode(t, bed.env);
   const lacking = async (text: string): Promise<string | false> => {
@@ -178,7 +178,7 @@ test('the pipelines in the docs load and compile', async () => {
   for (const { text } of pipelines) await compileRun(await loadPipeline({ text }), {});
 });
 
-test('the embedding example runs [full]', async (t) => {
+test('the documented example of embedding Skein in a program runs successfully [full]', async (t) => {
   const programs =
     pages
       .find(({ file }) => file === 'docs/pipelines/embedding.md')
@@ -231,7 +231,7 @@ async function runProgram(t: TestContext, text: string): Promise<string> {
     .join('\n');
 }
 
-test('the documented demo output matches the demo', async () => {
+test('the documented demo output matches the actual output', async () => {
   const page = await readFile(path.join(repository, 'docs/getting-started/demo.md'), 'utf8');
   const shown = /```text\n([^]*?No result was lost or recorded twice\.)\n```/.exec(page)?.[1] ?? '';
   const source = (

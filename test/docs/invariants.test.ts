@@ -24,7 +24,7 @@ test('the docs list exactly the invariants that the simulator reports', () => {
   );
 });
 
-test('the listed checkers exist', () => {
+test('every invariant checker listed in the docs exists', () => {
   for (const { files } of rows)
     for (const [, name = ''] of files.matchAll(/`([^`]+)`/g))
       assert.ok(

@@ -22,7 +22,7 @@ const inlineCode = pages.flatMap(({ file, prose }) =>
   Array.from(prose.matchAll(/`([^`\n]+)`/g), ([, code = '']) => ({ file, code })),
 );
 
-test('the main pages exist, and each code block has a known language', () => {
+test('the main documentation pages exist, and each code block has a known language', () => {
   const files = pages.map(({ file }) => file);
   for (const file of [
     'README.md',
@@ -42,7 +42,7 @@ test('the main pages exist, and each code block has a known language', () => {
       );
 });
 
-test('every link and anchor resolves', () => {
+test('every link and anchor in the docs resolves', () => {
   for (const { file, prose } of pages) {
     for (const [, target = ''] of prose.matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(target)) continue;
@@ -58,7 +58,7 @@ test('every link and anchor resolves', () => {
   }
 });
 
-test('the table of contents links every page', () => {
+test('the table of contents links to every page', () => {
   const index = pages.find(({ file }) => file === 'docs/README.md')?.prose ?? '';
   for (const { file } of pages.filter(
     (page) => page.file.startsWith('docs/') && page.file !== 'docs/README.md',

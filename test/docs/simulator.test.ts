@@ -77,7 +77,7 @@ test('the example pipelines run, and the first one prints the documented output 
   }
 });
 
-test('every documented fault parses', () => {
+test('the simulator parses every documented fault specification', () => {
   const text = readFileSync(path.join(repository, 'docs/operations/simulator.md'), 'utf8');
   const lines = Array.from(text.matchAll(/^\| `(\d+\w+ [^`]+)` \|/gm), ([, line = '']) =>
     line.replaceAll('\\|', '|'),

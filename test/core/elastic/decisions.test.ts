@@ -11,7 +11,7 @@ import { nodeId, type NodeId } from '../../../src/core/lib/ids.ts';
 import { parseHours } from '../../../src/options/elastic.ts';
 import type { Sleeper } from '../../../src/records/automation/elastic.ts';
 
-test('time windows follow local time across midnight and daylight saving changes', () => {
+test('daily time ranges follow local time across midnight and daylight saving changes', () => {
   const cases = [
     ['19-07', '2026-01-10T17:59:59Z', false],
     ['19-07', '2026-01-10T18:00:00Z', true],
@@ -57,7 +57,7 @@ function steps(nodes: Record<string, Partial<SleepNode>>, facts: Partial<SleepFa
     .join(', ');
 }
 
-test('nodes go to sleep one at a time, unless they are voters, are busy or hold the only replica', () => {
+test('idle nodes are put to sleep one at a time, except voters and sole holders of a file', () => {
   const alone = { voters: new Set([a]) };
   const preparing = { b: { phase: 'preparing' } } as const;
   assert.equal(steps({}), 'prepare b');
@@ -92,7 +92,7 @@ function sleeper(wakes = 0, more: Partial<Sleeper['wakeable']> = {}): Sleeper {
   return { name: 'n', phase: 'asleep', idle: '', at: 0, wakes, wakeable };
 }
 
-test('wakes only as many nodes as the backlog needs, and respects their options', () => {
+test('autoscaling wakes only as many nodes as the backlog needs, and respects their settings', () => {
   const plan = (wanted: Demand, first: Sleeper, second = sleeper()): string => {
     const offline = [[a, first] as const, [b, second] as const];
     const { waking, left } = planWakes([wanted], offline, 0);

@@ -22,7 +22,7 @@ function written(value: unknown): { readonly text: string; readonly slices: numb
 
 const long = Array.from({ length: 1234 }, (_, i) => ({ name: `m${i}`, no: undefined, list: [i] }));
 
-test('chunked JSON equals JSON serialised in one piece', () => {
+test('incremental JSON serialisation gives the same text as serialising all at once', () => {
   const values: unknown[] = [
     null,
     'a "b"\n',
@@ -35,7 +35,7 @@ test('chunked JSON equals JSON serialised in one piece', () => {
   for (const value of values) assert.equal(written(value).text, JSON.stringify(value));
 });
 
-test('serialises a lazily generated list', () => {
+test('incremental JSON serialisation supports lazily generated lists', () => {
   const { text, slices } = written({ modules: new MappedList(long, ({ name }) => ({ name })) });
   assert.equal(text, JSON.stringify({ modules: long.map(({ name }) => ({ name })) }));
   assert.ok(slices > 1);

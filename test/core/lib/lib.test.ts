@@ -132,7 +132,7 @@ test('rejects values that would not survive a JSON round trip', () => {
   }
 });
 
-test('UTF-8 lengths are exact [full]', () => {
+test('computes the exact UTF-8 byte length of a string [full]', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) =>
       assert.equal(utf8Length(text), new TextEncoder().encode(text).length),
@@ -193,7 +193,7 @@ test('detects invalid version ranges', () => {
     assert.ok(!isVersionRange(bad), bad);
 });
 
-test('wallText matches Date across leap years and centuries', () => {
+test("timestamp formatting matches JavaScript's Date across leap years and centuries", () => {
   for (let ms = 0; ms < Date.UTC(2801, 0, 1); ms += 86_400_000 * 13 + 12_345_678) {
     const expected = new Date(ms).toISOString().replace('T', ' ').replace(/\..*/, ' UTC');
     assert.equal(wallText(ms), expected);

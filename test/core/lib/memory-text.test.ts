@@ -4,7 +4,7 @@ import { memoryAdvice, memoryCell, memoryText } from '../../../src/core/lib/memo
 
 const GIB = 2 ** 30;
 
-test('shows used and requested memory, with advice if they differ widely', () => {
+test('the memory summary shows used and requested memory, with advice if they differ widely', () => {
   const cases: [number, number, string, string][] = [
     [0, 4, '', ''],
     [1.5, 0, '1.5 GiB', ''],

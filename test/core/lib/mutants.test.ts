@@ -20,14 +20,14 @@ const names = [
   ...runtimeMutants,
 ].map(({ name }) => name);
 
-test('every mutant in src has exactly one description in sim', () => {
+test('every injectable bug in the source is described exactly once in the simulator', () => {
   const declared = globSync('src/**/mutants.ts').flatMap(
     (file) => readFileSync(file, 'utf8').match(/(?<=\| ')[^']+/g) ?? [],
   );
   assert.deepEqual(names.toSorted(), declared.toSorted());
 });
 
-test('every reducer mutant is referenced by a test', () => {
+test('every injectable reducer bug is referenced by a test', () => {
   const tests = globSync('test/core/cell/**/*.test.ts')
     .map((file) => readFileSync(file, 'utf8'))
     .join();
@@ -53,7 +53,7 @@ async function bundled(define: Record<string, string>, minifySyntax: boolean): P
   return outputFiles[0]!.text;
 }
 
-test('the production build contains no mutant switches [full]', async () => {
+test('the production build contains no mutation testing switches [full]', async () => {
   const program = readFileSync('.build/main.mjs', 'utf8');
   assert.match(program, /define: \{ SKEIN_BUILT: 'true' \}/);
   assert.match(program, /minifySyntax: true/);

@@ -35,7 +35,7 @@ const table: readonly (readonly [string, SpelledValue])[] = [
 ];
 
 for (const [text, expected] of table)
-  test(`parses ${text}`, () => assert.deepEqual(parseSpelled(text), expected));
+  test(`the number parser handles ${text}`, () => assert.deepEqual(parseSpelled(text), expected));
 
 test('treats an unrepresentable number as text', () => {
   assert.deepEqual(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { trimOldest } from '../../../src/core/lib/collections/trim-oldest.ts';
 
-test('trimOldest keeps the newest keys, and deletes in batches', () => {
+test('trimming a collection deletes the oldest keys in batches and keeps the newest', () => {
   const keys = new Set();
   let trims = 0;
   for (let key = 1; key <= 1000; key += 1) {

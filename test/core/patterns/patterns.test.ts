@@ -85,7 +85,7 @@ test('the Python client passes the shared glob tests', async (t) => {
   await checkTable({ dot: true }, (pattern) => selected[pattern]!);
 });
 
-test('bash passes the shared glob tests [full]', async (t) => {
+test("bash's own globbing agrees with the shared glob test cases [full]", async (t) => {
   const options = { cwd: treeOf(t, table.files), env: { ...process.env, LC_ALL: 'C.UTF-8' } };
   const bash = (script: string) => spawnSync('bash', ['-O', 'globstar', '-c', script], options);
   if (bash('[[ é == ? ]]').status !== 0) return t.skip('bash 4 with UTF-8 is not installed');

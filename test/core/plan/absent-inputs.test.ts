@@ -102,7 +102,7 @@ test('schedules a waiting module once its input is rebuilt', () => {
   assert.deepEqual(names(cell, cell.claimAll()), ['both']);
 });
 
-test('each file item waits only for its own file', () => {
+test('an item waits only for its own input file', () => {
   const cell = new PlannedCell();
   const sessions = ['a', 'b', 'c'].map((name) => cell.open(name, { capabilities: { slots: 8 } }));
   const run = cell.submit([

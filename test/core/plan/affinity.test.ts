@@ -100,7 +100,7 @@ test('a module with affinity waits for a busy node, while other modules use the 
   assert.equal(bed.placed(), 'c');
 });
 
-test('a module with affinity waits for a node that is reserved for a pending Submit', () => {
+test('a module with affinity waits for a node that is reserved for a newly submitted run', () => {
   const bed = new Bed([module('build'), follower()]);
   const fence = bed.claim(bed.run, 0, bed.sessions.get('c')!);
   bed.apply({ type: 'runPause', run: bed.run, on: true, reason: '' });
@@ -143,7 +143,7 @@ test('a retry avoids the preferred node after a failure there', () => {
   assert.match(bed.why, /the module failed or was lost on the node where build ran$/);
 });
 
-test('affinity prefers the node that ran the dependency, even if it failed or was cached', () => {
+test('affinity prefers the node that ran the dependency, even if the dependency failed or was cached', () => {
   const cleanup = new Bed([module('build', [], { continueOnError: true }), follower()]);
   cleanup.execute('build', 'b', failed());
   assert.equal(cleanup.placed(), 'b');

@@ -36,7 +36,7 @@ test('predicts how long it takes for enough capacity to become free', () => {
     );
 });
 
-test("an overdue module's predicted remaining time equals its overrun", () => {
+test('a module that is late by some duration is predicted to run for that long again', () => {
   assert.deepEqual(
     [0, 600, 1_000, 1_400, 5_000].map((now) => remainingMs(now, 0, 1_000)),
     [1_000, 400, 0, 400, 4_000],
@@ -94,7 +94,7 @@ function slowWait(
   );
 }
 
-test('the backlog matches a step-by-step reference model', () => {
+test('the backlog prediction matches a step-by-step reference model', () => {
   const job = fc.record({
     cpu: fc.integer({ min: 1, max: 4 }),
     lastsMs: fc.integer({ min: 1, max: 50 }),

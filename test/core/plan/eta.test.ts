@@ -23,7 +23,7 @@ function learned(slots: number): { cell: TestCell; session: number; run: RunReco
   return { cell, session, run: cell.state.runs.get(run)! };
 }
 
-test('the estimate is the larger of the critical path and the total work per slot', () => {
+test("a run's time estimate is the larger of the critical path and the total work per slot", () => {
   const wide = learned(4);
   assert.equal(
     runEtaMs(wide.cell.state, wide.run, wide.cell.now, () => undefined),
@@ -36,7 +36,7 @@ test('the estimate is the larger of the critical path and the total work per slo
   );
 });
 
-test('the estimate prefers reported progress to elapsed time, and is omitted for overdue modules', () => {
+test('the time estimate uses reported progress, and is omitted for overdue modules', () => {
   const { cell, session, run } = learned(4);
   const fence = cell.claim(run.number, 0, session);
   cell.now += 3_000;
@@ -61,7 +61,7 @@ test('the estimate prefers reported progress to elapsed time, and is omitted for
   assert.equal(eta(0.5), 23_000);
 });
 
-test('gives no estimate for a run that has stalled for longer than its predicted remaining time', () => {
+test('a run has no time estimate once it has stalled for longer than its predicted remaining time', () => {
   const { cell, session, run } = learned(4);
   const eta = (): number | null => runEtaMs(cell.state, run, cell.now, () => undefined);
   cell.now += 15_000;
@@ -75,7 +75,7 @@ test('gives no estimate for a run that has stalled for longer than its predicted
   assert.equal(eta(), null, 'b is 7 s overdue');
 });
 
-test('a new pipeline has no estimate until a module reports progress', () => {
+test('a new pipeline has no time estimate until a module reports progress', () => {
   const cell = new TestCell();
   const session = cell.open('x', { capabilities: { slots: 4 } });
   const run = cell.state.runs.get(cell.submit([module('a'), module('b')]))!;
@@ -124,7 +124,7 @@ test('estimates the duration of remaining items from finished items', () => {
   );
 });
 
-test('the estimate includes every item of an unexpanded list', () => {
+test('the time estimate includes foreach items that have not been created yet', () => {
   const cell = new TestCell();
   cell.open('x', { capabilities: { slots: 2 } });
   const number = cell.submit([

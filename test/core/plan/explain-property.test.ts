@@ -135,7 +135,7 @@ function check(state: CellState, seen: Set<ReasonCode>): void {
     );
 }
 
-test('explanations match claim eligibility at every step of a random log [full]', () => {
+test('reported wait reasons agree with the scheduling rules at every step of a random log [full]', () => {
   const seen = new Set<ReasonCode>();
   fc.assert(
     fc.property(steps(100), (list) => {

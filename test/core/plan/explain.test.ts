@@ -74,7 +74,7 @@ class Case {
   }
 }
 
-test('lists pending dependencies: running first, then ready, then the rest', () => {
+test('`skein explain` lists running dependencies first, then ready ones, then the rest', () => {
   const at = new Case([
     module('a'),
     module('b'),
@@ -91,7 +91,7 @@ test('lists pending dependencies: running first, then ready, then the rest', () 
   assert.equal(explain(at.cell.state, at.run, 9), '');
 });
 
-test('truncates a long list of dependencies', () => {
+test('`skein explain` truncates a long list of dependencies', () => {
   const at = new Case([
     ...Array.from({ length: 8 }, (_, i) => module(`m${i}`)),
     module('all', [0, 1, 2, 3, 4, 5, 6, 7]),
@@ -100,7 +100,7 @@ test('truncates a long list of dependencies', () => {
   assert.equal(at.why(8), 'waiting for m0 (ready), m1 (ready), m2 (ready), m3 (ready) and 4 more');
 });
 
-test('explains running and finished modules', () => {
+test('`skein explain` reports the status of running and finished modules', () => {
   const at = new Case([module('a', [], { retry: { attempts: 3 } }), module('b'), module('c')]);
   const session = at.cell.open('x');
   at.cell.open('y');
@@ -117,7 +117,7 @@ test('explains running and finished modules', () => {
   assert.deepEqual([at.why(2), at.codes(2), at.nodes(2)], ['succeeded on node-x', ['ended'], []]);
 });
 
-test('explains a hedged module', () => {
+test('`skein explain` reports that a module has a hedged execution', () => {
   const at = new Case([module('a', [], policy({ hedgeFactor: 2 })), module('b', [0])]);
   const [x, y] = [at.cell.open('x'), at.cell.open('y')];
   at.cell.claim(at.run, 0, x);
@@ -132,7 +132,7 @@ test('explains a hedged module', () => {
   assert.equal(at.why(1), 'waiting for a (running on node-x for 3 min)');
 });
 
-test('explains retrying, failed, skipped and cancelled modules', () => {
+test('`skein explain` reports why a module is retrying, failed, or was skipped or cancelled', () => {
   const at = new Case([
     module('a', [], { retry: { attempts: 2, backoffMs: 12_000 } }),
     module('b', [0]),
@@ -153,7 +153,7 @@ test('explains retrying, failed, skipped and cancelled modules', () => {
   assert.equal(at.why(0, {}, other), 'the run was cancelled: no need');
 });
 
-test('explains a starting service and a failed one', () => {
+test('`skein explain` reports that a service is starting or has failed', () => {
   const at = new Case([module('a', [], { retry: { attempts: 2, backoffMs: 1_000, only: ['1'] } })]);
   const session = at.cell.open('x');
   const fence = at.cell.claim(at.run, 0, session);
@@ -174,7 +174,7 @@ test('explains a starting service and a failed one', () => {
   );
 });
 
-test('explains the grace period after a timeout', () => {
+test('`skein explain` reports that a timed-out module is in its grace period', () => {
   const action = { type: 'run', command: 'x' } as const;
   const at = new Case([{ ...module('a', [], { action, timeoutMs: 10_000 }), graceMs: 30_000 }]);
   at.cell.claim(at.run, 0, at.cell.open('x'));
@@ -190,7 +190,7 @@ test('explains the grace period after a timeout', () => {
   );
 });
 
-test("explains a cancelled module's grace period and why other modules wait for its CPU", () => {
+test('`skein explain` reports that a cancelled module holds its CPU during the grace period', () => {
   const at = new Case([module('a')]);
   const session = at.cell.open('x');
   const running = [{ run: at.run, module: 0, fence: at.cell.claim(at.run, 0, session) }];
@@ -207,7 +207,7 @@ test("explains a cancelled module's grace period and why other modules wait for 
   ]);
 });
 
-test('explains a pending `if`, retry conditions and a cache download', () => {
+test('`skein explain` reports a pending `if`, retry conditions and a cache download', () => {
   const cache = {
     key: 'k',
     restoreKeys: [],
@@ -234,7 +234,7 @@ test('explains a pending `if`, retry conditions and a cache download', () => {
   );
 });
 
-test('explains a paused queue, a paused run, and both', () => {
+test('`skein explain` reports whether the queue, the run or both are paused', () => {
   const at = new Case([module('a'), module('b', [0])]);
   at.cell.open('x');
   at.cell.apply({ type: 'runPause', run: at.run, on: true, reason: '' });
@@ -255,7 +255,7 @@ test('explains a paused queue, a paused run, and both', () => {
   assert.equal(at.why(0), 'the run has been paused for 3 min');
 });
 
-test('shows which module holds a mutex, on which node and for how long', () => {
+test('`skein explain` shows which module holds a mutex, on which node and for how long', () => {
   const at = new Case([
     module('a', [], mutex('nas')),
     module('b', [], mutex('nas', 'tape')),
@@ -279,7 +279,7 @@ test('shows which module holds a mutex, on which node and for how long', () => {
   );
 });
 
-test('shows the usage and holders of a concurrency limit', () => {
+test('`skein explain` shows which modules are using a concurrency limit', () => {
   const licences = policy({ limits: [{ key: 'licences', max: 6 }] });
   const at = new Case(Array.from({ length: 7 }, (_, i) => module(`m${i}`, [], licences)));
   const sessions = [at.cell.open('x'), at.cell.open('y')];
@@ -292,7 +292,7 @@ test('shows the usage and holders of a concurrency limit', () => {
   assert.deepEqual(at.codes(6), ['limit']);
 });
 
-test('explains that the run has reached its max-parallel limit', () => {
+test('`skein explain` reports that a run has reached its max-parallel limit', () => {
   const at = new Case([module('a'), module('b'), module('c')], { parallelMax: 2 });
   const session = at.cell.open('x');
   at.cell.claim(at.run, 0, session);
@@ -301,7 +301,7 @@ test('explains that the run has reached its max-parallel limit', () => {
   assert.equal(at.why(2), 'the run has reached its max-parallel limit of 2');
 });
 
-test('shows which wave a barrier blocks and which modules it is waiting for', () => {
+test('`skein explain` shows the blocked wave and the modules that its barrier is waiting for', () => {
   const at = new Case([module('a'), module('b'), module('c', [0]), module('d', [2])], {
     barrier: 'wave',
   });
@@ -316,7 +316,7 @@ test('shows which wave a barrier blocks and which modules it is waiting for', ()
   assert.equal(at.why(2), 'about to be scheduled');
 });
 
-test('names unmet requirements and the closest node when no node matches', () => {
+test('`skein explain` lists unmet requirements and the closest match when no node is eligible', () => {
   const at = new Case([
     module('a', [], { requires: { labels: ['gpu'], tools: { ffmpeg: '>=6' } } }),
     module('b', [0], { requires: { labels: ['gpu'] } }),
@@ -348,7 +348,7 @@ test('names unmet requirements and the closest node when no node matches', () =>
   ]);
 });
 
-test('explains a module that is too large for every node', () => {
+test('`skein explain` reports that a module is too large for every node', () => {
   const at = new Case([
     module('a', [], { requires: { cpu: 16 } }),
     module('b', [], { requires: { memory: 3 * 2 ** 30 } }),
@@ -371,7 +371,7 @@ test('explains a module that is too large for every node', () => {
   ]);
 });
 
-test('explains waiting for CPU, memory or modules ahead in the queue', () => {
+test('`skein explain` reports that a module is waiting for CPU, memory or earlier modules', () => {
   const at = new Case([
     module('a', [], { requires: { cpu: 3, memory: 6_000 } }),
     module('b', [], { requires: { cpu: 2 } }),
@@ -412,14 +412,14 @@ test('explains waiting for CPU, memory or modules ahead in the queue', () => {
   assert.deepEqual(at.nodes(1, {}, urgent)[0], 'node-x room: has capacity (1 of 4 cpu free)');
 });
 
-test('does not mention full nodes for a module that is blocked for another reason', () => {
+test('`skein explain` does not mention busy nodes if a module is blocked for another reason', () => {
   const at = new Case([module('a', [], mutex('nas')), module('b', [], mutex('nas'))]);
   at.cell.claim(at.run, 0, at.cell.open('x', { capabilities: { slots: 1 } }));
   assert.deepEqual(at.codes(1), ['limit']);
   assert.deepEqual(at.nodes(1), ['node-x full: full (1 of 1 cpu in use; needs 1)']);
 });
 
-test('explains drained, unresponsive, starting and stopping nodes', () => {
+test('`skein explain` reports that a node is drained, unresponsive, starting or stopping', () => {
   const at = new Case([module('a')]);
   const [x, y] = [at.cell.open('x'), at.cell.open('y')];
   const silent = (...ids: SessionId[]): { outlook: SessionStatus[] } => ({
@@ -445,7 +445,7 @@ test('explains drained, unresponsive, starting and stopping nodes', () => {
   assert.deepEqual([at.why(0), at.codes(0)], ['all 2 nodes are drained', ['drained']]);
 });
 
-test("groups a run's ready modules by wait reason", () => {
+test("`skein explain` groups a run's ready modules by wait reason", () => {
   const at = new Case([
     module('a', [], mutex('nas')),
     module('b', [], mutex('nas')),
@@ -473,7 +473,7 @@ test("groups a run's ready modules by wait reason", () => {
   );
 });
 
-test('omits a module that is claimed while its run is being explained', () => {
+test("a run's wait report omits a module that is claimed while the report is being built", () => {
   const at = new Case([module('a'), module('b'), module('c')]);
   const run = at.cell.state.runs.get(at.run)!;
   const session = at.cell.open('x');
@@ -501,7 +501,7 @@ test('formats durations in a single unit', () => {
   ]);
 });
 
-test('explains files being fetched, replicated, lost or rebuilt', () => {
+test('`skein explain` reports that files are lost or being fetched, replicated or rebuilt', () => {
   const file = {
     kind: 'file',
     cid: 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy' as Cid,
@@ -553,7 +553,7 @@ test('explains files being fetched, replicated, lost or rebuilt', () => {
   assert.match(at.why(1), /^waiting for split \(ready\)/);
 });
 
-test('suggests rejoining if an absent node rejects the handshake', () => {
+test('`skein explain` suggests rejoining if an offline node rejects the handshake', () => {
   for (const yields of [false, true]) {
     const mail = new Case([module('mail', [], { effectful: true })]);
     mail.cell.open('a');
@@ -571,7 +571,7 @@ test('suggests rejoining if an absent node rejects the handshake', () => {
   }
 });
 
-test('a suggested command is valid for any node name', () => {
+test('commands suggested by `skein explain` are valid for any node name', () => {
   const test = new Case([module('mail', [], { effectful: true })]);
   const { cell } = test;
   cell.open('a');
@@ -590,7 +590,7 @@ test('a suggested command is valid for any node name', () => {
   );
 });
 
-test('names the offline nodes that could run a module', () => {
+test('`skein explain` lists the offline nodes that could run a module', () => {
   const { cell, run } = new Case([module('a', [], { requires: { labels: ['gpu'] } })]);
   cell.apply({ type: 'level', level: 5 });
   const { capabilities } = cell.state.sessions.get(cell.open('x'))!;

@@ -61,7 +61,7 @@ class Flock extends PlannedCell {
   }
 }
 
-test('a node that fails modules instantly does not consume the whole queue', () => {
+test('a node on which modules fail instantly does not use up the whole queue', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   const run = flock.add('work', 200);
   flock.run(60_000);
@@ -100,7 +100,7 @@ test('a broken pipeline does not cause any node to be excluded', () => {
   assert.equal(flock.on('a', 'good') + flock.on('b', 'good') + flock.on('c', 'good'), 60);
 });
 
-test('a node that fails one kind of work still receives other kinds', () => {
+test('a node on which one kind of module fails still receives other kinds', () => {
   const half: Machine = (pipeline) => (pipeline === 'python' ? broken(pipeline) : well(pipeline));
   const flock = new Flock({ a: half, b: well, c: well });
   flock.add('python', 400);
@@ -112,7 +112,7 @@ test('a node that fails one kind of work still receives other kinds', () => {
   assert.deepEqual([found?.isWhole, [...(found?.failures.keys() ?? [])]], [false, ['python']]);
 });
 
-test('avoids a node entirely after single-module runs of several pipelines fail on it', () => {
+test('the planner avoids a node entirely after single-module runs of several pipelines fail on it', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   for (let i = 0; i < 100; i++) {
     flock.add(`job-${i}`, 1);
@@ -125,14 +125,14 @@ test('avoids a node entirely after single-module runs of several pipelines fail 
   assert.equal(flock.planner.failingNodes(flock.now)[0]?.isWhole, true);
 });
 
-test('still uses a failing node if it is the only eligible one', () => {
+test('the planner still uses a failing node if it is the only eligible one', () => {
   const flock = new Flock({ a: broken });
   flock.add('work', 100);
   flock.run(5_000);
   assert.equal(flock.on('a'), 100);
 });
 
-test('retries a failing node immediately after it restarts', () => {
+test('the planner tries a failing node again as soon as the node restarts', () => {
   const flock = new Flock({ a: broken, b: well }, 1);
   flock.add('work', 1_000);
   flock.run(2 * AVOIDED_MS_MIN);

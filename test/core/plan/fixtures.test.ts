@@ -47,7 +47,7 @@ function recorded(path: string): {
 const seconds = (ms: number): number => ms / 1000;
 
 test(
-  'plans for real workflows respect the lower bound, and match or beat HLFET [full]',
+  'plans for real workflows respect the lower bound, and match or beat HLFET list scheduling [full]',
   { skip },
   (t) => {
     const ratios: number[] = [];

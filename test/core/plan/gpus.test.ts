@@ -71,7 +71,7 @@ test('a module that needs a large GPU waits while a small module occupies it', (
   assert.deepEqual(cell.next([{ device: 1, fence }]), ['large']);
 });
 
-test('a device is busy while the node reports a process on it, even without a claim', () => {
+test('a GPU is busy while the node reports a process on it, even without a claim', () => {
   const cell = new GpuCell([SMALL_GPU]);
   const run = cell.submit([module('g', [], wants(1))]);
   const gpuHolders = [{ device: 0, fence: 0 }];
@@ -84,7 +84,7 @@ test('a device is busy while the node reports a process on it, even without a cl
   assert.deepEqual(cell.next(), ['g']);
 });
 
-test('distinguishes waiting for a GPU from waiting for a free slot', () => {
+test('`skein explain` distinguishes waiting for a GPU from waiting for a free slot', () => {
   for (const [slots, text, awaits] of [
     [8, 'the only node, node-a, has too few free GPUs', 'a GPU'],
     [1, 'the only node, node-a, is full', 'a free slot'],
@@ -98,7 +98,7 @@ test('distinguishes waiting for a GPU from waiting for a free slot', () => {
   }
 });
 
-test('the explanation lists GPU requirements that no node meets', () => {
+test('`skein explain` lists GPU requirements that no node meets', () => {
   const cell = new GpuCell([16 * 2 ** 30, 0]);
   const run = cell.submit([module('g', [], wants(2, 2 ** 30))]);
   assert.equal(
@@ -107,7 +107,7 @@ test('the explanation lists GPU requirements that no node meets', () => {
   );
 });
 
-test('the `gpu` label reserves a GPU only on a node that hides its GPUs', () => {
+test('the `gpu` label reserves a GPU only on a node that restricts GPU visibility', () => {
   for (const [hidesGpus, started] of [
     [false, 3],
     [true, 2],

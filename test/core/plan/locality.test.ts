@@ -72,7 +72,7 @@ function lab(): { cell: PlannedCell; sessions: Record<'a' | 'b' | 'c', SessionId
   return { cell, sessions };
 }
 
-test('prefers the node with the most input data, then the most free capacity', () => {
+test('the planner prefers the node with the most input data, then the most free capacity', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), maker('y'), taker('both', [0, 1]), taker('second', [0, 1])]);
   made(cell, run, 0, sessions.b, 'b', 10 * MIB);
@@ -83,7 +83,7 @@ test('prefers the node with the most input data, then the most free capacity', (
   );
 });
 
-test('uses another node if waiting costs more, and places modules with small inputs anywhere', () => {
+test('a module does not wait for the node with its inputs if transferring them is cheaper', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -128,7 +128,7 @@ const placed = (cell: PlannedCell, session: SessionId): string[] =>
     .filter((item) => item.session === session)
     .map((item) => cell.state.runs.get(item.run)!.spec.modules[item.module]!.name);
 
-test('waits for a busy node with the input if that is faster than a transfer', () => {
+test('a module waits for a busy node that has its input if waiting is faster than a transfer', () => {
   for (const [moveMs, waits] of [
     [900, false],
     [1_000, false],
@@ -143,13 +143,13 @@ test('waits for a busy node with the input if that is faster than a transfer', (
   }
 });
 
-test('the wait estimate includes modules that are already waiting', () => {
+test('the estimated wait for a node includes the modules already queued for it', () => {
   const { cell, sessions } = busy(5_000, [6_000, 2_000, 1_000]);
   // Longest first: t0 after 1 s, and nobody else before 7 s; t2 finds the file where t1 brings it.
   assert.deepEqual(placed(cell, sessions.b), ['t1', 't2']);
 });
 
-test('waiting for locality does not leave usable capacity idle', () => {
+test('waiting for data locality does not leave usable capacity idle', () => {
   const { cell, sessions, run } = busy(60_000, [10, 20]);
   const other = cell.submit([
     module('a', [], { durationMs: 5 }),
@@ -169,7 +169,7 @@ test('waiting for locality does not leave usable capacity idle', () => {
   );
 });
 
-test('a waiting module gets freed capacity before later modules', () => {
+test('freed capacity goes to the module that was waiting for it, not to later modules', () => {
   const { cell, sessions } = busy(60_000, [10, 20]);
   assert.deepEqual(cell.plan(), []);
   const filler = [...cell.state.sessions.get(sessions.c)!.claims.values()][0]!;
@@ -178,7 +178,7 @@ test('a waiting module gets freed capacity before later modules', () => {
   assert.deepEqual(placed(cell, sessions.c), ['t1']);
 });
 
-test('stops waiting for an overdue module once its overrun exceeds the transfer time', () => {
+test('the planner stops waiting for a busy node once it is late by more than the transfer time', () => {
   const { cell, sessions } = busy(3_000, [10]);
   const [from] = [cell.now];
   for (const [afterMs, waits] of [
@@ -192,7 +192,7 @@ test('stops waiting for an overdue module once its overrun exceeds the transfer 
   }
 });
 
-test('a locality wait never exceeds the limit', () => {
+test('a module never waits longer than the time limit for the node that has its inputs', () => {
   const { cell, sessions } = busy(3_600_000, [10]);
   assert.deepEqual(cell.plan(), []);
   const first = cell.now;
@@ -207,7 +207,7 @@ test('a locality wait never exceeds the limit', () => {
   assert.deepEqual(placed(cell, sessions.b), ['t0']);
 });
 
-test('modules beyond the cap on locality waits go to free nodes', () => {
+test('modules go to free nodes when too many are already waiting for data locality', () => {
   const { cell, sessions } = busy(
     3_600_000,
     Array.from({ length: HOLDER_WAITS_MAX + 2 }, () => 1),
@@ -220,7 +220,7 @@ test('modules beyond the cap on locality waits go to free nodes', () => {
   assert.deepEqual(placed(few.cell, few.sessions.b), []);
 });
 
-test('prefers the node with the faster network, even if no node has the inputs', () => {
+test('the planner prefers the node with the faster network, even if no node has the inputs', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   made(cell, run, 0, sessions.c, 'c', 100 * MIB);
@@ -240,7 +240,7 @@ test('prefers the node with the faster network, even if no node has the inputs',
   );
 });
 
-test('an input counts as local to a node that is already due to fetch it', () => {
+test('an input counts as local to a node that is already scheduled to fetch it', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -274,7 +274,7 @@ test('a module claimed right after its dependency finishes runs on the node that
   );
 });
 
-test('the explanation shows how much input data each node would have to fetch', () => {
+test('`skein explain` shows how much input data each node would have to fetch', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   made(cell, run, 0, sessions.c, 'c', 50 * MIB);
@@ -297,7 +297,7 @@ function explained(cell: PlannedCell, run: RunNumber, index: number): Explanatio
   }).module(moduleAt(cell.state, run, index)!);
 }
 
-test('the explanation shows the estimates for each node and the reason for the placement', () => {
+test("`skein explain` shows each node's estimated cost and why a node was chosen", () => {
   const { cell, sessions } = lab();
   const run = cell.submit([
     maker('x'),
@@ -343,7 +343,7 @@ test('the explanation shows the estimates for each node and the reason for the p
   assert.equal(explained(cell, run, 1).placement, null);
 });
 
-test('the explanation shows how long a module will wait for the node that has its inputs', () => {
+test('`skein explain` shows how long a module will wait for the node that has its inputs', () => {
   const { cell, run } = busy(60_000, [10]);
   cell.plan();
   cell.now += 400;

@@ -53,7 +53,7 @@ function counts(loss: WorkLoss): Record<string, number> {
   );
 }
 
-test('losing a node restarts its modules, holds effectful ones, and does not affect other nodes', () => {
+test('predicts that losing a node restarts only its own modules and delays effectful ones', () => {
   const cell = new Cluster(['a', 'b']);
   const run = cell.submit([module('one'), module('pay', [], { effectful: true }), module('two')]);
   cell.claim(run, 0, cell.sessions[0]!);
@@ -112,7 +112,7 @@ test('predicts the failures, delays and lost artifacts that losing a node would 
   assert.deepEqual(counts(cell.loss('a')), { failing: 1, gone: 1, stranded: 1 });
 });
 
-test('the cost of a loss prediction scales with modules, not dependency edges', () => {
+test("the cost of predicting a node failure's impact scales with modules, not dependencies", () => {
   const steps = (width: number): number => {
     const cell = new Cluster(['a', 'b']);
     const inputs = Array.from({ length: width }, (_, at) => at);
@@ -134,7 +134,7 @@ test('the cost of a loss prediction scales with modules, not dependency edges', 
   assert.ok(small > 10 && large < 12 * small, `${small} pieces, then ${large}`);
 });
 
-test('predicts leader candidates and the remaining fault tolerance', () => {
+test('predicts the possible leaders and the remaining fault tolerance after a node failure', () => {
   const seats = (...alive: boolean[]) =>
     alive.map((is, at) => ({ nodeId: nodeId(`n${at}`), name: `n${at}`, alive: is }));
   for (const [voters, leads, successors, lossesTolerated] of [
@@ -152,7 +152,7 @@ test('predicts leader candidates and the remaining fault tolerance', () => {
   assert.equal(leadLoss(seats(true, true, true), nodeId('w'), nodeId('n0')).lossesTolerated, 1);
 });
 
-test('formats the loss prediction as text', () => {
+test('formats the predicted impact of a node failure as text', () => {
   const some = (count: number, ...modules: string[]) => ({ count, modules, bytes: 3 * 1024 ** 3 });
   const none = some(0);
   const quiet: WorkLoss = {

@@ -43,7 +43,7 @@ for (const [policy, expected] of [
     assert.equal(Array.from({ length: 8 }, () => apart.place(1)).join(''), expected);
   });
 
-test('the packed policy fills busy nodes first, and appears in the explanation', () => {
+test('the `packed` placement policy prefers busy nodes and is shown by `skein explain`', () => {
   const bed = new Bed();
   bed.choose('packed');
   bed.claim(bed.submit([module('long')]), 0, offers(bed.state)[2]!.session);
@@ -54,7 +54,7 @@ test('the packed policy fills busy nodes first, and appears in the explanation',
   assert.match(placement!.why, /packed placement/);
 });
 
-test('rejects a placement policy below level 6 or with the wrong table key', () => {
+test('rejects a placement policy that is set below level 6 or under the wrong key', () => {
   assert.match(JSON.stringify(new Bed(5).choose('packed')), /there is no table.*backlogs"/);
   assert.match(JSON.stringify(new Bed().choose('packed', 'other')), /must be the word/);
 });

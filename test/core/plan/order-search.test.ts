@@ -30,7 +30,7 @@ const units = (first: readonly string[]): string =>
     .toSorted()
     .join();
 
-test('the leader uses a better order than critical-path-first when the search finds one', () => {
+test('the leader departs from critical path order when it finds a shorter schedule', () => {
   const { makespanMs, startsMs } = planSchedule(five(), { workers: 2, slots: 1 });
   assert.equal(makespanMs, 6 * MINUTE_MS);
   const predicted = five().flatMap(({ name }, i) => (startsMs[i] === 0 ? [name] : []));
@@ -45,7 +45,7 @@ test('the leader uses a better order than critical-path-first when the search fi
   assert.deepEqual(names(cell, cell.plan()).toSorted(), predicted.toSorted());
 });
 
-test('counts only slots that the modules can use', () => {
+test('schedule optimisation counts only slots that the modules can use', () => {
   const sized = (requires: ModuleSketch['requires'] & object): ModuleSpec[] =>
     five().map(({ name, durationMs }) => module(name, [], { durationMs, requires }));
   const narrow = { policy: { priority: 5, parallelMax: 2, barrier: 'none' } } as const;
@@ -57,7 +57,7 @@ test('counts only slots that the modules can use', () => {
     assert.equal(makespanMs, 6 * MINUTE_MS);
 });
 
-test('falls back to critical path order if a search would be inconclusive or too costly', () => {
+test('the planner uses critical path order if optimisation would be inconclusive or too costly', () => {
   const begins = (cell: PlannedCell, modules: ModuleSpec[]): string => {
     const run = cell.submit(modules);
     const own = cell.plan().filter((item) => item.run === run);
@@ -102,7 +102,7 @@ function greedyMs(needs: readonly number[][], durations: readonly number[], slot
   return now;
 }
 
-test('searched plans are never longer than greedy ones, even with ties and zero durations', () => {
+test('optimised schedules are never longer than greedy ones, even with ties and zero durations', () => {
   const sketch = fc.record({
     minutes: fc.integer({ min: 0, max: 6 }),
     needs: fc.array(fc.nat(), { maxLength: 2 }),
@@ -132,7 +132,7 @@ test('searched plans are never longer than greedy ones, even with ties and zero 
   assert.ok(shorter >= 5, `${shorter}`);
 });
 
-test('the search is bounded and incremental, and stops when another run arrives', () => {
+test('schedule optimisation is bounded and incremental, and stops when another run arrives', () => {
   // The last module needs all others, so that no schedule comes near the bound by which the search would end early.
   const wide = Array.from({ length: 5000 }, (_, i) =>
     module(`m${i}`, [], { durationMs: MINUTE_MS + ((i * 7919) % MINUTE_MS) }),

@@ -66,7 +66,7 @@ class Foreseen extends TestCell {
   }
 }
 
-test('the next module in a chain takes the slot freed by a pending result', () => {
+test("a module can take its dependency's slot before the dependency's result is committed", () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0]), module('c', [1])]);
   cell.grant(cell.plan());
@@ -100,7 +100,7 @@ test('plans a module once both dependencies have results, even uncommitted ones'
   assert.deepEqual(cell.names(cell.plan()), ['both']);
 });
 
-test('a pending failure frees only its slot, and unknown, stale or duplicate results are ignored', () => {
+test('an uncommitted failure only frees a slot, and the planner ignores invalid results', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0]), module('c')]);
   cell.grant(cell.plan());
@@ -116,7 +116,7 @@ test('a pending failure frees only its slot, and unknown, stale or duplicate res
   assert.deepEqual(cell.names(cell.plan()), ['c']);
 });
 
-test('a rejected result invalidates the claims planned on it, and scheduling continues', () => {
+test('a rejected result invalidates the claims that depend on it, and scheduling continues', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
@@ -132,7 +132,7 @@ test('a rejected result invalidates the claims planned on it, and scheduling con
   assert.deepEqual(cell.names(cell.plan()), ['b']);
 });
 
-test('a slot released while its result is pending is freed only once', () => {
+test('a slot is freed only once if its claim is released before the result is committed', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b'), module('c')]);
   cell.grant(cell.plan());
@@ -153,7 +153,7 @@ test('a slot released while its result is pending is freed only once', () => {
   assert.deepEqual(after.names(after.plan()), ['b']);
 });
 
-test('a result with many dependents frees its slot at once, but unblocks them only when applied', () => {
+test('a module with many dependents frees its slot at once, but they wait until its result is applied', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([
     module('wide'),
@@ -171,7 +171,7 @@ test('a result with many dependents frees its slot at once, but unblocks them on
   assert.deepEqual([cell.planner.pendingResultCount, cell.planner.queuedCount], [0, 1001]);
 });
 
-test('handles cancelling a run with pending results', () => {
+test('a run can be cancelled while some of its results are uncommitted', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
@@ -185,7 +185,7 @@ test('handles cancelling a run with pending results', () => {
   );
 });
 
-test('claims that settle after their run is removed release their capacity', () => {
+test('proposed claims release their capacity even if their run has been removed', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a')]);
   const claims = cell.plan();
@@ -222,7 +222,7 @@ function submitWithClaims(
   };
 }
 
-test('rejected initial claims block their run only until they settle', () => {
+test('a new run can be scheduled again once the planner learns that its claims were rejected', () => {
   const cell = new Foreseen(2);
   const command: Submit = {
     type: 'submit',
@@ -249,7 +249,7 @@ test('rejected initial claims block their run only until they settle', () => {
   assert.deepEqual(cell.names(cell.plan()), ['a']);
 });
 
-test("claims a run's first modules immediately on submission and reserves their capacity", () => {
+test("the leader claims a run's first modules immediately on submission and reserves their capacity", () => {
   const cell = new Foreseen(2);
   const modules = [
     module('a', [], { durationMs: 10 }),
@@ -274,7 +274,7 @@ test("claims a run's first modules immediately on submission and reserves their 
   );
 });
 
-test('makes no initial claims for large, rejected or duplicate runs, or if other runs need the capacity', () => {
+test('a run is not scheduled on submission if it is large, rejected, a duplicate or short of capacity', () => {
   const cell = new Foreseen(1);
   assert.equal(
     submitWithClaims(
@@ -295,7 +295,7 @@ test('makes no initial claims for large, rejected or duplicate runs, or if other
   assert.equal(submitWithClaims(cell, [module('d')]).claims.length, 0, 'c waits');
 });
 
-test('makes initial claims while other runs are unschedulable', () => {
+test('a new run is scheduled on submission if the other runs are unschedulable', () => {
   const cell = new Foreseen(1);
   const gpu = module('gpu', [], { requires: { labels: ['gpu'] } });
   cell.submit([gpu]);
@@ -313,7 +313,7 @@ test('makes initial claims while other runs are unschedulable', () => {
   );
 });
 
-test('initial claims respect cell limits, run limits and a paused queue', () => {
+test('claims made on submission respect cell limits, run limits and a paused queue', () => {
   const cell = new Foreseen(8);
   const nas = { policy: { limits: [{ key: 'nas', max: 2 }] } };
   const { command, claims } = submitWithClaims(cell, [
@@ -338,7 +338,7 @@ test('initial claims respect cell limits, run limits and a paused queue', () => 
   assert.equal(submitWithClaims(cell, [module('e')]).claims.length, 0);
 });
 
-test('a failed Submit rejects its claims and frees their capacity', () => {
+test('a failed run submission invalidates its claims and frees their capacity', () => {
   const cell = new Foreseen(1);
   const { claims } = submitWithClaims(cell, [module('a')]);
   assert.equal(claims.length, 1);

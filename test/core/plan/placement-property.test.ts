@@ -276,7 +276,7 @@ function occupy(
   cell.now = endsAt;
 }
 
-test('places each module on the cheapest node, avoids nodes where it failed, and bounds its wait [full]', () => {
+test('the planner picks the cheapest node, avoids nodes where a module failed, and limits waiting [full]', () => {
   let placed = 0;
   let waited = 0;
   fc.assert(

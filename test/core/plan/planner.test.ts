@@ -22,7 +22,7 @@ import {
 import { RandomLog, steps } from '../cell/support/random-log.ts';
 import { names, offers, PlannedCell } from './planned-cell.ts';
 
-test('orders modules by longest remaining path, then run age, then file order', () => {
+test('the planner orders modules by longest remaining path, then run age, then file order', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 10 } });
   cell.submit([
@@ -38,7 +38,7 @@ test('orders modules by longest remaining path, then run age, then file order', 
   assert.deepEqual(names(cell, cell.plan()), ['chain', 'other', 'long', 'last', 'short', 'tie']);
 });
 
-test('takes a duration from the declaration, history or run average, and defaults to 1 s', () => {
+test("a module's expected duration comes from its declaration, history, the run average or a 1 s default", () => {
   const cell = new PlannedCell();
   const session = cell.open('a', { capabilities: { slots: 10 } });
   const first = cell.submit([module('m')]);
@@ -60,7 +60,7 @@ test('takes a duration from the declaration, history or run average, and default
   assert.deepEqual(names(other, other.plan()), ['declared', 'nothing known', 'nor here', 'less']);
 });
 
-test('ranks nodes by slot usage, then load, then session age', () => {
+test('the planner ranks nodes by slot usage, then load, then session age', () => {
   const cell = new PlannedCell();
   const [a, b, c] = ['a', 'b', 'c'].map((node) =>
     cell.open(node, { capabilities: { slots: 2 } }),
@@ -77,7 +77,7 @@ test('ranks nodes by slot usage, then load, then session age', () => {
   );
 });
 
-test("respects a node's current capacity, and skips unresponsive, stopping and draining nodes", () => {
+test('the planner respects node capacity, and skips unresponsive, stopping and draining nodes', () => {
   const cell = new PlannedCell();
   const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((node) =>
     cell.open(node, { capabilities: { slots: 4 } }),
@@ -107,7 +107,7 @@ test('unschedulable modules do not block others', () => {
   assert.deepEqual(names(cell, cell.claimAll()), ['g0', 'g1', 'g2', 'g3']);
 });
 
-test('proposed claims reserve capacity until they are settled', () => {
+test('proposed claims reserve capacity until they are accepted or rejected', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 3 } });
   cell.submit(Array.from({ length: 5 }, (_, i) => module(`m${i}`)));
@@ -124,14 +124,14 @@ test('proposed claims reserve capacity until they are settled', () => {
   );
 });
 
-test('a plan that is never proposed is rolled back on the next call', () => {
+test('a plan that is never proposed is rolled back before the next plan is made', () => {
   const cell = new PlannedCell();
   cell.open('a');
   cell.submit(Array.from({ length: 9 }, (_, i) => module(`m${i}`)));
   assert.deepEqual(names(cell, cell.plan()), names(cell, cell.plan()));
 });
 
-test('skips a module that has since been claimed or whose run has ended', () => {
+test('the planner skips a queued module that is already claimed or whose run has ended', () => {
   const cell = new PlannedCell();
   const session = cell.open('a', { capabilities: { slots: 1 } });
   const run = cell.submit([module('x')]);
@@ -158,7 +158,7 @@ test('a retry delay is not extended when the node reconnects and is lost again',
   assert.deepEqual(names(cell, cell.plan()), ['x']);
 });
 
-test('a retry wakes the planner when it is due, not before', () => {
+test('the planner wakes up when a retry is due, and no earlier', () => {
   const cell = new PlannedCell();
   const session = cell.open('a');
   const run = cell.submit([module('x', [], { retry: { attempts: 3, backoffMs: 4_000 } })]);
@@ -179,7 +179,7 @@ test('a retry wakes the planner when it is due, not before', () => {
   assert.equal(cell.planner.nextWakeAt(cell.now), Infinity, 'a retry of an ended run wakes nobody');
 });
 
-test('reset clears the planner, and rebuild restores it from the state', () => {
+test("the planner can be reset and then rebuilt from the cell's state", () => {
   const cell = new PlannedCell();
   cell.open('a');
   cell.submit([module('x'), module('y', [0])]);
@@ -190,7 +190,7 @@ test('reset clears the planner, and rebuild restores it from the state', () => {
   assert.deepEqual(names(cell, cell.plan()), ['x']);
 });
 
-test('plans are valid and maximal, and every run finishes, for any slice size', () => {
+test('incremental planning gives valid, maximal plans and finishes every run, for any batch size', () => {
   fc.assert(
     fc.property(
       steps(80),
@@ -309,7 +309,7 @@ function layered(count: number): ReturnType<typeof module>[] {
   );
 }
 
-test('scans a large run incrementally without blocking small runs', () => {
+test('the planner scans a large run incrementally without blocking small runs', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 3 } });
   cell.submit(layered(20_000));
@@ -324,7 +324,7 @@ test('scans a large run incrementally without blocking small runs', () => {
   assert.deepEqual([first.length, first[0]!.run], [3, run.number]);
 });
 
-test('an incremental scan gives the same plan as a fresh one despite concurrent changes', () => {
+test('incremental planning matches planning from scratch despite concurrent changes', () => {
   for (const steps of [50, 300, 3_000]) {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 2 } });
@@ -354,7 +354,7 @@ test('an incremental scan gives the same plan as a fresh one despite concurrent 
   }
 });
 
-test('drops a run that finishes while it is being scanned', () => {
+test('the planner drops a run that finishes while it is being scanned', () => {
   const cell = new PlannedCell();
   cell.open('a');
   const large = cell.submit(layered(20_000));

@@ -29,7 +29,7 @@ function finish(cell: PlannedCell, items: readonly ClaimItem[]): void {
     cell.result(run, index, cell.module(run, index).fence, succeeded());
 }
 
-test("priority outranks path length, and a module's priority overrides its run's", () => {
+test('priority takes precedence over critical path length, and module priority overrides run priority', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 10 } });
   submit(cell, many(2, 'low', { durationMs: 99_000 }), { priority: 1 });
@@ -68,7 +68,7 @@ test('runs of equal priority get equal CPU shares, regardless of module size', (
   }
 });
 
-test('a new run does not queue behind all ready modules', () => {
+test('a new run does not have to wait for all the ready modules of earlier runs', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 4 } });
   submit(cell, many(100, 'old', { durationMs: 60_000 }));
@@ -96,7 +96,7 @@ test('a starved run gains one priority level every 30 s until it is scheduled', 
   assert.deepEqual(names(cell, cell.plan()), ['high0'], 'it was served, so it waits anew');
 });
 
-test("aging does not reorder a run's modules when no other run is competing", () => {
+test("priority aging does not reorder a run's modules when no other run is competing", () => {
   const firstOf = (others: readonly ModuleSpec[], policy = { priority: 0 }): string[] => {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 1 } });
@@ -158,7 +158,7 @@ function secondsUntilServed(
   return Infinity;
 }
 
-test('a run of priority p starts after 11 - p aging steps despite constant top-priority work', () => {
+test('priority aging starts a low-priority run in bounded time despite constant top-priority work', () => {
   for (const priority of [1, 5, 10]) {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 1 } });
@@ -176,7 +176,7 @@ test('a run of priority p starts after 11 - p aging steps despite constant top-p
   }
 });
 
-test('overdue queues are served in the order they became overdue', () => {
+test('starved queues are served in the order in which they reached their wait limit', () => {
   const arrivals = fc.array(
     fc.record({
       priority: fc.integer({ min: 1, max: 10 }),
@@ -239,7 +239,7 @@ test('overdue queues are served in the order they became overdue', () => {
   );
 });
 
-test('uses concurrency limits fully without blocking unrelated modules', () => {
+test('the planner schedules up to a concurrency limit without blocking unrelated modules', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 20 } });
   const nas = (max: number): Parameters<typeof module>[2] => ({
@@ -276,7 +276,7 @@ test('uses concurrency limits fully without blocking unrelated modules', () => {
   assert.deepEqual(cell.plan(), []);
 });
 
-test('pending claims of a finished run release their concurrency limits', () => {
+test("a finished run's uncommitted claims stop counting towards concurrency limits", () => {
   const cell = new PlannedCell();
   cell.open('a');
   const nas: Parameters<typeof module>[2] = { policy: { limits: [{ key: 'nas', max: 1 }] } };
@@ -290,7 +290,7 @@ test('pending claims of a finished run release their concurrency limits', () => 
   assert.deepEqual(names(cell, cell.claimAll()), ['y0']);
 });
 
-test('max-parallel counts pending claims, and leaves spare slots to other runs', () => {
+test('max-parallel counts uncommitted claims, and leaves spare slots to other runs', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 6 } });
   const run = submit(cell, many(9, 'tight', { durationMs: 9_000 }), {
@@ -309,7 +309,7 @@ test('max-parallel counts pending claims, and leaves spare slots to other runs',
   assert.equal(cell.state.runs.get(run)!.phase, 'running');
 });
 
-test('skips paused runs, and restarts their wait time on resume', () => {
+test('the planner skips paused runs, and resets their wait time when they resume', () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 2 } });
   const run = submit(cell, [module('x'), module('y', [0])], { priority: 9 });
@@ -343,7 +343,7 @@ test('a paused queue schedules nothing, and resumes where it stopped', () => {
   assert.deepEqual(names(cell, cell.plan()), ['high0'], 'nobody has waited');
 });
 
-test("claims the next wave only after the previous wave's last result is applied", () => {
+test("the planner starts the next wave only after the previous wave's last result is applied", () => {
   const cell = new PlannedCell();
   cell.open('a', { capabilities: { slots: 4 } });
   const run = submit(cell, [module('a'), module('b'), module('c', [0])], { barrier: 'wave' });

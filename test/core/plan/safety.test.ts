@@ -10,7 +10,7 @@ function said(seats: Partial<ClusterCounts>): string {
   return `${losses} | ${safer}`;
 }
 
-test('reports fault tolerance for one and two nodes', () => {
+test('reports fault tolerance for clusters of one and two nodes', () => {
   assert.match(said({}), /^single node: if it fails, all work waits .* \| add a second node/);
   const two = { machines: 2, standbys: 1 };
   for (const oneCopy of [false, undefined])
@@ -20,7 +20,7 @@ test('reports fault tolerance for one and two nodes', () => {
   assert.match(said({ machines: 2, hasNonVoter: true }), /--no-vote/);
 });
 
-test('reports the configured takeover delay, and promises no takeover if it is off', () => {
+test('the fault tolerance report shows the takeover delay only if takeover is enabled', () => {
   const two = { machines: 2, standbys: 1 };
   assert.match(said({ ...two, takeoverMs: 30_000 }), /continues alone after 30 s/);
   assert.match(said({ ...two, takeoverMs: undefined }), /^automatic takeover is off/);
@@ -28,7 +28,7 @@ test('reports the configured takeover delay, and promises no takeover if it is o
   assert.match(said({ quorum: false, takeoverMs: undefined }), /waits for the other nodes/);
 });
 
-test('reports fault tolerance for three and five nodes, with some offline', () => {
+test('reports fault tolerance for three-node and five-node clusters with offline nodes', () => {
   assert.equal(said({ voters: 3 }), 'any one node can fail | with five nodes, any two can fail');
   assert.equal(said({ voters: 5, standbys: 2 }), 'any two nodes can fail | ');
   assert.match(said({ voters: 3, alive: 2 }), /^1 of 3 voters is offline: no other voter/);

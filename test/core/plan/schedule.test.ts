@@ -25,7 +25,7 @@ test('computes the critical path, lower bound and makespan of a small pipeline',
   assert.equal(new Set([two.workerOf[1], two.workerOf[2]]).size, 2);
 });
 
-test('the lower bound accounts for bottlenecks at the start and end of a graph', () => {
+test("the makespan's lower bound accounts for bottlenecks at the start and end of a graph", () => {
   // a, then four side by side, then z: while a and z run, three of four slots idle.
   const wide = [
     module('a', [], { durationMs: 10 }),
@@ -63,7 +63,7 @@ test('a module is placed only if a single worker has enough CPU slots', () => {
   assert.deepEqual(planSchedule(modules, { workers: 3, slots: 1 }).unplaced, [0, 1, 3]);
 });
 
-test('schedules on workers of different sizes', () => {
+test('a schedule can use workers with different capacities', () => {
   const modules = [
     module('a', [], { durationMs: 10, requires: { cpu: 3 } }),
     module('b', [], { durationMs: 10 }),
@@ -76,7 +76,7 @@ test('schedules on workers of different sizes', () => {
   );
 });
 
-test('reserves worker memory as well as slots', () => {
+test('a schedule reserves worker memory as well as slots', () => {
   const modules = [
     module('a', [], { durationMs: 10, requires: { memory: 600 } }),
     module('b', [], { durationMs: 10, requires: { memory: 600 } }),
@@ -158,7 +158,7 @@ test('planning a pipeline is deterministic', () => {
   }
 });
 
-test('schedules respect the lower bound, dependencies and slot limits, and never idle needlessly', () => {
+test('schedules are valid and never leave a worker idle unnecessarily', () => {
   fc.assert(
     fc.property(
       fc.nat({ max: 100_000 }),
@@ -246,7 +246,7 @@ test('the schedule avoids moving large files, and models transfers as sequential
   );
 });
 
-test('a simulated schedule waits for the node with the input until the locality wait expires', () => {
+test('a simulated module waits a limited time for the node that has its input', () => {
   const MB = 1e6;
   const modules = [
     module('make', [], { durationMs: 100 }),

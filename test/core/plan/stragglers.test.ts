@@ -42,7 +42,7 @@ function started(sketch: ModuleSketch = slow, slots = 1): { cell: Hedged; run: n
   return { cell, run };
 }
 
-test('hedges a module after a multiple of its predicted duration, and reports the deadline', () => {
+test('a module is hedged once it has run for a multiple of its predicted duration', () => {
   const { cell, run } = started();
   const at = cell.now + 8_000;
   assert.equal(cell.planner.nextWakeAt(cell.now), at);
@@ -84,7 +84,7 @@ test('hedging uses only other eligible nodes that would otherwise be idle', () =
   assert.equal(cell.hedgeAll().length, 1);
 });
 
-test('does not hedge a finishing, finished or already hedged module, or retry a failed hedge', () => {
+test('a module is hedged at most once, and never while finishing or after it has finished', () => {
   const { cell, run } = started();
   cell.now += 60_000;
   const end = {
@@ -140,7 +140,7 @@ test('a new leader monitors running modules for stragglers', () => {
   assert.deepEqual(cell.hedges(fresh), cell.hedges());
 });
 
-test('stops monitoring a module as soon as it finishes', () => {
+test('straggler detection stops monitoring a module as soon as it finishes', () => {
   const cell = new PlannedCell();
   const session = cell.open('a');
   const unapplied = new Unapplied();

@@ -91,7 +91,7 @@ test('the target voter count is 1, 3 or 5, depending on the cluster size', () =>
   );
 });
 
-test('proposes no change to a healthy configuration', () => {
+test('the leader proposes no membership change in a healthy cell', () => {
   assert.equal(step({ live: 'A', voters: 'A' }), '-');
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B' }), '-');
   assert.equal(step({ live: 'ABC', voters: 'ABC' }), '-');
@@ -188,7 +188,7 @@ test('replaces a dead standby', () => {
   assert.equal(step({ live: 'AC', voters: 'A', standbys: 'BC', dead: { B: 5000 } }), '-');
 });
 
-test('removes a member permanently only after 10 minutes or a disk failure', () => {
+test('a member is removed permanently only after 10 minutes offline or a disk failure', () => {
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B', dead: { C: 599_999 } }), '-');
   assert.equal(step({ live: 'AB', voters: 'A', standbys: 'B', dead: { C: 600_000 } }), 'A/B/C');
   assert.equal(
@@ -200,7 +200,7 @@ test('removes a member permanently only after 10 minutes or a disk failure', () 
   assert.equal(step({ live: 'AB', voters: 'A', removed: 'B' }), '-', 'a removed id never returns');
 });
 
-test('removes a leaving member immediately', () => {
+test('a member that leaves gracefully is removed immediately', () => {
   assert.equal(step({ live: 'ABC', voters: 'ABC', leaving: 'C' }), 'A/B/');
   assert.equal(
     step({
@@ -277,7 +277,7 @@ test('never demotes the leader in favour of a better candidate', () => {
   );
 });
 
-test('ranks candidates by host diversity, then fewer flaps, longer uptime and lower ID', () => {
+test('voter candidates are ranked by host diversity, connection stability, uptime and ID', () => {
   const choose = (members: Readonly<Record<string, Partial<AutopilotMember>>>): string =>
     step({ live: 'ABCD', voters: 'A', standbys: 'BCD', members });
   assert.equal(choose({}), 'ABC/D/');
@@ -370,7 +370,7 @@ test('every membership change is valid and preserves a live majority', () => {
   );
 });
 
-test('a roaming member votes only while all members are roaming', () => {
+test('a member marked as `roaming` is a voter only if all members are marked that way', () => {
   const cases: readonly (readonly [string, Situation, string])[] = [
     ['A', { live: 'AB', voters: 'A', standbys: 'B' }, 'B/A/'],
     ['A', { live: 'AB', voters: 'A', standbys: 'B', behind: 'B' }, '-'],
@@ -386,7 +386,7 @@ test('a roaming member votes only while all members are roaming', () => {
   }
 });
 
-test('the previous leader becomes the sole voter again once it has caught up', () => {
+test('in a two-node cell, the previous leader becomes the sole voter again once it has caught up', () => {
   const pair = { live: 'AB', voters: 'A', standbys: 'B' };
   const next = (change: Partial<Situation>): string =>
     describe(nextMembershipStep({ ...inputOf({ ...pair, ...change }), preferred: 'B' as NodeId }));

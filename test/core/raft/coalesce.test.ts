@@ -34,13 +34,13 @@ function kept(...messages: RaftMessage[]): number[] {
   return coalesce(messages).map((message) => messages.indexOf(message));
 }
 
-test('drops an empty Append that precedes another Append of the same term', () => {
+test('Raft message batching drops an empty append request followed by another of the same term', () => {
   assert.deepEqual(kept(append(1, 0), append(2, 0), append(3, 1)), [2]);
   assert.deepEqual(kept(append(1, 1), append(2, 0)), [0, 1]);
   assert.deepEqual(kept(append(1, 0, 1), append(2, 0, 2)), [0, 1]);
 });
 
-test('drops a superseded acknowledgement but keeps a rejection', () => {
+test('Raft message batching drops a superseded acknowledgement but keeps a rejection', () => {
   assert.deepEqual(kept(reply(1, 5), reply(2, 6)), [1]);
   assert.deepEqual(kept(reply(1, 7), reply(2, 6)), [0, 1]);
   assert.deepEqual(kept(reply(1, 5, false), reply(2, 6)), [0, 1]);
@@ -60,13 +60,13 @@ function behind(prevIndex: number, count: number, dataBytes = 0, term = 2): Raft
   return { type: 'append', term, prevIndex, prevTerm, entries, commit, sentAt, round };
 }
 
-test('merges consecutive Appends into one', () => {
+test('consecutive Raft append requests are combined into one', () => {
   assert.deepEqual(coalesce([behind(9, 2), behind(11, 1), behind(12, 0)]), [
     { ...behind(9, 3), commit: 12, sentAt: 12, round: 12 },
   ]);
 });
 
-test('does not merge Appends across a gap, rewind, term change, other message or size limit', () => {
+test('Raft append requests are combined only if contiguous, in one term and within the size limit', () => {
   assert.deepEqual(kept(behind(9, 1), behind(11, 1)), [0, 1]);
   assert.deepEqual(kept(behind(9, 2), behind(10, 2)), [0, 1]);
   assert.deepEqual(kept(behind(9, 1), behind(10, 1, 0, 3)), [0, 1]);
@@ -78,7 +78,7 @@ test('does not merge Appends across a gap, rewind, term change, other message or
   assert.deepEqual(kept(...thirds), [-1, 2]);
 });
 
-test('keeps all other messages in order', () => {
+test('Raft message batching preserves the order of messages that it cannot combine', () => {
   const vote: RaftMessage = { type: 'timeoutNow', term: 2, lastIndex: 1, lastTerm: 1 };
   assert.deepEqual(kept(vote, append(1, 0), vote), [0, 1, 0]);
   assert.deepEqual(kept(), []);

@@ -42,7 +42,7 @@ const operation = fc.oneof(
   }),
 );
 
-test('log queries stay correct after append, truncate and compact', () => {
+test('Raft log queries stay correct after appending, truncation and compaction', () => {
   fc.assert(
     fc.property(
       fc.array(operation, { maxLength: 30 }),
@@ -92,7 +92,7 @@ test('log queries stay correct after append, truncate and compact', () => {
   );
 });
 
-test('an Append is limited in entries and bytes, but can always carry one large entry', () => {
+test('a Raft append request has count and size limits, but can always carry one large entry', () => {
   const log = new RaftLog(NO_SNAPSHOT, []);
   log.append(Array.from({ length: 3000 }, (_, i) => entry(i + 1, 1, false)));
   assert.equal(log.batch(1, 3000).length, APPEND_ENTRIES_MAX);
@@ -104,7 +104,7 @@ test('an Append is limited in entries and bytes, but can always carry one large 
   assert.equal(log.batch(2999, 3002).length, 2);
 });
 
-test('compaction keeps a bounded tail', () => {
+test('log compaction keeps a limited number of recent entries', () => {
   const log = new RaftLog(NO_SNAPSHOT, []);
   log.append(Array.from({ length: 5000 }, (_, i) => entry(i + 1, 1, false)));
   log.compact({ index: 4000, term: 1, config: NO_SNAPSHOT.config });
@@ -120,7 +120,7 @@ test('compaction keeps a bounded tail', () => {
   assert.ok(log.lastWithTermAtMost(10, 1) < log.firstIndex - 1);
 });
 
-test('compaction keeps a longer bounded tail for a follower that is catching up [full]', () => {
+test('log compaction keeps more entries, up to a limit, for a follower that is catching up [full]', () => {
   const first = (bytes: number, needed: number | undefined): number => {
     const log = new RaftLog(NO_SNAPSHOT, [], 10);
     log.append(Array.from({ length: 5000 }, (_, i) => entry(i + 1, 1, false, bytes)));

@@ -20,7 +20,7 @@ function fails(run: () => void): boolean {
 }
 
 for (const { name, rule, breaks } of raftMutants) {
-  test(`catches the mutant ${name} (${rule}): ${breaks}`, (context) => {
+  test(`the Raft tests detect the injected bug ${name} (${rule}): ${breaks}`, (context) => {
     const mutants = new Set([name]);
     const noticed = all.filter(({ check }) => fails(() => check(mutants)));
     for (const item of noticed) context.diagnostic(`noticed by ${item.rule}: ${item.name}`);
@@ -53,7 +53,7 @@ const unsafe = [
 ];
 
 for (const name of unsafe) {
-  test(`the randomised stress test catches the mutant ${name}`, () => {
+  test(`the randomised stress test detects the injected bug ${name}`, () => {
     let seed = 1;
     while (
       seed <= STORM_SEEDS &&

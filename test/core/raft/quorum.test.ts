@@ -56,7 +56,7 @@ function run(directive: Directive): string {
 
 const skip = existsSync(FOLDER) ? false : 'no ../shared/fixtures/raft here';
 
-test("passes etcd's quorum and vote test tables", { skip }, () => {
+test("quorum and vote calculations pass etcd's test cases", { skip }, () => {
   let count = 0;
   for (const file of readdirSync(FOLDER)) {
     for (const directive of parseScript(readFileSync(join(FOLDER, file), 'utf8')).directives) {
@@ -93,7 +93,7 @@ const set = fc.uniqueArray(
   { maxLength: 7 },
 );
 
-test('the commit index matches a naive count', () => {
+test('the commit index matches a naive reference implementation', () => {
   fc.assert(
     fc.property(
       set,

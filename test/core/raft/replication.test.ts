@@ -39,7 +39,7 @@ function proposeBytes(cell: Cell, count: number, bytes: number): RaftEffect[] {
   });
 }
 
-test('a batched proposal needs only one disk write and one Append per follower', () => {
+test('a batched proposal needs only one disk write and one append request per follower', () => {
   const cell = led();
   const effects = proposeBytes(cell, 500, 10);
   assert.equal(ofType(effects, 'persist').length, 1);
@@ -51,7 +51,7 @@ test('a batched proposal needs only one disk write and one Append per follower',
   ]);
 });
 
-test('splits an oversized batch into several Appends', () => {
+test('the leader splits an oversized batch into several append requests', () => {
   const cell = led();
   const sizes = appendsTo(proposeBytes(cell, APPEND_ENTRIES_MAX * 2 + 1, 1), 'B').map(
     (message) => message.entries.length,
@@ -59,7 +59,7 @@ test('splits an oversized batch into several Appends', () => {
   assert.deepEqual(sizes, [APPEND_ENTRIES_MAX, APPEND_ENTRIES_MAX, 1]);
 });
 
-test('limits Appends to an unresponsive follower, which catches up when it recovers', () => {
+test('the leader throttles replication to an unresponsive follower, which catches up when it recovers', () => {
   const cell = led();
   let sent = 0;
   for (let i = 0; i < 3 * INFLIGHT_APPENDS_MAX; i += 1)
@@ -76,7 +76,7 @@ test('limits Appends to an unresponsive follower, which catches up when it recov
   assert.equal(cell.raft('B').commitIndex, cell.raft('A').lastIndex);
 });
 
-test('limits in-flight bytes to a follower, with a small window until it responds', () => {
+test('the leader limits in-flight bytes to a follower, starting low until the follower responds', () => {
   const cell = led();
   let bytes = 0;
   for (let i = 0; i < 100; i += 1)
@@ -88,7 +88,7 @@ test('limits in-flight bytes to a follower, with a small window until it respond
   );
 });
 
-test('the in-flight window grows with fast responses and shrinks with slow ones', () => {
+test("a follower's in-flight byte limit grows with fast responses and shrinks with slow ones", () => {
   const cell = led();
   proposeBytes(cell, 200, ENTRY_BYTES_MAX);
   const underWay = (): number => cell.raft('A').load.inflightBytes;
@@ -117,7 +117,7 @@ test('the in-flight window grows with fast responses and shrinks with slow ones'
   );
 });
 
-test('small Appends and replies to earlier heartbeats do not grow the in-flight window', () => {
+test('small append requests and old heartbeat replies do not raise the in-flight byte limit', () => {
   const cell = led();
   const answered = (): void => {
     cell.now += 1;
@@ -139,7 +139,7 @@ test('small Appends and replies to earlier heartbeats do not grow the in-flight 
   assert.ok(inflightBytes < INFLIGHT_BYTES_MIN + ENTRY_BYTES_MAX, `${inflightBytes}`);
 });
 
-test('rejects oversized or empty proposals, and limits the uncommitted backlog', () => {
+test('the leader rejects oversized or empty proposals, and limits the uncommitted backlog', () => {
   const cell = led();
   const reason = (effects: readonly RaftEffect[]): string =>
     ofType(effects, 'refused')[0]?.reason ?? 'accepted';
@@ -153,7 +153,7 @@ test('rejects oversized or empty proposals, and limits the uncommitted backlog',
   assert.equal(reason(proposeBytes(cell, 1, 1)), 'accepted');
 });
 
-test('pending reads are bounded and share heartbeat rounds', () => {
+test('the leader limits pending reads and confirms several with one round of heartbeats', () => {
   const cell = led();
   let rounds = 0;
   for (let id = 1; id <= READS_PENDING_MAX; id += 1)
@@ -166,7 +166,7 @@ test('pending reads are bounded and share heartbeat rounds', () => {
   assert.equal(ready, READS_PENDING_MAX);
 });
 
-test('retries a snapshot that has not arrived within an election timeout', () => {
+test('the leader resends a snapshot that has not arrived within an election timeout', () => {
   const cell = new Cell({ voters: 'A', others: 'D' });
   cell.elect('A');
   cell.propose('A', 'x');
@@ -235,7 +235,7 @@ test('compaction keeps the entries after an in-flight snapshot until the followe
   assert.equal(cell.raft('A').entry(before), undefined);
 });
 
-test('a single voter commits and reads on its own', () => {
+test('a single voter commits entries and serves reads without other members', () => {
   const cell = led('A');
   assert.ok(cell.raft('A').mayPlan(cell.now + 1e9));
   cell.propose('A', 'x');
@@ -253,7 +253,7 @@ test('a member that stepped down waits two election timeouts before campaigning'
   assert.equal(cell.raft('A').role, 'preCandidate');
 });
 
-test('a member that is eligible to lead again campaigns only if the others do not', () => {
+test('a former leader that becomes eligible again starts an election only if no other member does', () => {
   const cell = led();
   cell.step('A', { type: 'stepDown', reason: 'test' });
   cell.step('A', { type: 'resume' });

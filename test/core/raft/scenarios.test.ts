@@ -13,7 +13,7 @@ const FOLDER = join(import.meta.dirname, 'scenarios');
 const rewrite = process.argv.includes('--rewrite') || process.env['REWRITE'] === '1';
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith('.txt'))) {
-  test(`scenario ${file}`, () => {
+  test(`the Raft scenario ${file} produces its recorded output`, () => {
     const path = join(FOLDER, file);
     const text = readFileSync(path, 'utf8');
     const { script, outputs } = runScenario(text);

@@ -25,7 +25,7 @@ function run(seed: number): StormReport {
 }
 
 test(
-  'passes the regression seeds',
+  'the Raft stress test passes with seeds that previously failed',
   { skip: process.env['STORM_SEED'] === undefined ? false : 'STORM_SEED is set' },
   () => {
     for (const seed of CORPUS) run(seed);
@@ -53,6 +53,6 @@ test(`${COUNT} cells survive random faults`, (context) => {
   assert.ok((sum['snapshots'] ?? 0) > COUNT / 4, `snapshots: ${sum['snapshots']}`);
 });
 
-test('the same seed gives the same run', () => {
+test('the Raft stress test is deterministic for a given seed', () => {
   assert.deepEqual(run(7), run(7));
 });

@@ -29,7 +29,7 @@ const different: [string, Case, Case][] = [
   ['failures whose output is unavailable', { tailOmitted: true }, { tailOmitted: true }],
 ];
 for (const [title, a, b] of different)
-  test(`separates ${title}`, () => assert.equal(groupCount(a, b), 2));
+  test(`the failure summary separates ${title}`, () => assert.equal(groupCount(a, b), 2));
 
 const same: [string, Case, Case][] = [
   ['errors that differ in numbers', 'gave up after 0.31s', 'gave up after 12.5s'],
@@ -40,4 +40,5 @@ const same: [string, Case, Case][] = [
   ['different modules with the same output', 'disk full', { module: 'lint', tail: 'disk full' }],
   ['items of one module without output', {}, {}],
 ];
-for (const [title, a, b] of same) test(`groups ${title}`, () => assert.equal(groupCount(a, b), 1));
+for (const [title, a, b] of same)
+  test(`the failure summary groups ${title}`, () => assert.equal(groupCount(a, b), 1));

@@ -57,13 +57,13 @@ const cases: readonly (readonly [Partial<HealthFacts>, string, RegExp?])[] = [
 ];
 
 for (const [facts, expected, advice] of cases)
-  test(`reports health as "${expected}"`, () => {
+  test(`reports cluster health as "${expected}"`, () => {
     const { severity, summary, details } = healthOf({ ...healthy, ...facts });
     assert.equal(`${severity}: ${summary}`, expected);
     if (advice !== undefined) assert.match(details.join(' '), advice);
   });
 
-test('does not advise adding a second node if one is offline, joining or leaving', () => {
+test('the health report does not suggest a second node if one is offline, joining or leaving', () => {
   const alone = { voters: 1, alive: 1, standbys: 0, machines: 1, oneCopy: true, quorum: true };
   assert.deepEqual(safetyOf({ ...alone, offline: 1 }), {
     losses: 'no other node is online: if this one fails, all work waits',
@@ -73,7 +73,7 @@ test('does not advise adding a second node if one is offline, joining or leaving
   assert.equal(safetyOf({ ...alone, machines: 2 }).safer, '');
 });
 
-test('never suggests confirming that a node is off while it rejects connections', () => {
+test('the health report never suggests confirming that a node is off if it is rejecting connections', () => {
   for (const side of [
     { apart: { names: ['c'], yields: false } },
     { apart: { names: ['c'], yields: true } },

@@ -7,7 +7,7 @@ import { system } from './system.ts';
 
 const SEEDS = Array.from({ length: 15 }, (_, at) => at + 1);
 
-test('imported workflows behave as they do in act [full]', async (t) => {
+test('imported GitHub workflows behave as they do under the `act` runner [full]', async (t) => {
   const problem = whyUnavailable('act');
   if (problem !== undefined) return t.skip(problem);
   for await (const { seed, kind, summary, details } of compareSeeds(system, SEEDS))

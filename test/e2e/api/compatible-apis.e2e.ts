@@ -367,7 +367,7 @@ async function executionOnWorkers(shell: Shell): Promise<void> {
 }
 
 scenario(
-  'client scripts for the compatible APIs succeed even if the leader is killed',
+  'scripts that use third-party-compatible APIs succeed even if the leader is killed',
   { skip },
   async (cluster, step) => {
     const first = await cluster.launch('n0', { args, bootstrap: [] });
@@ -384,6 +384,8 @@ scenario(
   },
 );
 
-scenario('mapped pipelines run with their own files', { size: 2, skip }, (cluster) =>
-  mappedPipelines(cluster, new Shell(cluster)),
+scenario(
+  'pipelines started through a compatibility API run with their own files',
+  { size: 2, skip },
+  (cluster) => mappedPipelines(cluster, new Shell(cluster)),
 );

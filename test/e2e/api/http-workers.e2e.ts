@@ -213,7 +213,7 @@ async function lostNodes(cluster: Cluster, user: User): Promise<void> {
 }
 
 scenario(
-  'HTTP workers',
+  'HTTP workers run modules through any node and tolerate node failures',
   { size: 3, skip: missing && `needs ${missing}` },
   async (cluster, step) => {
     const user = new User(cluster);

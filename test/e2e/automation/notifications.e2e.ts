@@ -13,7 +13,7 @@ const SECRET_PATH = 'hush-7f3a9c';
 const options = { size: 3, skip: missing('ntfy', 'mailpit') };
 
 scenario(
-  'notifications for failures, recoveries and offline nodes',
+  'sends notifications for failures, recoveries and offline nodes',
   options,
   async (cluster, step, t) => {
     let status = 200;

@@ -33,7 +33,7 @@ async function phasesOn(node: TestNode): Promise<string> {
 }
 
 scenario(
-  'triggers during a restore rehearsal and after a real restore',
+  'restoring a backup pauses the catch-up runs of its triggers',
   {},
   async (cluster, step, t) => {
     const path = (...names: string[]): string => join(cluster.root, ...names);

@@ -10,7 +10,7 @@ import { never, until } from '../support/until.ts';
 /** Long enough for a file to settle and start a run. */
 const QUIET_MS = 2000;
 
-scenario('triggering runs from a watched directory', { size: 1 }, async (cluster, step) => {
+scenario('new files in a watched directory trigger runs', { size: 1 }, async (cluster, step) => {
   const incoming = join(cluster.root, 'incoming');
   const skein = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await runCli(cluster, [

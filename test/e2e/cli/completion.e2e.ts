@@ -35,7 +35,7 @@ IFS='|'; echo "<<$*>>"
 for (const [name, [start, load]] of Object.entries(shells)) {
   const missing = [name, 'script'].find((each) => spawnSync(each, ['--version']).status !== 0);
   const skip = missing === undefined ? false : `${missing} is not installed`;
-  test(`shell completion in ${name}`, { skip, timeout: TEST_MS_MAX }, async (t) => {
+  test(`shell completion works in ${name}`, { skip, timeout: TEST_MS_MAX }, async (t) => {
     const home = mkdtempSync(join(tmpdir(), 'skein-completion-'));
     for (const directory of ['bin', 'results', '.local/share/fish/generated_completions'])
       mkdirSync(join(home, directory), { recursive: true });

@@ -39,7 +39,7 @@ async function said(cluster: Cluster, ...args: string[]): Promise<string> {
   return stdout;
 }
 
-scenario('explaining why modules wait', { size: 3 }, async (cluster, step) => {
+scenario('`skein explain` reports why modules are waiting', { size: 3 }, async (cluster, step) => {
   const at = (name: string): string => join(cluster.root, name);
   const submit = (
     name: string,

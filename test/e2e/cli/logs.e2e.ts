@@ -14,7 +14,7 @@ import { until } from '../support/until.ts';
 
 const LINES = 20_000;
 
-scenario('logs across nodes', { size: 4, slots: 1 }, async (cluster, step) => {
+scenario('module logs can be read from any node', { size: 4, slots: 1 }, async (cluster, step) => {
   const gate = join(cluster.root, 'gate');
   const file = join(cluster.root, 'talk.yaml');
   const talk = `echo "on $SKEIN_NODE"; echo "0.5 half way" >> "$SKEIN_PROGRESS"; i=0; while [ ! -e ${gate} ]; do i=$((i + 1)); echo "tick $i"; sleep 0.05; done; seq ${LINES}; echo the end`;

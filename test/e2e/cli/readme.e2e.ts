@@ -49,7 +49,7 @@ scenario(
   },
 );
 
-scenario("the README's commands", { size: 1 }, async (cluster, step) => {
+scenario('the commands in the README work as documented', { size: 1 }, async (cluster, step) => {
   const { blocks, prose } = pages.find(({ file }) => file === 'README.md')!;
   const pipeline = blocks.find(({ language }) => language === 'yaml')!.text;
   const [, file = '', command = ''] = /Save it as `(.+?)` and run `(.+?)`/.exec(prose)!;

@@ -25,7 +25,7 @@ modules:
     run: until [ -e '${release}' ]; do sleep 0.1; done
 `;
 
-scenario('backup and restore', {}, async (cluster, step) => {
+scenario('a cluster can be backed up and restored', {}, async (cluster, step) => {
   const path = (name: string): string => join(cluster.root, name);
   const [file, release] = [path('cluster.backup'), path('release')];
   const cli = async (node: string, args: readonly string[], code = 0): Promise<string> => {

@@ -32,7 +32,7 @@ async function killInTheMiddle(
 }
 
 scenario(
-  'crashes in a five-node cluster',
+  'a five-node cluster recovers from node crashes',
   { size: 5, env: WAIT_FOR_QUORUM },
   async (cluster, step) => {
     await step(
@@ -171,52 +171,56 @@ async function leaderAtWork(cluster: Cluster): Promise<{ leader: TestNode; runId
   return { leader, runId };
 }
 
-scenario('a leader that executes effectful modules', { size: 3 }, async (cluster, step) => {
-  await step(
-    'a suspended leader rejoins as a follower, and no module runs twice concurrently',
-    async () => {
-      const { leader, runId } = await leaderAtWork(cluster);
-      leader.kill('SIGSTOP');
-      const others = cluster.others(leader);
-      const next = await until('another leader', async () => {
-        const found = await cluster.leader(others);
-        return found.name === leader.name ? undefined : found;
-      });
-      const run = await cluster.final(runId, next);
-      assert.ok(lossesOf(run) > 0, 'what the stopped node held was given to others');
-      leader.kill('SIGCONT');
+scenario(
+  'effectful modules never run twice at once when the leader is suspended or killed',
+  { size: 3 },
+  async (cluster, step) => {
+    await step(
+      'a suspended leader rejoins as a follower, and no module runs twice concurrently',
+      async () => {
+        const { leader, runId } = await leaderAtWork(cluster);
+        leader.kill('SIGSTOP');
+        const others = cluster.others(leader);
+        const next = await until('another leader', async () => {
+          const found = await cluster.leader(others);
+          return found.name === leader.name ? undefined : found;
+        });
+        const run = await cluster.final(runId, next);
+        assert.ok(lossesOf(run) > 0, 'what the stopped node held was given to others');
+        leader.kill('SIGCONT');
+        await cluster.ready();
+        await cluster.check();
+        assert.deepEqual(overlaps(readLedger(cluster.ledger)), []);
+      },
+    );
+
+    await step('results count once when the leader is briefly suspended three times', async () => {
+      const contact = cluster.alive[0]!;
+      const runId = await cluster.submit(contact, layers(cluster.ledger, 6, 5, 0.1));
+      for (let times = 0; times < 3; times += 1) {
+        const leader = await cluster.leader();
+        const { term } = await leader.status();
+        leader.kill('SIGSTOP');
+        const others = cluster.others(leader);
+        await until('an election', async () =>
+          (await Promise.all(others.map((node) => node.status()))).some(
+            (status) => status.term > term,
+          ),
+        );
+        leader.kill('SIGCONT');
+      }
+      await cluster.final(runId, contact);
       await cluster.ready();
       await cluster.check();
+    });
+
+    await step('a killed leader is replaced, and no module runs twice concurrently', async () => {
+      const { leader, runId } = await leaderAtWork(cluster);
+      await cluster.kill(leader);
+      assert.ok(lossesOf(await cluster.final(runId)) > 0);
+      assert.notEqual((await cluster.leader()).name, leader.name);
+      await cluster.check();
       assert.deepEqual(overlaps(readLedger(cluster.ledger)), []);
-    },
-  );
-
-  await step('results count once when the leader is briefly suspended three times', async () => {
-    const contact = cluster.alive[0]!;
-    const runId = await cluster.submit(contact, layers(cluster.ledger, 6, 5, 0.1));
-    for (let times = 0; times < 3; times += 1) {
-      const leader = await cluster.leader();
-      const { term } = await leader.status();
-      leader.kill('SIGSTOP');
-      const others = cluster.others(leader);
-      await until('an election', async () =>
-        (await Promise.all(others.map((node) => node.status()))).some(
-          (status) => status.term > term,
-        ),
-      );
-      leader.kill('SIGCONT');
-    }
-    await cluster.final(runId, contact);
-    await cluster.ready();
-    await cluster.check();
-  });
-
-  await step('a killed leader is replaced, and no module runs twice concurrently', async () => {
-    const { leader, runId } = await leaderAtWork(cluster);
-    await cluster.kill(leader);
-    assert.ok(lossesOf(await cluster.final(runId)) > 0);
-    assert.notEqual((await cluster.leader()).name, leader.name);
-    await cluster.check();
-    assert.deepEqual(overlaps(readLedger(cluster.ledger)), []);
-  });
-});
+    });
+  },
+);

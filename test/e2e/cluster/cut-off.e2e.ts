@@ -7,7 +7,7 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 scenario(
-  'a partitioned node creates no cell until a client writes',
+  'a partitioned node creates no cell until a client sends a write request',
   { size: 2 },
   async (cluster, step) => {
     const { name } = cluster.others(await cluster.leader())[0]!;

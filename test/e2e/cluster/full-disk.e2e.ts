@@ -51,55 +51,59 @@ async function isTroubled(node: TestNode): Promise<boolean> {
   return troubles.some(({ code, name }) => code === 'disk-full' && name === node.name);
 }
 
-scenario('running a node on a full disk', { profile: 'default' }, async (cluster, step, t) => {
-  const disk = smallDisk();
-  if (disk === undefined) return t.skip('mounting a small disk needs root');
-  t.after(() => {
-    spawnSync('umount', ['--lazy', disk]);
-    rmSync(disk, { recursive: true });
-  });
-  mkdirSync(dirname(cluster.dataDir('n2')), { recursive: true });
-  symlinkSync(disk, cluster.dataDir('n2'));
-  await cluster.start(3);
-  const [contact, small] = [cluster.node('n0'), cluster.node('n2')];
-  const ballast = join(disk, 'ballast');
+scenario(
+  'a node tolerates a full disk and recovers when space is freed',
+  { profile: 'default' },
+  async (cluster, step, t) => {
+    const disk = smallDisk();
+    if (disk === undefined) return t.skip('mounting a small disk needs root');
+    t.after(() => {
+      spawnSync('umount', ['--lazy', disk]);
+      rmSync(disk, { recursive: true });
+    });
+    mkdirSync(dirname(cluster.dataDir('n2')), { recursive: true });
+    symlinkSync(disk, cluster.dataDir('n2'));
+    await cluster.start(3);
+    const [contact, small] = [cluster.node('n0'), cluster.node('n2')];
+    const ballast = join(disk, 'ballast');
 
-  await step('modules that need more disk space run on another node in one attempt', async () => {
-    const modules = Object.fromEntries(
-      Array.from({ length: 6 }, (_, i) => [
-        `m${i}`,
-        { run: `head -c ${DISK_BYTES} /dev/zero > file; ${working(0.1)}` },
-      ]),
+    await step('modules that need more disk space run on another node in one attempt', async () => {
+      const modules = Object.fromEntries(
+        Array.from({ length: 6 }, (_, i) => [
+          `m${i}`,
+          { run: `head -c ${DISK_BYTES} /dev/zero > file; ${working(0.1)}` },
+        ]),
+      );
+      const runId = await cluster.submit(contact, { ledger: cluster.ledger, modules });
+      const { phase, moduleList } = await cluster.final(runId, contact);
+      assert.equal(phase, 'succeeded', JSON.stringify(moduleList));
+      assert.ok(moduleList.every(({ attempt }) => attempt === 1));
+    });
+
+    await step(
+      'a node with a full disk stays up, and the cluster reports its condition',
+      async () => {
+        await until('it has room again', async () => !(await isTroubled(small)));
+        fill(ballast);
+        await until('it says so', () => isTroubled(small));
+        await works(cluster, contact);
+        await works(cluster, small);
+      },
     );
-    const runId = await cluster.submit(contact, { ledger: cluster.ledger, modules });
-    const { phase, moduleList } = await cluster.final(runId, contact);
-    assert.equal(phase, 'succeeded', JSON.stringify(moduleList));
-    assert.ok(moduleList.every(({ attempt }) => attempt === 1));
-  });
 
-  await step(
-    'a node with a full disk stays up, and the cluster reports its condition',
-    async () => {
-      await until('it has room again', async () => !(await isTroubled(small)));
-      fill(ballast);
-      await until('it says so', () => isTroubled(small));
-      await works(cluster, contact);
-      await works(cluster, small);
-    },
-  );
+    await step('the node can start on a full disk', async () => {
+      await cluster.kill(small);
+      await cluster.launch('n2');
+      await cluster.ready();
+      await works(cluster, cluster.node('n2'));
+    });
 
-  await step('the node can start on a full disk', async () => {
-    await cluster.kill(small);
-    await cluster.launch('n2');
-    await cluster.ready();
-    await works(cluster, cluster.node('n2'));
-  });
-
-  await step('the node recovers when disk space is freed', async () => {
-    rmSync(ballast);
-    const again = cluster.node('n2');
-    await until('nothing troubles it', async () => !(await isTroubled(again)));
-    await works(cluster, again);
-    await cluster.check();
-  });
-});
+    await step('the node recovers when disk space is freed', async () => {
+      rmSync(ballast);
+      const again = cluster.node('n2');
+      await until('nothing troubles it', async () => !(await isTroubled(again)));
+      await works(cluster, again);
+      await cluster.check();
+    });
+  },
+);

@@ -18,7 +18,7 @@ async function ended(node: TestNode): Promise<void> {
   assert.deepEqual(markedProcesses(node.mark), [], 'nothing of it is left');
 }
 
-scenario('graceful shutdown', { size: 3 }, async (cluster, step) => {
+scenario('nodes shut down gracefully without losing work', { size: 3 }, async (cluster, step) => {
   const workersOf = (runId: string): string[] =>
     readLedger(cluster.ledger)
       .filter((execution) => execution.runId === runId)

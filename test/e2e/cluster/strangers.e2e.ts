@@ -16,50 +16,54 @@ async function standing(cluster: Cluster): Promise<unknown> {
 }
 
 // With a longer election timeout, a busy machine is less likely to cause an election of its own.
-scenario('untrusted peers', { size: 2, profile: 'wifi' }, async (cluster, step) => {
-  await step(
-    'rejects a node with the wrong key with a one-line reason, without affecting the cluster',
-    async () => {
-      const before = await standing(cluster);
-      const members = cluster.alive;
-      const runId = await cluster.submit(cluster.node('n0'), layers(cluster.ledger, 4, 4, 0.1));
-      const wrong = randomBytes(32).toString('base64url');
-      const stranger = await cluster.launch('n9', { env: { SKEIN_KEY: wrong } });
-      const told = await until('it is told', () => stranger.event('key-mismatch'));
-      assert.match(String(told.msg), /cluster key differs.*(?:SKEIN_KEY|--key-file)/);
-      assert.ok(!String(told.msg).includes('\n'));
-      assert.equal(told.level, 'warn');
-      await cluster.final(runId, cluster.node('n0'));
-      assert.deepEqual(await standing(cluster), before);
-      assert.ok(!JSON.stringify(stranger.lines).includes(wrong), 'the key is not in its log');
-      await cluster.kill(stranger);
-      await cluster.check(members);
-    },
-  );
+scenario(
+  'untrusted peers cannot disrupt a cluster',
+  { size: 2, profile: 'wifi' },
+  async (cluster, step) => {
+    await step(
+      'rejects a node with the wrong key with a one-line reason, without affecting the cluster',
+      async () => {
+        const before = await standing(cluster);
+        const members = cluster.alive;
+        const runId = await cluster.submit(cluster.node('n0'), layers(cluster.ledger, 4, 4, 0.1));
+        const wrong = randomBytes(32).toString('base64url');
+        const stranger = await cluster.launch('n9', { env: { SKEIN_KEY: wrong } });
+        const told = await until('it is told', () => stranger.event('key-mismatch'));
+        assert.match(String(told.msg), /cluster key differs.*(?:SKEIN_KEY|--key-file)/);
+        assert.ok(!String(told.msg).includes('\n'));
+        assert.equal(told.level, 'warn');
+        await cluster.final(runId, cluster.node('n0'));
+        assert.deepEqual(await standing(cluster), before);
+        assert.ok(!JSON.stringify(stranger.lines).includes(wrong), 'the key is not in its log');
+        await cluster.kill(stranger);
+        await cluster.check(members);
+      },
+    );
 
-  await step('nodes survive malformed input on the p2p and HTTP ports', async () => {
-    const before = await standing(cluster);
-    const runId = await cluster.submit(cluster.node('n1'), layers(cluster.ledger, 4, 4, 0.1));
-    const { httpUrl } = await cluster.node('n0').status();
-    const ports = [
-      await cluster.port('n0'),
-      await cluster.port('n1'),
-      Number(new URL(httpUrl).port),
-    ];
-    for (const port of ports) await Promise.all(hostile().map((bytes) => throwAt(port, bytes)));
-    for (const [method, path, body] of badRequests()) {
-      const { status, body: answer } = await cluster.node('n0').ask(method, path, body);
-      assert.ok(status >= 400 && status < 500, `${method} ${path.slice(0, 40)}: ${status}`);
-      assert.ok(
-        JSON.stringify(answer).includes('detail'),
-        `${method} ${path.slice(0, 40)} says why`,
-      );
-    }
-    await cluster.final(runId);
-    await cluster.check();
-    assert.deepEqual(await standing(cluster), before);
-  });
-});
+    await step('nodes survive malformed input on the p2p and HTTP ports', async () => {
+      const before = await standing(cluster);
+      const runId = await cluster.submit(cluster.node('n1'), layers(cluster.ledger, 4, 4, 0.1));
+      const { httpUrl } = await cluster.node('n0').status();
+      const ports = [
+        await cluster.port('n0'),
+        await cluster.port('n1'),
+        Number(new URL(httpUrl).port),
+      ];
+      for (const port of ports) await Promise.all(hostile().map((bytes) => throwAt(port, bytes)));
+      for (const [method, path, body] of badRequests()) {
+        const { status, body: answer } = await cluster.node('n0').ask(method, path, body);
+        assert.ok(status >= 400 && status < 500, `${method} ${path.slice(0, 40)}: ${status}`);
+        assert.ok(
+          JSON.stringify(answer).includes('detail'),
+          `${method} ${path.slice(0, 40)} says why`,
+        );
+      }
+      await cluster.final(runId);
+      await cluster.check();
+      assert.deepEqual(await standing(cluster), before);
+    });
+  },
+);
 
 function hostile(): Buffer[] {
   return [

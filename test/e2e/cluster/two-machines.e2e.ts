@@ -7,7 +7,7 @@ import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
 scenario(
-  'the leader of a two-node cluster dies during a run',
+  'a two-node cluster finishes a run after its leader dies',
   { size: 2 },
   async (cluster, step) => {
     const { ledger } = cluster;

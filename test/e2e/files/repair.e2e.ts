@@ -14,7 +14,7 @@ modules:
     outputs: { one: one, many: many }
 `;
 
-scenario('replica repair', { size: 1 }, async (cluster, step) => {
+scenario('the cluster restores missing file replicas', { size: 1 }, async (cluster, step) => {
   const cli = (node: TestNode, ...args: string[]) =>
     runCli(cluster, [...args, '--data-dir', node.dataDir]);
   const metric = async (node: TestNode, name: string): Promise<number> => {

@@ -83,60 +83,69 @@ const expected = {
   function: ['succeeded', 7],
 } as const;
 
-scenario('source files', { size: 2, slots: 1, shared: true }, async (cluster, step) => {
-  const folder = project(cluster);
-  await step(
-    "all nodes get identical source files, and a module's changes stay private",
-    async () => {
-      const first = await run(cluster, cluster.alive[0]!, folder);
-      assert.deepEqual(seen(first), { ...expected, cached: ['succeeded', ''] });
-      assert.equal(new Set(first.moduleList.map(({ node }) => node)).size, 2);
-    },
-  );
-  await step('a cached result is valid until a source file changes', async () => {
-    utimesSync(join(folder, 'private'), 2e9, 2e9);
-    const again = await run(cluster, cluster.alive[1]!, folder);
-    assert.deepEqual(seen(again), { ...expected, cached: ['cached', ''] });
-    writeFileSync(join(folder, 'many/9'), 'nine');
-    const third = await run(cluster, cluster.alive[1]!, folder);
-    assert.deepEqual(seen(third), { ...expected, cached: ['succeeded', ''] });
-  });
-  if (skip !== false) return;
-  await step('a run includes its git checkout, and a rerun uses the same checkout', async () => {
-    const top = join(cluster.root, 'checkout');
-    const check = `set -e
+scenario(
+  "a run's source files are available to its modules",
+  { size: 2, slots: 1, shared: true },
+  async (cluster, step) => {
+    const folder = project(cluster);
+    await step(
+      "all nodes get identical source files, and a module's changes stay private",
+      async () => {
+        const first = await run(cluster, cluster.alive[0]!, folder);
+        assert.deepEqual(seen(first), { ...expected, cached: ['succeeded', ''] });
+        assert.equal(new Set(first.moduleList.map(({ node }) => node)).size, 2);
+      },
+    );
+    await step('a cached result is valid until a source file changes', async () => {
+      utimesSync(join(folder, 'private'), 2e9, 2e9);
+      const again = await run(cluster, cluster.alive[1]!, folder);
+      assert.deepEqual(seen(again), { ...expected, cached: ['cached', ''] });
+      writeFileSync(join(folder, 'many/9'), 'nine');
+      const third = await run(cluster, cluster.alive[1]!, folder);
+      assert.deepEqual(seen(third), { ...expected, cached: ['succeeded', ''] });
+    });
+    if (skip !== false) return;
+    await step('a run includes its git checkout, and a rerun uses the same checkout', async () => {
+      const top = join(cluster.root, 'checkout');
+      const check = `set -e
       test -z "$(git status --porcelain)"
       test "$(git describe --tags)" = "\${{ git.tag }}"
       test "$(git rev-parse HEAD)" = "\${{ git.commit }}"`;
-    const pipeline = {
-      source: { git: true },
-      // Test nodes have only a few programs on their PATH.
-      env: { PATH: process.env['PATH'] },
-      params: { n: { default: '1' } },
-      modules: { check: { if: "git.branch == 'main'", run: check } },
-    };
-    writeAll(top, { 'ci/pipeline.json': JSON.stringify(pipeline) });
-    const user = ['-c', 'user.name=Test', '-c', 'user.email=test@example.org'];
-    git(top, 'init', '-qb', 'main');
-    git(top, 'add', '.');
-    git(top, ...user, 'commit', '-qm', 'First', '--no-gpg-sign');
-    git(top, 'tag', '--no-sign', 'v1');
-    const facts = {
-      branch: 'main',
-      tag: 'v1',
-      commit: git(top, 'rev-parse', 'HEAD'),
-      dirty: false,
-    };
-    const node = cluster.alive[0]!;
-    const cli = async (...args: string[]): Promise<string> =>
-      (await runCli(cluster, ['runs', ...args, '--data-dir', node.dataDir])).stdout;
-    const first = await run(cluster, node, join(top, 'ci'));
-    assert.match(await cli('view', first.runId), /branch main, tag v1, commit [\da-f]{12}, clean/);
-    git(top, 'checkout', '-qb', 'other');
-    const runs = [first];
-    for (const more of [[], ['-p', 'n=2']])
-      runs.push(await cluster.final((await cli('rerun', first.runId, '-d', ...more)).trim(), node));
-    for (const each of runs)
-      assert.deepEqual([each.git, seen(each)], [facts, { check: ['succeeded', ''] }]);
-  });
-});
+      const pipeline = {
+        source: { git: true },
+        // Test nodes have only a few programs on their PATH.
+        env: { PATH: process.env['PATH'] },
+        params: { n: { default: '1' } },
+        modules: { check: { if: "git.branch == 'main'", run: check } },
+      };
+      writeAll(top, { 'ci/pipeline.json': JSON.stringify(pipeline) });
+      const user = ['-c', 'user.name=Test', '-c', 'user.email=test@example.org'];
+      git(top, 'init', '-qb', 'main');
+      git(top, 'add', '.');
+      git(top, ...user, 'commit', '-qm', 'First', '--no-gpg-sign');
+      git(top, 'tag', '--no-sign', 'v1');
+      const facts = {
+        branch: 'main',
+        tag: 'v1',
+        commit: git(top, 'rev-parse', 'HEAD'),
+        dirty: false,
+      };
+      const node = cluster.alive[0]!;
+      const cli = async (...args: string[]): Promise<string> =>
+        (await runCli(cluster, ['runs', ...args, '--data-dir', node.dataDir])).stdout;
+      const first = await run(cluster, node, join(top, 'ci'));
+      assert.match(
+        await cli('view', first.runId),
+        /branch main, tag v1, commit [\da-f]{12}, clean/,
+      );
+      git(top, 'checkout', '-qb', 'other');
+      const runs = [first];
+      for (const more of [[], ['-p', 'n=2']])
+        runs.push(
+          await cluster.final((await cli('rerun', first.runId, '-d', ...more)).trim(), node),
+        );
+      for (const each of runs)
+        assert.deepEqual([each.git, seen(each)], [facts, { check: ['succeeded', ''] }]);
+    });
+  },
+);

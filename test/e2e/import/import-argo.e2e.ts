@@ -113,7 +113,7 @@ function expanded(yaml: string): unknown {
   });
 }
 
-scenario('imported Argo workflows', { slots: 8 }, async (cluster) => {
+scenario('imported Argo workflows run with the expected results', { slots: 8 }, async (cluster) => {
   await cluster.launch('n0', { env: { MARKS: cluster.root } });
   await cluster.ready();
   const actual = await Promise.all(

@@ -80,83 +80,90 @@ tag: { rules: [{ if: $CI_COMMIT_TAG }], script: echo ran tag }
 request: { only: [merge_requests], script: echo ran request }
 `;
 
-scenario('imported GitLab pipelines', { size: 1 }, async (cluster, step) => {
-  const user = new Workspace(cluster, {
-    'data.yml': DATA,
-    'child.yml': 'deploy: { script: echo "to $TARGET as $CI_PIPELINE_SOURCE" }',
-    'flow.yml': FLOW,
-    'failed.yml': FAILED,
-    'gate.yml': GATE,
-    'refs.yml': REFS,
-  });
-  const run = async (name: string, flags: string): ReturnType<typeof user.run> => {
-    if (user.find(`${name}.yaml`).length === 0) {
-      const imported = await user.run(
-        `skein pipeline import ${name}.yml --out ${name}.yaml --strict`,
+scenario(
+  "imported GitLab pipelines run with GitLab's semantics",
+  { size: 1 },
+  async (cluster, step) => {
+    const user = new Workspace(cluster, {
+      'data.yml': DATA,
+      'child.yml': 'deploy: { script: echo "to $TARGET as $CI_PIPELINE_SOURCE" }',
+      'flow.yml': FLOW,
+      'failed.yml': FAILED,
+      'gate.yml': GATE,
+      'refs.yml': REFS,
+    });
+    const run = async (name: string, flags: string): ReturnType<typeof user.run> => {
+      if (user.find(`${name}.yaml`).length === 0) {
+        const imported = await user.run(
+          `skein pipeline import ${name}.yml --out ${name}.yaml --strict`,
+        );
+        assert.equal(imported.code, 0, imported.stderr);
+      }
+      return user.run(`skein run ${name}.yaml ${flags}`);
+    };
+    const ran = (log: string): string[] =>
+      Array.from(log.matchAll(/\| ran (\S+)$/gm), ([, job]) => job!).toSorted();
+
+    await step('artifacts, variables and scripts reach the jobs', async () => {
+      const refs = '-p CI_COMMIT_BRANCH=Fix/A';
+      const { code, stdout, stderr } = await run('data', `--logs ${refs}`);
+      assert.equal(code, 0, stdout + stderr);
+      for (const line of [
+        'files dir/sub/.hidden out/a/file parts/all/p-1 parts/all/q-2 parts/p pkg-1/lib/x top',
+        'values kept true a$b v7-fix-a /own',
+        'after failed [] top',
+        'to staging as parent_pipeline',
+      ])
+        assert.ok(stdout.includes(`| ${line}\n`), `no "${line}" in ${stdout}`);
+    });
+
+    await step('omitted, skipped and manual jobs stay distinct', async () => {
+      const usual = [
+        'behind-omitted',
+        'behind-tidy',
+        'despite-manual',
+        'rescue',
+        'sometimes-manual',
+        'tidy',
+      ];
+      const unasked = await run('flow', '--logs');
+      assert.deepEqual([unasked.code, ran(unasked.stdout)], [2, []]);
+      const plain = await run('flow', '--logs -p UNSET= -p WANTED=');
+      assert.deepEqual([plain.code, ran(plain.stdout)], [1, usual]);
+      const asked = await run('flow', '--logs -p run-optional=true -p UNSET= -p WANTED=1');
+      assert.deepEqual(
+        ran(asked.stdout),
+        [...usual, 'behind-manual', 'omitted', 'optional'].toSorted(),
       );
-      assert.equal(imported.code, 0, imported.stderr);
-    }
-    return user.run(`skein run ${name}.yaml ${flags}`);
-  };
-  const ran = (log: string): string[] =>
-    Array.from(log.matchAll(/\| ran (\S+)$/gm), ([, job]) => job!).toSorted();
+    });
 
-  await step('artifacts, variables and scripts reach the jobs', async () => {
-    const refs = '-p CI_COMMIT_BRANCH=Fix/A';
-    const { code, stdout, stderr } = await run('data', `--logs ${refs}`);
-    assert.equal(code, 0, stdout + stderr);
-    for (const line of [
-      'files dir/sub/.hidden out/a/file parts/all/p-1 parts/all/q-2 parts/p pkg-1/lib/x top',
-      'values kept true a$b v7-fix-a /own',
-      'after failed [] top',
-      'to staging as parent_pipeline',
-    ])
-      assert.ok(stdout.includes(`| ${line}\n`), `no "${line}" in ${stdout}`);
-  });
-
-  await step('omitted, skipped and manual jobs stay distinct', async () => {
-    const usual = [
-      'behind-omitted',
-      'behind-tidy',
-      'despite-manual',
-      'rescue',
-      'sometimes-manual',
-      'tidy',
-    ];
-    const unasked = await run('flow', '--logs');
-    assert.deepEqual([unasked.code, ran(unasked.stdout)], [2, []]);
-    const plain = await run('flow', '--logs -p UNSET= -p WANTED=');
-    assert.deepEqual([plain.code, ran(plain.stdout)], [1, usual]);
-    const asked = await run('flow', '--logs -p run-optional=true -p UNSET= -p WANTED=1');
-    assert.deepEqual(
-      ran(asked.stdout),
-      [...usual, 'behind-manual', 'omitted', 'optional'].toSorted(),
+    await step(
+      'a failed job passes on the artifacts that GitLab keeps, and no others',
+      async () => {
+        const { code, stdout } = await run('failed', '--logs');
+        assert.deepEqual([code, ran(stdout)], [1, []]);
+        assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
+      },
     );
-  });
 
-  await step('a failed job passes on the artifacts that GitLab keeps, and no others', async () => {
-    const { code, stdout } = await run('failed', '--logs');
-    assert.deepEqual([code, ran(stdout)], [1, []]);
-    assert.ok(stdout.includes('| tidy s1 [] out/kept\n'), stdout);
-  });
+    await step('tag, branch and merge request runs are mutually exclusive', async () => {
+      const jobs = async (flags: string): Promise<string[]> =>
+        ran((await run('refs', `--logs ${flags}`)).stdout);
+      await user.run('git init -q -b main');
+      await user.run('git -c user.name=T -c user.email=t@example.org commit -q --allow-empty -m x');
+      assert.deepEqual(await jobs('-p CI_COMMIT_TAG=v1'), ['tag']);
+      assert.deepEqual(await jobs('-p CI_PIPELINE_SOURCE=merge_request_event'), ['request']);
+      await user.run('git tag v1');
+      assert.deepEqual(await jobs(''), ['tag']);
+      assert.deepEqual(await jobs('-p CI_COMMIT_BRANCH=main'), ['branch']);
+    });
 
-  await step('tag, branch and merge request runs are mutually exclusive', async () => {
-    const jobs = async (flags: string): Promise<string[]> =>
-      ran((await run('refs', `--logs ${flags}`)).stdout);
-    await user.run('git init -q -b main');
-    await user.run('git -c user.name=T -c user.email=t@example.org commit -q --allow-empty -m x');
-    assert.deepEqual(await jobs('-p CI_COMMIT_TAG=v1'), ['tag']);
-    assert.deepEqual(await jobs('-p CI_PIPELINE_SOURCE=merge_request_event'), ['request']);
-    await user.run('git tag v1');
-    assert.deepEqual(await jobs(''), ['tag']);
-    assert.deepEqual(await jobs('-p CI_COMMIT_BRANCH=main'), ['branch']);
-  });
-
-  await step('a blocking manual job holds back later stages until it is approved', async () => {
-    const runId = (await run('gate', '--detach')).stdout.trim();
-    const approved = await user.run(`skein runs approve ${runId} gate-approval`);
-    assert.equal(approved.code, 0, approved.stderr);
-    const { code, stdout } = await user.run(`skein runs watch ${runId} --logs`);
-    assert.deepEqual([code, ran(stdout)], [0, ['gate', 'rollout']]);
-  });
-});
+    await step('a blocking manual job holds back later stages until it is approved', async () => {
+      const runId = (await run('gate', '--detach')).stdout.trim();
+      const approved = await user.run(`skein runs approve ${runId} gate-approval`);
+      assert.equal(approved.code, 0, approved.stderr);
+      const { code, stdout } = await user.run(`skein runs watch ${runId} --logs`);
+      assert.deepEqual([code, ran(stdout)], [0, ['gate', 'rollout']]);
+    });
+  },
+);

@@ -175,7 +175,7 @@ jobs:
       - { uses: ./act, env: { WHO: e }, if: failure(), with: { loud: true } }
 `;
 
-scenario('imported actions', { slots: 4 }, async (cluster) => {
+scenario('imported GitHub actions run with the expected results', { slots: 4 }, async (cluster) => {
   await cluster.launch('n0', { env: { TRACE: join(cluster.root, 'trace') } });
   await cluster.ready();
   assert.deepEqual(await traceOf(cluster, artifacts), [

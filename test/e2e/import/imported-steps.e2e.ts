@@ -108,7 +108,7 @@ const interpreters = {
   pwsh: ['pwsh', `Add-Content $env:TRACE '@{{ matrix.word }}'`],
 } as const;
 
-scenario('imported steps', { slots: 2 }, async (cluster) => {
+scenario('imported workflow steps run with the expected results', { slots: 2 }, async (cluster) => {
   await cluster.launch('n0', {
     env: { PATH: process.env['PATH'] ?? '', TRACE: join(cluster.root, 'trace') },
   });

@@ -76,7 +76,7 @@ async function checkExample(cluster: Cluster, step: Step): Promise<void> {
   });
 }
 
-scenario('the Python client', { skip }, async (cluster, step, t) => {
+scenario('the Python client runs pipelines on a cluster', { skip }, async (cluster, step, t) => {
   const served = join(cluster.root, 'served');
   mkdirSync(served);
   symlinkSync(python, join(served, 'python3'));
@@ -101,7 +101,7 @@ scenario('the Python client', { skip }, async (cluster, step, t) => {
 
   const hasPip = spawnSync(python, ['-c', 'import setuptools, wheel, pip']).status === 0;
   await t.test(
-    'pip installs the client offline',
+    'pip installs the Python client offline',
     { skip: !hasPip && 'pip, setuptools or wheel is missing' },
     async () => {
       const [copy, target] = [join(cluster.root, 'package'), join(cluster.root, 'installed')];

@@ -17,25 +17,29 @@ const skip = hasSuite
 // With short timeouts, a busy host loses sessions, and with them the processes that cases observe.
 const options = { skip, profile: 'default' } as const;
 
-scenario("SkeinExecutor with the system's Python", options, async (cluster, step) => {
-  const bin = join(cluster.root, 'bin');
-  mkdirSync(bin);
-  symlinkSync(PYTHON, join(bin, 'python3'));
-  const node = await cluster.launch('n0', {
-    args: ['--slots', '2'],
-    env: { PATH: `${bin}:${programsWithoutTools()}` },
-  });
-  await cluster.ready();
-  const env = {
-    ...cluster.environmentOf('python'),
-    PYTHONPATH: join(import.meta.dirname, '../../../clients/python/src'),
-    SKEIN_DATA_DIR: node.dataDir,
-  };
-  const run = async (file: string): Promise<void> => {
-    const script = join(import.meta.dirname, 'python-executor', file);
-    await promisify(execFile)(PYTHON, ['-B', script], { env });
-  };
+scenario(
+  "SkeinExecutor works with the system's Python installation",
+  options,
+  async (cluster, step) => {
+    const bin = join(cluster.root, 'bin');
+    mkdirSync(bin);
+    symlinkSync(PYTHON, join(bin, 'python3'));
+    const node = await cluster.launch('n0', {
+      args: ['--slots', '2'],
+      env: { PATH: `${bin}:${programsWithoutTools()}` },
+    });
+    await cluster.ready();
+    const env = {
+      ...cluster.environmentOf('python'),
+      PYTHONPATH: join(import.meta.dirname, '../../../clients/python/src'),
+      SKEIN_DATA_DIR: node.dataDir,
+    };
+    const run = async (file: string): Promise<void> => {
+      const script = join(import.meta.dirname, 'python-executor', file);
+      await promisify(execFile)(PYTHON, ['-B', script], { env });
+    };
 
-  await step("it passes CPython's tests of concurrent.futures", () => run('cpython.py'));
-  await step('nested calls and runs finish or report a deadlock', () => run('nested.py'));
-});
+    await step("it passes CPython's tests of concurrent.futures", () => run('cpython.py'));
+    await step('nested calls and runs finish or report a deadlock', () => run('nested.py'));
+  },
+);

@@ -51,24 +51,30 @@ test('the single executable works without Node.js', { skip }, async (t) => {
   writeFileSync(join(work, 'pipeline.yaml'), PIPELINE);
   writeFileSync(join(work, 'double.ts'), FUNCTION);
 
-  await t.test('several instances can start concurrently on first use', async () => {
-    const starts = Array.from({ length: 5 }, () => skein(['version'], { PATH: '' }));
-    for (const { stdout, stderr } of await Promise.all(starts))
-      assert.match(stderr + stdout, /^skein \d/);
-    assert.deepEqual(globSync('**/*.tmp', { cwd: cache }), []);
-  });
+  await t.test(
+    'several instances of the executable can start concurrently on first use',
+    async () => {
+      const starts = Array.from({ length: 5 }, () => skein(['version'], { PATH: '' }));
+      for (const { stdout, stderr } of await Promise.all(starts))
+        assert.match(stderr + stdout, /^skein \d/);
+      assert.deepEqual(globSync('**/*.tmp', { cwd: cache }), []);
+    },
+  );
 
-  await t.test('the executable refuses a cache that other users can write to', async () => {
-    const shared = join(home, 'shared');
-    mkdirSync(shared);
-    chmodSync(shared, 0o777);
-    await assert.rejects(skein(['version'], { XDG_CACHE_HOME: shared }), {
-      code: 2,
-      stderr: /other users can write to .*\nSet XDG_CACHE_HOME/,
-    });
-  });
+  await t.test(
+    'the executable rejects a cache directory that other users can write to',
+    async () => {
+      const shared = join(home, 'shared');
+      mkdirSync(shared);
+      chmodSync(shared, 0o777);
+      await assert.rejects(skein(['version'], { XDG_CACHE_HOME: shared }), {
+        code: 2,
+        stderr: /other users can write to .*\nSet XDG_CACHE_HOME/,
+      });
+    },
+  );
 
-  await t.test("hints use the executable's actual name", async () => {
+  await t.test("error hints use the executable's actual name", async () => {
     await assert.rejects(skein(['status']), { code: 3, stderr: /`\.\.\/skein-x[ `]/ });
   });
 
@@ -87,7 +93,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
       assert.ok(String(started['join']).startsWith(`${executable} `), String(started['join']));
     });
 
-    await t.test('the web UI is served even after the cache is deleted', async () => {
+    await t.test("the web UI is served even after the executable's cache is deleted", async () => {
       const url = String(started['httpUrl']);
       rmSync(cache, { recursive: true, maxRetries: 5 });
       const page = await until('the web UI', async () => {

@@ -155,7 +155,7 @@ test('the package installs and works outside the repository', { skip }, async (t
 
   const old = oldNode();
   await t.test(
-    'the CLI and the library give a one-line error on an old Node.js',
+    'the CLI and the library give a one-line error on an outdated Node.js version',
     { skip: old === undefined && 'no Node.js older than 22 on this machine' },
     async () => {
       const library = path.join(prefix, 'lib/node_modules/skein/dist/index.js');

@@ -55,5 +55,6 @@ for (const [what, file] of [
     const output = await onMac(t, 'node', 'test/e2e.ts', file);
     const { counts, skipReasons } = parseResults(output);
     assert.ok((counts.get('pass') ?? 0) > 0, output);
-    for (const reason of skipReasons) await t.test(`selected tests from ${file}`, { skip: reason });
+    for (const reason of skipReasons)
+      await t.test(`selected tests from ${file} pass on the simulated Mac`, { skip: reason });
   });

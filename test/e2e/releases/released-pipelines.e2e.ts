@@ -73,22 +73,26 @@ for (const [commit, successesMin] of Object.entries(SUCCESSES_MIN))
     assert.ok(successes >= successesMin, `only ${successes} pipelines succeeded`);
   });
 
-test('the comparison detects a changed phase, name, value, log or artifact', options, async () => {
-  const sampleWith = (word: string): Sample => {
-    const text = `modules:
+test(
+  'comparing runs across releases detects a changed phase, name, value, log or artifact',
+  options,
+  async () => {
+    const sampleWith = (word: string): Sample => {
+      const text = `modules:
       make: { run: 'echo x=${word} | tee -a "$SKEIN_OUTPUT" file', outputs: { out: file } }
       maybe: { if: "'${word}' == 'old'", run: 'true' }
       ${word}: { run: 'true' }`;
-    return { name: word, entry: 'a.yaml', files: { 'a.yaml': text }, params: [] };
-  };
-  const [before, now] = await runInSandbox(script, ['old', 'new'].map(sampleWith));
-  const found = differences(before!, now!);
-  for (const expected of [
-    'maybe: phase was "succeeded", and is now "skipped"',
-    'old: phase was "succeeded", and is now undefined',
-    'make: values was {"x":"old"}, and is now {"x":"new"}',
-    'make: log was "x=old\\n", and is now "x=new\\n"',
-    'make: artifact out/file was "x=old\\n", and is now "x=new\\n"',
-  ])
-    assert.ok(found.includes(expected), `${expected} is not among:\n${found.join('\n')}`);
-});
+      return { name: word, entry: 'a.yaml', files: { 'a.yaml': text }, params: [] };
+    };
+    const [before, now] = await runInSandbox(script, ['old', 'new'].map(sampleWith));
+    const found = differences(before!, now!);
+    for (const expected of [
+      'maybe: phase was "succeeded", and is now "skipped"',
+      'old: phase was "succeeded", and is now undefined',
+      'make: values was {"x":"old"}, and is now {"x":"new"}',
+      'make: log was "x=old\\n", and is now "x=new\\n"',
+      'make: artifact out/file was "x=old\\n", and is now "x=new\\n"',
+    ])
+      assert.ok(found.includes(expected), `${expected} is not among:\n${found.join('\n')}`);
+  },
+);

@@ -51,7 +51,7 @@ function again(executions: readonly Execution[]): Execution[] {
 for (const release of [oldest, latest]) {
   const { commit, program } = release;
   scenario(
-    `rolling upgrade of three nodes from ${commit} with SIGTERM`,
+    `a three-node cluster survives a rolling upgrade from ${commit} using SIGTERM`,
     release,
     async (cluster, step) => {
       await step('every module runs once despite long modules and active clients', async () => {
@@ -95,7 +95,7 @@ for (const release of [oldest, latest]) {
 }
 
 scenario(
-  'rolling upgrade of three nodes from 64ead81 with SIGKILL',
+  'a three-node cluster survives a rolling upgrade from 64ead81 using SIGKILL',
   oldest,
   async (cluster, step) => {
     await step('only killed modules run again', async () => {
@@ -119,7 +119,7 @@ scenario(
 );
 
 scenario(
-  'upgrade of three nodes from 97e97275 with a run in progress',
+  'a run in progress survives a three-node upgrade from 97e97275',
   level4,
   async (cluster, step) => {
     const keys = join(dirname(cluster.ledger), 'keys');
@@ -167,7 +167,7 @@ const checkAndPublish = {
 };
 
 scenario(
-  'upgrade of three nodes from e8a103da with a run and a schedule',
+  'a run and a schedule survive a three-node upgrade from e8a103da',
   latest,
   async (cluster, step) => {
     const ticks = join(cluster.root, 'ticks');

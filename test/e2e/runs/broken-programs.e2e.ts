@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
 
-scenario('reporting failed tool probes', { size: 1 }, async (cluster, step) => {
+scenario('a node reports installed tools that fail to run', { size: 1 }, async (cluster, step) => {
   const leader = await cluster.leader();
   const bin = `${cluster.dataDir('broken')}-bin`;
   const program = (name: string, script: string): void =>

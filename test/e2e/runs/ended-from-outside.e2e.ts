@@ -25,35 +25,39 @@ async function endsWell(cluster: Cluster, run: HeldRun, node: TestNode): Promise
   return lossesOf(ended);
 }
 
-scenario('external termination of a single node', { size: 1 }, async (cluster, step) => {
-  await step('modules run again after the supervisor is killed', async () => {
-    const [node] = cluster.alive;
-    const run = await HeldRun.begin(cluster, node!);
-    const supervisors = markedProcesses(node!.mark).filter(({ command }) =>
-      /supervisor\.[jt]s/.test(command),
-    );
-    assert.equal(supervisors.length, 1);
-    signal(supervisors[0]!.pid, 'SIGKILL');
-    assert.equal(await endsWell(cluster, run, node!), cluster.slots, 'as many as it executed');
-  });
+scenario(
+  'a single node recovers when its processes are terminated externally',
+  { size: 1 },
+  async (cluster, step) => {
+    await step('modules run again after the supervisor is killed', async () => {
+      const [node] = cluster.alive;
+      const run = await HeldRun.begin(cluster, node!);
+      const supervisors = markedProcesses(node!.mark).filter(({ command }) =>
+        /supervisor\.[jt]s/.test(command),
+      );
+      assert.equal(supervisors.length, 1);
+      signal(supervisors[0]!.pid, 'SIGKILL');
+      assert.equal(await endsWell(cluster, run, node!), cluster.slots, 'as many as it executed');
+    });
 
-  await step('modules continue after a service manager stops and restarts the node', async () => {
-    const [node] = cluster.alive;
-    const run = await HeldRun.begin(cluster, node!);
-    for (const { pid } of markedProcesses(node!.mark)) signal(pid, 'SIGTERM');
-    assert.deepEqual(await node!.exited, { code: 0, signal: null });
-    assert.equal(await endsWell(cluster, run, await cluster.launch(node!.name)), 0);
-  });
+    await step('modules continue after a service manager stops and restarts the node', async () => {
+      const [node] = cluster.alive;
+      const run = await HeldRun.begin(cluster, node!);
+      for (const { pid } of markedProcesses(node!.mark)) signal(pid, 'SIGTERM');
+      assert.deepEqual(await node!.exited, { code: 0, signal: null });
+      assert.equal(await endsWell(cluster, run, await cluster.launch(node!.name)), 0);
+    });
 
-  await step("running modules finish when the node's terminal is closed", async () => {
-    const [node] = cluster.alive;
-    const run = await HeldRun.begin(cluster, node!);
-    for (let time = 0; time < 2; time++) node!.kill('SIGHUP');
-    run.open();
-    assert.deepEqual(await node!.exited, { code: 0, signal: null });
-    assert.ok(node!.event('node-draining') !== undefined);
-    await endsWell(cluster, run, await cluster.launch(node!.name));
-    const held = run.executions().filter(({ module }) => module.startsWith('held'));
-    assert.equal(held.length, cluster.slots, 'none of them began again');
-  });
-});
+    await step("running modules finish when the node's terminal is closed", async () => {
+      const [node] = cluster.alive;
+      const run = await HeldRun.begin(cluster, node!);
+      for (let time = 0; time < 2; time++) node!.kill('SIGHUP');
+      run.open();
+      assert.deepEqual(await node!.exited, { code: 0, signal: null });
+      assert.ok(node!.event('node-draining') !== undefined);
+      await endsWell(cluster, run, await cluster.launch(node!.name));
+      const held = run.executions().filter(({ module }) => module.startsWith('held'));
+      assert.equal(held.length, cluster.slots, 'none of them began again');
+    });
+  },
+);

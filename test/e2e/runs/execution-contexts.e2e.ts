@@ -32,7 +32,7 @@ const PLATFORMS = `modules:
   report: { needs: test, if: always(), run: "true" }
 `;
 
-scenario('execution contexts', { size: 1 }, async (cluster, step) => {
+scenario('each execution runs in its own environment', { size: 1 }, async (cluster, step) => {
   const user = new Workspace(cluster, {
     'contexts.yaml': CONTEXTS,
     'platforms.yaml': PLATFORMS,

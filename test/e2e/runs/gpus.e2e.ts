@@ -169,18 +169,22 @@ def train(ctx):
   });
 });
 
-scenario('--gpu overrides detection and hides the devices', { slots: 4 }, async (cluster) => {
-  await launch(cluster, ['--gpu', 'big:memory=80GB']);
-  // Creating the directory fails if the other module is running.
-  const alone = 'mkdir "$ROOT/device"; sleep 0.3; rmdir "$ROOT/device"';
-  const file = pipeline(cluster, 'hidden', {
-    counted: { requires: { gpu: { memory: '80GB' } }, run: `${record('counted')}; ${alone}` },
-    label: { requires: { labels: ['gpu'] }, run: `${record('label')}; ${alone}` },
-    other: { env: { CUDA_VISIBLE_DEVICES: '2' }, run: record('other') },
-  });
-  await skein(cluster, 'run', file);
-  assert.deepEqual(
-    ['counted', 'label', 'other'].map((name) => recorded(cluster, name)),
-    ['2', '2', ''],
-  );
-});
+scenario(
+  '--gpu overrides GPU detection and restricts which devices modules can see',
+  { slots: 4 },
+  async (cluster) => {
+    await launch(cluster, ['--gpu', 'big:memory=80GB']);
+    // Creating the directory fails if the other module is running.
+    const alone = 'mkdir "$ROOT/device"; sleep 0.3; rmdir "$ROOT/device"';
+    const file = pipeline(cluster, 'hidden', {
+      counted: { requires: { gpu: { memory: '80GB' } }, run: `${record('counted')}; ${alone}` },
+      label: { requires: { labels: ['gpu'] }, run: `${record('label')}; ${alone}` },
+      other: { env: { CUDA_VISIBLE_DEVICES: '2' }, run: record('other') },
+    });
+    await skein(cluster, 'run', file);
+    assert.deepEqual(
+      ['counted', 'label', 'other'].map((name) => recorded(cluster, name)),
+      ['2', '2', ''],
+    );
+  },
+);

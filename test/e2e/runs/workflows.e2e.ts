@@ -140,22 +140,26 @@ function writePipelines(folder: string): string {
   return all;
 }
 
-scenario('workflows imported from other systems', { skip, slots: 8 }, async (cluster) => {
-  const bin = join(cluster.root, 'bin');
-  const folder = join(cluster.root, 'project');
-  for (const name of tools) write(join(bin, name), tool);
-  write(join(bin, 'docker'), docker);
-  for (const name of ownTools) write(join(folder, name), tool);
-  for (const [name, text] of Object.entries(project)) write(join(folder, name), text);
-  const all = writePipelines(folder);
-  const git =
-    'git init -qb main && git add . && git -c user.name=t -c user.email=t@example.org commit -qm first';
-  execSync(git, { cwd: folder });
-  await cluster.launch('n0', { env: { PATH: `${bin}:${process.env['PATH']}` } });
-  await cluster.ready();
-  const cli = await runCli(cluster, ['run', all, '-d', '--data-dir', cluster.dataDir('n0')]);
-  assert.equal(cli.code, 0, cli.stdout + cli.stderr);
-  const { moduleList }: RunJson = await cluster.final(cli.stdout.trim());
-  const others = moduleList.filter(({ phase }) => phase !== 'succeeded');
-  assert.deepEqual(Object.fromEntries(others.map(({ name, phase }) => [name, phase])), expected);
-});
+scenario(
+  'workflows imported from other systems run with the expected results',
+  { skip, slots: 8 },
+  async (cluster) => {
+    const bin = join(cluster.root, 'bin');
+    const folder = join(cluster.root, 'project');
+    for (const name of tools) write(join(bin, name), tool);
+    write(join(bin, 'docker'), docker);
+    for (const name of ownTools) write(join(folder, name), tool);
+    for (const [name, text] of Object.entries(project)) write(join(folder, name), text);
+    const all = writePipelines(folder);
+    const git =
+      'git init -qb main && git add . && git -c user.name=t -c user.email=t@example.org commit -qm first';
+    execSync(git, { cwd: folder });
+    await cluster.launch('n0', { env: { PATH: `${bin}:${process.env['PATH']}` } });
+    await cluster.ready();
+    const cli = await runCli(cluster, ['run', all, '-d', '--data-dir', cluster.dataDir('n0')]);
+    assert.equal(cli.code, 0, cli.stdout + cli.stderr);
+    const { moduleList }: RunJson = await cluster.final(cli.stdout.trim());
+    const others = moduleList.filter(({ phase }) => phase !== 'succeeded');
+    assert.deepEqual(Object.fromEntries(others.map(({ name, phase }) => [name, phase])), expected);
+  },
+);

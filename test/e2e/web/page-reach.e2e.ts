@@ -12,7 +12,7 @@ const shell = promisify(execFile);
 
 // The test profile's countdown is so short that a client on a busy host can miss it.
 scenario(
-  'web UI: login and navigation',
+  'a user can log in to the web UI and navigate between pages',
   { skip: noBrowser, profile: 'default' },
   async (cluster, step) => {
     const node = await cluster.launch('n0', { env: { SKEIN_HTTP_TOKEN: token } });

@@ -71,7 +71,7 @@ async function freezeUntilTakeover(leader: TestNode, standby: TestNode): Promise
 }
 
 scenario(
-  'web UI: open tabs stay up to date across takeovers',
+  'open web UI tabs stay up to date across takeovers',
   { size: 2, skip: noBrowser },
   async (cluster, step) => {
     // Each node has its own gates, so a module finishes on only one side.
@@ -160,35 +160,41 @@ scenario(
   },
 );
 
-scenario('web UI: a partitioned node', { size: 2, skip: noBrowser }, async (cluster, step) => {
-  // With this variable, local browsers must log in too, so they can have a lesser role.
-  const node = await cluster.launch('n2', { env: { SKEIN_HTTP_TOKEN: ADMIN_TOKEN } });
-  await cluster.ready();
-  const gate = join(cluster.root, 'gate');
-  const modules = { first: { run: waitingFor(gate) }, last: { run: 'true', needs: ['first'] } };
-  const runId = await cluster.submit(node, { ledger: cluster.ledger, modules });
-  await cluster.run(runId, 'has begun', (run) => run.modules.claimed === 1, node);
-  const { body } = await node.ask('POST', '/api/v1/tokens', { name: 'wall', role: 'viewer' });
-  const page = await logIn(node, ADMIN_TOKEN);
-  const viewer = await logIn(node, (body as { token: string }).token);
+scenario(
+  'an operator can recover a partitioned node from the web UI',
+  { size: 2, skip: noBrowser },
+  async (cluster, step) => {
+    // With this variable, local browsers must log in too, so they can have a lesser role.
+    const node = await cluster.launch('n2', { env: { SKEIN_HTTP_TOKEN: ADMIN_TOKEN } });
+    await cluster.ready();
+    const gate = join(cluster.root, 'gate');
+    const modules = { first: { run: waitingFor(gate) }, last: { run: 'true', needs: ['first'] } };
+    const runId = await cluster.submit(node, { ledger: cluster.ledger, modules });
+    await cluster.run(runId, 'has begun', (run) => run.modules.claimed === 1, node);
+    const { body } = await node.ask('POST', '/api/v1/tokens', { name: 'wall', role: 'viewer' });
+    const page = await logIn(node, ADMIN_TOKEN);
+    const viewer = await logIn(node, (body as { token: string }).token);
 
-  await step('a viewer cannot drain, wake or remove a node, or confirm a loss', async () => {
-    await assertDisabled(viewer, 'Add node', 'Drain');
-    await cluster.kill(...cluster.others(node));
-    await button(viewer, 'n0').click();
-    await assertDisabled(viewer, 'Confirm permanent loss…', 'Wake', 'Remove node…');
-    await viewer.close();
-  });
+    await step('a viewer cannot drain, wake or remove a node, or confirm a loss', async () => {
+      await assertDisabled(viewer, 'Add node', 'Drain');
+      await cluster.kill(...cluster.others(node));
+      await button(viewer, 'n0').click();
+      await assertDisabled(viewer, 'Confirm permanent loss…', 'Wake', 'Remove node…');
+      await viewer.close();
+    });
 
-  await step('earlier runs continue once the permanent loss is confirmed', async () => {
-    await page.getByRole('heading', { name: /^This node is cut off from n\d and n\d$/ }).waitFor();
-    assert.equal(await page.locator('.banner').count(), 1);
-    await assertAccessible(page);
-    writeFileSync(gate, '');
-    await button(page, 'Confirm permanent loss…').click();
-    await button(page, 'Continue all runs').click();
-    assert.equal((await cluster.final(runId, node)).phase, 'succeeded');
-    await button(page, 'Confirm permanent loss…').waitFor({ state: 'detached' });
-    await page.close();
-  });
-});
+    await step('earlier runs continue once the permanent loss is confirmed', async () => {
+      await page
+        .getByRole('heading', { name: /^This node is cut off from n\d and n\d$/ })
+        .waitFor();
+      assert.equal(await page.locator('.banner').count(), 1);
+      await assertAccessible(page);
+      writeFileSync(gate, '');
+      await button(page, 'Confirm permanent loss…').click();
+      await button(page, 'Continue all runs').click();
+      assert.equal((await cluster.final(runId, node)).phase, 'succeeded');
+      await button(page, 'Confirm permanent loss…').waitFor({ state: 'detached' });
+      await page.close();
+    });
+  },
+);

@@ -10,7 +10,7 @@ import { scenario } from '../support/scenario.ts';
 
 const oneNode = { size: 1, shared: true, skip: noBrowser };
 
-scenario('exporting the simulator as a standalone file', oneNode, async (cluster, step) => {
+scenario('the simulator can be exported as a standalone file', oneNode, async (cluster, step) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'skein-live-'));
   const addressOf = (name: string): string => pathToFileURL(path.join(folder, name)).href;
   try {

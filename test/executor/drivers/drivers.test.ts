@@ -17,7 +17,7 @@ const ENDLESS_GRACE_MS = 600_000;
 const types = Object.keys(actionKinds).filter((type) => type !== 'worker') as NodeAction['type'][];
 const needsProc = process.platform === 'linux' ? false : 'needs /proc';
 
-test('every kind of action has a driver and a fixture', () => {
+test('every action type has an executor driver and a test fixture', () => {
   for (const type of types) {
     assert.ok(fixtures[type]?.length > 0, `add a fixture for "${type}" to fixtures.ts`);
     for (const fixture of fixtures[type])
@@ -231,7 +231,7 @@ function unkillableCases(): Case[] {
 }
 
 test(
-  'a driver cleans up orphans at startup and before a supervisor crash is reported',
+  'an executor driver cleans up orphans at startup and before a supervisor crash is reported',
   { skip: needsProc },
   async (t) => {
     const prefixes: string[] = [];

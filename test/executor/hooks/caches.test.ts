@@ -64,7 +64,7 @@ function caching(t: TestContext): Caching {
   };
 }
 
-test('restores external symlinks, permissions, empty directories and unusual names', async (t) => {
+test('restoring a cache preserves external symlinks, permissions, empty directories and unusual names', async (t) => {
   const { run } = caching(t);
   const { archive, problem } = await run(
     `mkdir -p deps/bin deps/empty "deps/-a b"; echo x > "deps/-a b/é"; chmod 700 deps/bin
@@ -86,7 +86,7 @@ const ends: readonly (readonly [keep: ExecutionCache['keep'], exit: number, kept
   ['always', 3, true],
   [undefined, 0, false],
 ];
-test('saves a cache after the outcomes listed in `when` [full]', async (t) => {
+test("a cache is saved only if the module's outcome is listed in `when` [full]", async (t) => {
   const { run } = caching(t);
   for (const [keep, exit, kept] of ends) {
     const { outcome, archive } = await run(`mkdir deps; exit ${exit}`, { keep });
@@ -95,7 +95,7 @@ test('saves a cache after the outcomes listed in `when` [full]', async (t) => {
   }
 });
 
-test('caches a pattern that shares a directory with outputs [full]', async (t) => {
+test('files matching a cache pattern are saved even if their directory also contains outputs [full]', async (t) => {
   const { run } = caching(t);
   const files = { inputs: [], outputs: [{ name: 'o', pattern: 'deps/app' }] };
   const { outcome, archive } = await run(
@@ -140,7 +140,7 @@ test('discards a partially restored cache, leaving only the source files [full]'
   assert.match(problem, /^the archive could not be unpacked: /);
 });
 
-test('replaces a cache only if it cannot be unpacked [full]', async (t) => {
+test('an existing cache archive is replaced only if it cannot be unpacked [full]', async (t) => {
   const { run, shelf, folder } = caching(t);
   writeFileSync(join(folder, 'broken'), 'no archive');
   const [broken] = await shelf.takeFiles([join(folder, 'broken')]);
@@ -152,7 +152,7 @@ test('replaces a cache only if it cannot be unpacked [full]', async (t) => {
   assert.deepEqual([next.outcome.tail, next.archive], ['x\nx\n', undefined]);
 });
 
-test('unpacking succeeds even if tar exits before reading all its input', async (t) => {
+test('unpacking a cache succeeds even if tar exits before reading all its input', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'tar'), '#!/bin/sh\nexit 0\n', { mode: 0o755 });
   writeFileSync(join(folder, 'padded'), Buffer.alloc(4 * 1024 * 1024));

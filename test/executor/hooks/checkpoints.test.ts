@@ -126,7 +126,7 @@ test('never saves an unchanged or partially written checkpoint [full]', async (t
   }
 });
 
-test('a function also gets a checkpoint directory', async (t) => {
+test('a function module receives a checkpoint directory', async (t) => {
   const one = lab(t);
   const source = `
     import { readFileSync, renameSync, writeFileSync, existsSync } from 'node:fs';
@@ -164,7 +164,7 @@ test('a checkpoint that cannot be stored does not end the module [full]', async 
   assert.deepEqual([outcome.ok, outcome.tail, one.kept.length], [true, 'done\n', 0]);
 });
 
-test('reports a failed checkpoint copy once per reason, and the module continues [full]', async (t) => {
+test('each distinct checkpoint copy error is reported once, and the module continues [full]', async (t) => {
   const one = lab(t);
   // Block the path of the copies before there is anything to copy.
   const script =
@@ -184,7 +184,7 @@ test('reports a failed checkpoint copy once per reason, and the module continues
   assert.equal(new Set(told).size, told.length);
 });
 
-test('a module without a checkpoint has no checkpoint directory [full]', async (t) => {
+test('a module that does not enable checkpoints has no checkpoint directory [full]', async (t) => {
   const one = lab(t);
   const action: ModuleAction = { type: 'run', command: 'echo "[${SKEIN_CHECKPOINT_DIR-}]"' };
   assert.equal((await one.run(command(action.command))).tail, '[]\n');

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path';
 import test from 'node:test';
 import { collectOutputs } from '../../../src/executor/hooks/outputs.ts';
 
-test('collects the correct content for every link to a file', async (t) => {
+test('output collection stores the correct content for every link to the same file', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-links-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -31,7 +31,7 @@ test('collects the correct content for every link to a file', async (t) => {
   );
 });
 
-test('a directory output includes all its contents, even files that patterns skip', async (t) => {
+test('a directory output includes all its contents, even files that glob patterns would skip', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-folder-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');
@@ -89,7 +89,7 @@ test('suggests the likely path for an output that matches nothing', async (t) =>
     });
 });
 
-test('rejects an oversized file list before moving any files [full]', async (t) => {
+test('output collection rejects an oversized file list before moving any files [full]', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-many-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const work = join(folder, 'work');

@@ -28,7 +28,7 @@ function filesWith(t: TestContext, ...hooks: Hook[]): JobFiles {
   return files;
 }
 
-test('no hook applies to an execution without files', () => {
+test('no executor hooks run for an execution that uses no files', () => {
   const tools = { folder: '', onCached: () => {}, onCheckpoint: () => {} };
   assert.deepEqual(
     hookFactories.filter((create) => create(head, 1, tools) !== undefined),
@@ -36,7 +36,7 @@ test('no hook applies to an execution without files', () => {
   );
 });
 
-test('beforeStart hooks run in order, merge variables and stop when the execution ends', async (t) => {
+test('beforeStart hooks run in order, merge environment variables and stop when the execution ends', async (t) => {
   const setting = (variables: Record<string, string>): Hook => ({
     beforeStart: async () => variables,
   });
@@ -55,7 +55,7 @@ test('beforeStart hooks run in order, merge variables and stop when the executio
   assert.deepEqual(steps, ['closed']);
 });
 
-test('an afterExit error fails a successful execution, but is ignored if the execution already failed', async (t) => {
+test('an error in an afterExit hook fails the execution unless it has already failed', async (t) => {
   const seen: boolean[] = [];
   const files = filesWith(
     t,

@@ -76,7 +76,7 @@ async function text(lab: Lab, outcome: Outcome, output: string): Promise<string>
   return Buffer.concat(await content.toArray()).toString();
 }
 
-test('an output path produces one file, and a pattern produces a file list', async (t) => {
+test('a literal output path produces one file, and a glob pattern produces a file list', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     `mkdir -p out/deep; printf a > out/a; printf bb > 'out/deep/b c'; printf ü > "out/$(printf 'new\\nline ü')"; printf log > log; printf '#!/bin/sh' > tool; chmod +x tool`,
@@ -152,7 +152,7 @@ test('environment variables point to the inputs, and writing to an input never c
 });
 
 test(
-  'a privileged user writes to a copy, never to the blob [full]',
+  'a module running as a privileged user gets a copy of its input, so the blob stays intact [full]',
   { skip: process.getuid?.() !== 0 && 'only root may' },
   async (t) => {
     const one = lab(t);
@@ -204,7 +204,7 @@ test('warns that a hard-linked input has a fixed modification time', async (t) =
   }
 });
 
-test("a Python executor's large pickle is shared without a warning", async (t) => {
+test('a large Python pickle input is hard-linked without a warning', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-pickle-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const source = join(folder, 'blob');
@@ -366,7 +366,7 @@ for (const [what, script, pattern, says] of wrong) {
   });
 }
 
-test('a directory name selects all its contents [full]', async (t) => {
+test('an output that names a directory includes all its contents [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     'mkdir -p site/deep alone; printf a > site/a; printf b > site/deep/b; printf c > alone/c',
@@ -389,7 +389,7 @@ test('a directory name selects all its contents [full]', async (t) => {
   assert.deepEqual(await paths('all'), ['alone/c', 'site/a', 'site/deep/b']);
 });
 
-test('preserves empty files, sparse files and names with special characters [full]', async (t) => {
+test('artifacts preserve empty files, sparse files and names with special characters [full]', async (t) => {
   const one = lab(t);
   const names = ['leer', '-rf', 'ünï ☃', 'a\nb', "quo'te", '$HOME', '*'];
   const outcome = await one.execute(
@@ -436,7 +436,7 @@ test('rejects a file over the blob size limit without reading it', async (t) => 
   );
 });
 
-test('follows a symlink within the working directory [full]', async (t) => {
+test('output collection follows a symlink within the working directory [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute('printf x > real.1; ln -s real.1 real', {
     outputs: [{ name: 'o', pattern: 'real*' }],
@@ -490,7 +490,7 @@ test('does not give a module an input that was modified after it was fetched [fu
   }
 });
 
-test('handles a thousand input and output files [full]', async (t) => {
+test('a module can have a thousand input and output files [full]', async (t) => {
   const one = lab(t);
   const outcome = await one.execute(
     'mkdir d; for i in $(seq 1000); do echo $((i % 50)) > d/$i; done',
@@ -507,7 +507,7 @@ test('handles a thousand input and output files [full]', async (t) => {
   assert.equal(back.tail.replaceAll(' ', ''), '1000\n7\n');
 });
 
-test('sends large input and checkpoint lists to the supervisor in chunks, for commands and functions [full]', async (t) => {
+test('large lists of input and checkpoint files are sent to the supervisor in batches [full]', async (t) => {
   const one = lab(t);
   const file = await put(one.store, 'x', 'x');
   const other = await put(one.store, 'y', 'yy');
@@ -676,7 +676,7 @@ test('stores an output file that has no read or write permission', async (t) => 
   }
 });
 
-test('a literal file name matches its file, even with special characters [full]', async (t) => {
+test('a literal output path matches a file with special characters in its name [full]', async (t) => {
   const outcome = await lab(t).execute(`printf x > 'logo@2x (1)+!.png'`, {
     outputs: [{ name: 'o', pattern: 'logo@2x (1)+!.png' }],
   });

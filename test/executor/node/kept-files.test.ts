@@ -158,17 +158,17 @@ const cases: readonly (readonly [
 ];
 
 for (const [what, leave, pattern, use, says] of cases)
-  test(`preserves ${what} [full]`, async (t) => {
+  test(`artifacts preserve ${what} [full]`, async (t) => {
     assert.equal(await chain(t).handOn(leave, pattern, use), says);
   });
 
-test('rejects a setuid program and names it [full]', async (t) => {
+test('a setuid output file is rejected with an error that names it [full]', async (t) => {
   const { error } = await chain(t).leave('mkdir s; touch s/su; chmod 4755 s/su', 's');
   assert.equal(error?.code, 'MODULE_OUTPUT');
   assert.match(error.message, /^output "o": "s\/su" has the setuid or setgid bit/);
 });
 
-test('a failed module keeps its partial outputs on request [full]', async (t) => {
+test('a failed module keeps its partial outputs if configured to do so [full]', async (t) => {
   const { run } = chain(t);
   const files = {
     inputs: [],

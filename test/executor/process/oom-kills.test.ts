@@ -9,7 +9,7 @@ import test from 'node:test';
 import { oomKillCounter } from '../../../src/executor/process/oom-kills.ts';
 import { temporaryFolder } from '../harness.ts';
 
-test('reads the first available OOM kill counter on every call', (t) => {
+test('the OOM kill count is always read afresh from the first available source', (t) => {
   const folder = temporaryFolder(t);
   const [none, group, machine] = ['none', 'group', 'machine'].map((name) =>
     path.join(folder, name),

@@ -49,7 +49,7 @@ async function write(log: OutputLog, bytes: Uint8Array, step: number): Promise<v
   }
 }
 
-test('empty output and short text need no log file', async (t) => {
+test('no log file is created for empty or short text output', async (t) => {
   const { log, folder } = bed(t);
   assert.ok(log.endWithoutFile());
   const little = bed(t);
@@ -59,7 +59,7 @@ test('empty output and short text need no log file', async (t) => {
   assert.deepEqual([readdirSync(folder), readdirSync(little.folder)], [[], []]);
 });
 
-test('keeps short binary output byte for byte', async (t) => {
+test('a module log preserves short binary output byte for byte', async (t) => {
   const { log } = bed(t);
   const bytes = Buffer.from([0xff, 0x00, 0x0a, 0xfe]);
   log.append(bytes);
@@ -68,7 +68,7 @@ test('keeps short binary output byte for byte', async (t) => {
   assert.deepEqual(readFileSync(kept!.path), bytes);
 });
 
-test('a live reader gets whole characters across file boundaries', async (t) => {
+test('streaming a module log never splits a character across log files', async (t) => {
   const { log, live } = bed(t);
   const bytes = Buffer.from('€'.repeat(2500));
   await write(log, bytes, 1000);
@@ -87,7 +87,7 @@ test('a live reader gets whole characters across file boundaries', async (t) => 
   await log.finish();
 });
 
-test('oversized output is truncated to its head, a marker and its last whole lines [full]', async (t) => {
+test('an oversized module log keeps its beginning and last lines, with a truncation marker [full]', async (t) => {
   await fc.assert(
     fc.asyncProperty(
       fc.integer({ min: 2049, max: 40_000 }),
@@ -125,7 +125,7 @@ test('oversized output is truncated to its head, a marker and its last whole lin
   );
 });
 
-test('a live log can be read from any offset, and reports truncated ranges', async (t) => {
+test("a running module's log can be read from any offset, and reports truncated ranges", async (t) => {
   const { log, live } = bed(t);
   const bytes = Buffer.from(Array.from({ length: 20_000 }, (_, i) => i & 255));
   await write(log, bytes, 700);
@@ -175,7 +175,7 @@ function marksIn(index: string): LogMark[] {
   return reader.marks;
 }
 
-test('step markers do not alter the output, and a short log index needs no file', (t) => {
+test("step markers do not alter a module's log, and a short log index is kept in memory", (t) => {
   const { log, folder } = bed(t);
   const end = { result: 'failure', exitCode: 2, durationMs: 5 } as const;
   const forged = '0 0 ["forged"]\n';
@@ -193,7 +193,7 @@ test('step markers do not alter the output, and a short log index needs no file'
   );
 });
 
-test('a long log index can be read live from a file, and keeps pre-truncation offsets', async (t) => {
+test('a large log index is readable while being written, and truncating the log preserves its offsets', async (t) => {
   const { log, live } = bed(t);
   log.beginStep('silent');
   const liveIndex = async (): Promise<string> =>
@@ -273,7 +273,7 @@ async function readUntil(
   return text;
 }
 
-test("a command's log can be read live, and is stored as a blob even on failure [full]", async (t) => {
+test("a command's log can be read while it runs, and is stored as a blob even on failure [full]", async (t) => {
   const shelf = new Shelf();
   const { executor, run } = bench(t, { files: shelf });
   const gate = join(temporaryFolder(t), 'go');
@@ -296,7 +296,7 @@ test("a command's log can be read live, and is stored as a blob even on failure 
   assert.equal(await read(executor, execution.fence, 0), undefined, 'it is over');
 });
 
-test("a function's live log includes its log calls, writes and child process output [full]", async (t) => {
+test("a running function's log includes its log messages, direct writes and child process output [full]", async (t) => {
   const shelf = new Shelf();
   const { executor, run } = bench(t, { files: shelf });
   const gate = join(temporaryFolder(t), 'go');

@@ -31,7 +31,7 @@ function pidsIn(file: string): number[] {
 
 for (const mode of ['grace', 'now'] as const) {
   test(
-    `cancel (${mode}) kills background processes, detached sessions and daemons [full]`,
+    `cancellation (${mode}) kills background processes, detached sessions and daemons [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t, { graceMs: 200 });
@@ -63,7 +63,7 @@ test('kills leftover processes soon after a command exits [full]', { skip }, asy
   );
 });
 
-test('terminates a fork storm [full]', { skip }, async (t) => {
+test('terminates a command that keeps forking new processes [full]', { skip }, async (t) => {
   const { run } = bench(t, { graceMs: 200 });
   // Each child starts its successor in a new session and ends: never more than a few alive, never the same.
   const storm = `storm() { while true; do ${SETSID} sh -c "sleep 0.02; ${SETSID} sleep 0.3" & sleep 0.01; done; }; storm & storm & wait`;

@@ -10,7 +10,7 @@ import { executorFileStore } from '../../../src/io/blobs/executor-file-store.ts'
 import { testBlobs } from '../../support/node-blobs.ts';
 import { bench, command } from '../harness.ts';
 
-test('handles a second stop request while the log is being stored', async (t) => {
+test('a command can be stopped a second time while its log is being stored', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-stopped-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const { store } = testBlobs(join(folder, 'blobs'));

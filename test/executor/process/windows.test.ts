@@ -29,7 +29,7 @@ test('environment variable names are case-insensitive only on Windows', () => {
   assert.deepEqual(shellPaths({ A: '/a\\b' }, 'linux'), { A: '/a\\b' });
 });
 
-test("uses Git Bash as the shell, never WSL's bash", () => {
+test("on Windows, commands run in Git Bash, never in WSL's bash", () => {
   const files = [
     'C:\\Windows\\System32\\bash.exe',
     'C:\\Local\\WindowsApps\\bash.exe',
@@ -47,7 +47,7 @@ test("uses Git Bash as the shell, never WSL's bash", () => {
   assert.equal(find(wsl, { ProgramFiles: 'C:\\Programs' })?.path, files[5]);
 });
 
-test('tools are found by PATHEXT, and batch files run through cmd.exe', () => {
+test('on Windows, tools are found using PATHEXT, and batch files run through cmd.exe', () => {
   assert.deepEqual(programFileNames('npm', 'win32', '.CMD;.JS;.EXE'), ['npm.cmd', 'npm.exe']);
   assert.ok(programFileNames('python3.12', 'win32', '').includes('python3.12.exe'));
   assert.deepEqual(programFileNames('npm.cmd', 'win32', ''), ['npm.cmd']);
@@ -57,7 +57,7 @@ test('tools are found by PATHEXT, and batch files run through cmd.exe', () => {
   assert.deepEqual(args, ['/d', '/s', '/c', '""C:\\a b\\npm.CMD" --version"']);
 });
 
-test('parses process lists, and does not mistake an error message for an empty list', () => {
+test('parses Windows process lists, and does not mistake an error message for an empty list', () => {
   const wmic =
     'CreationDate  ParentProcessId  ProcessId\n   0  4\n20260301143000.250999+060  4  88  \n';
   assert.deepEqual(parseWindowsProcesses(wmic), [
@@ -102,7 +102,7 @@ function system(rows: readonly (readonly [pid: number, ppid: number, startedAt: 
   return { state, child, kill: () => killer.kill(new Set([10])) };
 }
 
-test('descendants are killed, but not the children of an earlier process with the same ID', async () => {
+test('killing a process tree spares the children of an earlier process with the same PID', async () => {
   const { state, kill } = system([
     [12, 11, 1200],
     [11, 10, 1100],
@@ -161,7 +161,7 @@ test('kills the orphans of a root process that just exited, then stops tracking 
   assert.equal(await kill(), true);
 });
 
-test('falls back to taskkill without a process list, and reports the result as uncertain', async () => {
+test('process termination falls back to taskkill and is reported as unconfirmed if listing processes fails', async () => {
   const { state, kill } = system([[10, 1, 1000]]);
   state.canList = false;
   assert.equal(await kill(), false);

@@ -31,7 +31,7 @@ test('glob characters in an interpolated value match literally', async (t) => {
     await assert.rejects(find('${{ params.v }}.mov', absent), NothingFound);
 });
 
-test('an interpolated value cannot escape the working directory', () => {
+test('an output path with an interpolated value cannot escape the working directory', () => {
   for (const value of ['..', '../x', 'a/../../x', '/etc', '', 'a\\b'])
     assert.throws(() => resolved('${{ params.v }}/x', value), { code: 'MODULE_OUTPUT' }, value);
   assert.throws(() => resolved('.${{ params.v }}/x', '.'), { code: 'MODULE_OUTPUT' });

@@ -12,7 +12,7 @@ const line = fc.record({
   body: fc.json(),
 });
 
-test('parses lines regardless of chunk boundaries', () => {
+test('the line reader returns the same lines however its input is split', () => {
   fc.assert(
     fc.property(
       fc.array(line, { maxLength: 10 }),
@@ -42,7 +42,7 @@ test('parses lines regardless of chunk boundaries', () => {
   );
 });
 
-test('reports an overlong line once and stops reading', () => {
+test('the line reader reports an overlong line once and stops reading', () => {
   let told = 0;
   const read: Line[] = [];
   const reader = new LineReader(
@@ -61,7 +61,7 @@ test('reports an overlong line once and stops reading', () => {
   );
 });
 
-test('a malformed line has no message type', () => {
+test('a malformed protocol line is not recognised as any message type', () => {
   const read: Line[] = [];
   new LineReader(
     100,

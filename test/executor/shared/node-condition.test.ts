@@ -24,7 +24,7 @@ test('classifies disk errors and resource exhaustion as node conditions, and the
   assert.match(messageOfError(Object.assign(new Error(), { code: 'ENOSPC' })), /no space is left/);
 });
 
-test("does not blame a command when the node's working directory is removed", async (t) => {
+test("removal of the node's working directory is not reported as a command failure", async (t) => {
   const { run, workDir } = bench(t);
   const outcome = await run(command(`rm -r ${workDir}/*; cat "$SKEIN_PARAMS_FILE"`));
   assert.equal(outcome.error?.code, 'NODE_EXHAUSTED');

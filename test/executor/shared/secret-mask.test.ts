@@ -17,7 +17,7 @@ function masked(values: readonly string[], ...chunks: (string | Uint8Array)[]): 
   return Buffer.concat([...parts, stream.end()]).toString();
 }
 
-test('masks exactly the matching bytes, regardless of how the output is chunked [both]', () => {
+test('secret masking replaces exactly the matching bytes, regardless of how the output is chunked [both]', () => {
   const word = (minLength: number, maxLength: number) =>
     fc.string({ unit: fc.constantFrom('a', 'b', '.'), minLength, maxLength });
   const property = fc.property(
@@ -35,7 +35,7 @@ test('masks exactly the matching bytes, regardless of how the output is chunked 
   fc.assert(property, { numRuns: byTier(300, 20_000), seed: 1 });
 });
 
-test('buffers only output that could be the start of a secret', () => {
+test('secret masking buffers only output that could be the start of a secret', () => {
   const stream = new SecretMask(secrets).stream();
   const write = (text: string) => Buffer.from(stream.write(Buffer.from(text))).toString();
   assert.deepEqual(['...', 'a p@s', 't\n', 'c\n'].map(write), ['...', 'a ', 'p@st\n', 'c\n']);
@@ -78,7 +78,7 @@ test(
   },
 );
 
-test('an output value with a secret fails the module, and is not stored', async (t) => {
+test('an output value that contains a secret fails the module, and is not stored', async (t) => {
   const { run } = bench(t);
   const script = 'printf "fine=1\\nurl=x:%s\\n" "$S" >> "$SKEIN_OUTPUT"';
   for (const ending of ['', '; exit 3']) {

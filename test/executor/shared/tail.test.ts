@@ -10,19 +10,19 @@ function tailOf(...chunks: (string | Uint8Array)[]): string {
   return tail.text();
 }
 
-test('leaves output unchanged if it is within the limit', () => {
+test('log truncation leaves output unchanged if it is within the size limit', () => {
   assert.equal(tailOf(), '');
   assert.equal(tailOf('\u001b[31mred\u001b[0m\n', 'ünï\n'), '\u001b[31mred\u001b[0m\nünï\n');
 });
 
-test('truncates at a line start and reports how much was dropped', () => {
+test('log truncation cuts at a line boundary and reports how much was dropped', () => {
   const line = `${'x'.repeat(99)}\n`;
   const text = tailOf(line.repeat(1000));
   assert.match(text, /^\[98000 bytes cut\]\nxxx/);
   assert.equal(text.slice(text.indexOf('\n') + 1), line.repeat(20));
 });
 
-test('never splits a character or a colour sequence', () => {
+test('log truncation never splits a character or an ANSI colour sequence', () => {
   const text = tailOf('🪿'.repeat(2000));
   assert.ok(!text.includes('\ufffd') && text.endsWith('🪿'));
   const colours = tailOf('\u001b[38;5;196mx'.repeat(1000));
@@ -33,7 +33,7 @@ test('never splits a character or a colour sequence', () => {
   );
 });
 
-test('the tail of any chunked input is a bounded suffix of whole characters', () => {
+test('a log tail stays within its size limit and contains only whole characters', () => {
   const chunk = fc.oneof(
     fc.uint8Array({ maxLength: 3000 }),
     fc.string({ unit: 'grapheme', maxLength: 800 }).map((text) => Buffer.from(text)),
@@ -51,7 +51,7 @@ test('the tail of any chunked input is a bounded suffix of whole characters', ()
   );
 });
 
-test('clipped text is well formed and within its byte limit', () => {
+test('truncated text is valid Unicode and within its byte limit', () => {
   assert.equal(clipText('short', ERROR_MESSAGE_BYTES_MAX), 'short');
   fc.assert(
     fc.property(

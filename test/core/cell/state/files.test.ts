@@ -65,7 +65,7 @@ test('reported outputs must match the declared outputs', () => {
   }
 });
 
-test('both live and finished runs reference their artifacts', () => {
+test('both active and finished runs keep references to their artifacts', () => {
   const cell = new TestCell();
   const two = module(
     'a',
@@ -139,7 +139,7 @@ test('a failed module keeps its valid output files only with `outputsOnFailure`'
   assert.equal(keptBy({}), undefined);
 });
 
-test('the inputs hash depends on file content, not on the producing node', () => {
+test("a module's input hash depends on file content, not on the producing node", () => {
   const hashOf = (ref: FilesRef): string => {
     const cell = new TestCell();
     const run = cell.submit([source, sink]);
@@ -176,7 +176,7 @@ function submitWith(cell: TestCell, params: RunSpec['params']): RunNumber {
   return reply.run;
 }
 
-test("the inputs hash depends on a submitted file's content and mode, not its name", () => {
+test("a module's input hash depends on a submitted file's content and mode, not its name", () => {
   const hashOf = (ref: FilesRef): string => {
     const cell = new TestCell();
     const run = submitWith(cell, { src: { ...ref } });
@@ -252,7 +252,7 @@ test('rejects an input that refers to a non-file parameter', () => {
   assert.equal(specProblem({ ...spec([taker]), params: { src: { ...film } } }), undefined);
 });
 
-test('a snapshot restores the declarations and files of live and finished runs', () => {
+test('a snapshot restores the file declarations and artifacts of active and finished runs', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const details = { cid: other, digest: 'a'.repeat(32) };
@@ -331,7 +331,7 @@ const calls = module('f', [], {
 });
 const withBundle = (bundles: RunSpec['bundles']): RunSpec => ({ ...spec([calls]), bundles });
 
-test('a bundle blob is retained like a submitted file, and is available to a rerun', () => {
+test('a run retains its code bundle, which remains available for a rerun', () => {
   const cell = new TestCell();
   const submitted = cell.apply({
     type: 'submit',
@@ -368,7 +368,7 @@ test('a bundle blob is retained like a submitted file, and is available to a rer
   assert.deepEqual(cell.state.runs.get(again.run)!.spec.bundles, { [other]: bundle, abc: 'small' });
 });
 
-test('rejects a bundle that is neither inline text nor a blob with a matching CID', () => {
+test('rejects a code bundle that is neither inline text nor a blob with a matching CID', () => {
   assert.equal(specProblem(withBundle({ [other]: bundle })), undefined);
   for (const wrong of [
     7,

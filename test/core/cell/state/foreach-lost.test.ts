@@ -98,7 +98,7 @@ function overLost(): {
   };
 }
 
-test('pending items wait while a lost list is rebuilt, and running items continue', () => {
+test('pending items wait while a lost foreach list is rebuilt, but running items continue', () => {
   const { cell, run, leave, lose, b, c, check } = overLost();
   const fence = cell.claim(run, 3, b);
   lose('a', 0);
@@ -138,7 +138,7 @@ test('pending items wait while a lost list is rebuilt, and running items continu
   assert.equal(cell.module(run, 2).phase, 'ready');
 });
 
-test('a foreach module fails if its rebuilt list differs', () => {
+test('a foreach module fails if its rebuilt list differs from the original', () => {
   const { cell, run, lose, c, check, split } = overLost();
   const fence = cell.claim(run, 3, c);
   lose('a', 0);
@@ -177,7 +177,7 @@ test('a foreach module fails if its rebuilt list differs', () => {
   check();
 });
 
-test('all items end if the rebuild of their list fails permanently', () => {
+test('all items are terminated if their foreach list cannot be rebuilt', () => {
   const { cell, run, lose, b, c, check } = overLost();
   cell.claim(run, 3, b);
   lose('a', 0);

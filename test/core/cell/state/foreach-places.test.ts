@@ -15,7 +15,7 @@ import { ENTRY_DATA_BYTES_MAX } from '../../../../src/protocol/limits.ts';
 import { agesAt, hooks, module, succeeded, TestCell } from '../support/cells.ts';
 import { cids, end, list, over } from '../support/foreach-cells.ts';
 
-test('file items follow list order, however the files are distributed', () => {
+test('foreach keeps files in order, regardless of how many each upstream item produced', () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 3 }), { maxLength: 12 }), (counts) => {
       const cell = new TestCell();

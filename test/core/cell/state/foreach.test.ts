@@ -160,7 +160,7 @@ test('the error for a missing output lists the available outputs', () => {
   assert.equal(cell.state.runs.get(run)!.reason, 'b failed: MODULE_FOREACH');
 });
 
-test('the first permanently failed item cancels the others', () => {
+test('the first item to fail permanently cancels the remaining items', () => {
   const { cell, run, session } = listed([1, 2, 3], { retry: { attempts: 2 } }, [module('c', [1])]);
   const fences = [3, 4].map((at) => cell.claim(run, at, session));
   cell.result(run, 3, fences[0]!, failed());
@@ -207,7 +207,7 @@ test('without fail-fast, the other items finish before the module fails', () => 
   assert.equal(cell.state.runs.get(run)!.reason, 'b[0] failed: MODULE_EXIT, and 1 more');
 });
 
-test('a POISON error fails an item like any other error', () => {
+test('an item that repeatedly loses its node fails its foreach module', () => {
   const { cell, run } = listed([1, 2]);
   for (let loss = 0; loss < 3; loss++) {
     const session = cell.open(`victim${loss}`);
@@ -237,7 +237,7 @@ test('max-parallel limits how many items of a module run at once', () => {
   assert.ok(cell.claim(run, 3, session) > 0);
 });
 
-test('a restored claim may exceed max-parallel', () => {
+test('a claim restored when its node reconnects may exceed max-parallel', () => {
   const { cell, run, session } = listed([1, 2], over(valueOf(0), { parallelMax: 1 }));
   const fence = cell.claim(run, 2, session);
   cell.apply({ type: 'release', claims: [{ run, module: 2, fence }], reason: 'lost' });
@@ -289,7 +289,7 @@ test('a barrier waits for all items', () => {
   assert.equal(cell.module(run, 2).phase, 'ready');
 });
 
-test('a chain of empty lists of any length finishes immediately [full]', () => {
+test('a long chain of foreach modules with empty lists finishes immediately [full]', () => {
   for (const barrier of ['none', 'wave'] as const) {
     const cell = new TestCell();
     const modules = Array.from({ length: 20_000 }, (_, at) =>
@@ -337,7 +337,7 @@ function overFiles(
   return { cell, run, session, outcome };
 }
 
-test("each file is an item, and changing a file affects only that item's inputs", () => {
+test("changing one file in a foreach list affects only that item's inputs", () => {
   const files = [file('out/1'), file('out/2'), file('out/3')];
   const { cell, run, session } = overFiles(files);
   const { files: ref } = cell.module(run, 0).outcome!;
@@ -534,7 +534,7 @@ function rerun(cell: TestCell, run: RunNumber): RunNumber {
   return reply.run;
 }
 
-test("rerunning one successful item also reruns the list's dependents", () => {
+test('rerunning one successful item also reruns the dependents of its foreach module', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const run = cell.submit([module('a'), module('b', [0], over(valueOf(0))), module('c', [1])]);
@@ -619,7 +619,7 @@ test('a rerun reuses successful items', () => {
   }
 });
 
-test('an unchanged file item is a cache hit at any position in the list', () => {
+test('an item with an unchanged file is a cache hit at any position in the list', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const makes = { files: { inputs: [], outputs: [{ name: 'parts', pattern: 'out/*' }] } };

@@ -44,7 +44,7 @@ function cellOver(names: string): { cell: TestCell; run: RunNumber; session: num
   return { cell, run, session };
 }
 
-test('file items get short, unambiguous names that keep the file extension', () => {
+test('items created from files get short, unique names that keep the file extension', () => {
   assert.equal(fileNames(['a/x.mov', 'b/x.mov', 'b/holiday.mov']), 'a/x.mov\nb/x.mov\nholiday.mov');
   assert.equal(fileNames(['a\nb\t c.txt']), 'a b c.txt');
   assert.equal(fileNames([`${'x'.repeat(200)}.mov`]), `…${'x'.repeat(75)}.mov`);
@@ -53,7 +53,7 @@ test('file items get short, unambiguous names that keep the file extension', () 
   assert.ok(many.endsWith('-9999'));
 });
 
-test('a file item keeps its name in failures and in finished runs', () => {
+test('an item named after a file keeps its name in failure reports and finished runs', () => {
   const { cell, run, session } = cellOver('harbour.jpg\nlake.jpg');
   assert.deepEqual(titles(cell, run), ['encode (harbour.jpg)', 'encode (lake.jpg)']);
   end(cell, run, 2, session);
@@ -64,7 +64,7 @@ test('a file item keeps its name in failures and in finished runs', () => {
   assert.deepEqual(titles(cell, run), ['encode (harbour.jpg)', 'encode (lake.jpg)']);
 });
 
-test('discards item names that do not match their files', () => {
+test('items are named by index if the reported names do not match the file list', () => {
   const cell = newCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -75,7 +75,7 @@ test('discards item names that do not match their files', () => {
   assert.deepEqual(titles(cell, run), ['encode[0]', 'encode[1]']);
 });
 
-test('duplicate items get distinct names, and item names in a long list outlast the run', () => {
+test('duplicate items get distinct names, and item names are kept after a large run finishes', () => {
   const values = Array.from({ length: 3000 }, (_, at) =>
     at < 2 ? 'same' : `${at} ${'y'.repeat(40)}`,
   );
@@ -87,7 +87,7 @@ test('duplicate items get distinct names, and item names in a long list outlast 
   assert.equal(itemName(modules[3000]!), `2999 ${'y'.repeat(27)}`);
 });
 
-test('a file item can be looked up by a longer path if the match is unique', () => {
+test('an item can be looked up by a longer form of its file path if the match is unique', () => {
   const { cell, run, session } = cellOver('x.txt\na/x.txt\ny z.txt');
   const found = (): unknown[] =>
     ['encode (b/y z.txt)', 'encode (in/a/x.txt)', 'encode (c/x.txt)', 'other (b/y z.txt)'].map(

@@ -70,7 +70,7 @@ test('each out-of-memory retry requests more memory, up to the size of the large
   );
 });
 
-test('does not raise memory for a module that requests none or has not opted in', () => {
+test('a retry does not get more memory unless the module requests memory and opts in', () => {
   for (const sketch of [
     { retry: { attempts: 3, memoryFactor: 2 } },
     { requires: { memory: GIB }, retry: { attempts: 3 } },
@@ -86,7 +86,7 @@ test('does not raise memory for a module that requests none or has not opted in'
   }
 });
 
-test('a raised memory request does not wait for a drained or offline node', () => {
+test('a retry with an increased memory request does not wait for a drained or offline node', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const small = cell.open('small', { capabilities: capabilities({ memory: 8 * GIB }) });

@@ -9,7 +9,7 @@ export type ReducerMutant = (typeof reducerMutants)[number]['name'];
 export function testRule(title: string, mutants: readonly ReducerMutant[], body: () => void): void {
   test(title, body);
   for (const name of mutants)
-    test(`catches the mutant ${name}`, (context) => {
+    test(`the cell tests detect the injected bug ${name}`, (context) => {
       Object.assign(hooks, { mutants: new Set([name]) });
       context.after(() => Reflect.deleteProperty(hooks, 'mutants'));
       assert.throws(body, assert.AssertionError);

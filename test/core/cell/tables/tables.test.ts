@@ -59,7 +59,7 @@ test('four table replicas converge without losing deletions or silently dropping
   );
 });
 
-test('the edit with more writes wins, and the next write resolves the conflict permanently', () => {
+test('a row conflict favours the replica with more writes, and the next write resolves it', () => {
   const here = emptyTable();
   set(here, 'first');
   const there = copy(here);
@@ -115,7 +115,7 @@ function pausedSides(level = LEVEL): [TestCell, TestCell] {
   return [first, copyOf(second)];
 }
 
-test('a resume survives a merge unless the other cell was paused again', () => {
+test('a resumed queue stays resumed after a merge unless the other cell was paused again', () => {
   for (const isReversed of [false, true])
     for (const isPausedAgain of [false, true]) {
       const [resumed, other] = pausedSides();
@@ -129,7 +129,7 @@ test('a resume survives a merge unless the other cell was paused again', () => {
     }
 });
 
-test('pauses and drains migrated from level 4 stay cleared after a merge', () => {
+test('a merge does not bring back cleared pauses or drains that were migrated from level 4', () => {
   const [first, second] = pausedSides(4);
   second.apply({ type: 'level', level: LEVEL });
   assert.deepEqual(flags(second), [true, true, true]);
@@ -144,7 +144,7 @@ test('pauses and drains migrated from level 4 stay cleared after a merge', () =>
   isWhole(second);
 });
 
-test('a cell closes only after its rows reach the merge target, then rejects writes', () => {
+test('a merge source closes and rejects writes only after its table rows reach the target', () => {
   const senior = cellId('ffff');
   const cell = founded();
   cell.apply({ type: 'nodeDrain', node: a, on: true });
@@ -172,7 +172,7 @@ test('rejects writes with an unknown table, an invalid key or an invalid value',
   assert.equal(cell.state.queuePaused?.reason, 'why');
 });
 
-test('ignores a pause that is resent after the resume, even in the merge target', () => {
+test('a duplicate pause request is ignored after resuming, even after a merge', () => {
   const [first, second] = pausedSides();
   const pause = { type: 'queuePause', on: true, reason: '', write: 'w' } as const;
   first.apply(pause);

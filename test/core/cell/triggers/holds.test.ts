@@ -58,7 +58,7 @@ function restored(
   return { bed, state, triggers, offer };
 }
 
-test('after a restore, a missed scheduled run is held without blocking the next one', () => {
+test('after a restore, a missed scheduled run is paused without blocking the next one', () => {
   const groups = [false, true].map((cancelInProgress) => ({
     concurrency: { group: 'g', cancelInProgress, queue: 'single' } as const,
   }));
@@ -79,17 +79,17 @@ test('after a restore, a missed scheduled run is held without blocking the next 
     }
 });
 
-test('a run held after log recovery gives the recovery as its pause reason', () => {
+test('a run paused after log recovery reports the recovery as the reason', () => {
   const { offer } = restored({ files }, effectful, 'recovery');
   assert.match(offer().paused?.reason ?? '', /^recovered from a damaged log/);
 });
 
-test('a restore does not list or hold a trigger without effectful modules', () => {
+test('restoring a backup does not pause or report triggers without effectful modules', () => {
   const { offer, triggers } = restored({ files }, spec([module('a')]));
   assert.deepEqual([triggers, offer().paused], [[], null]);
 });
 
-test('holds the run for a file that predates a restore or is copied back soon afterwards', () => {
+test('a file-triggered run is paused if its file predates a restore or is copied back soon after', () => {
   const { bed, offer } = restored({ files });
   for (const [modified, changed, phase] of [
     [-HOUR, -HOUR, 'paused'],
@@ -104,7 +104,7 @@ test('holds the run for a file that predates a restore or is copied back soon af
     );
 });
 
-test('held file-trigger runs neither replace other runs nor count towards the file limit', () => {
+test('file-triggered runs paused by a restore do not replace other runs or count towards the limit', () => {
   const concurrency = { group: 'g', cancelInProgress: true, queue: 'single' } as const;
   const { bed, state, offer } = restored(
     { files, overlap: 'replace' },
@@ -117,14 +117,14 @@ test('held file-trigger runs neither replace other runs nor count towards the fi
   assert.equal(fileAdmission(state, { trigger: bed.view().id, digests: [] }).capacity, 99);
 });
 
-test('cancelling a held run does not repeat its clean-up', () => {
+test('cancelling a run that a restore paused does not repeat its clean-up module', () => {
   const { bed, state, offer } = restored({ files }, withCleanUp);
   const { number: run } = offer();
   bed.cell.apply({ type: 'cancel', run, reason: '' });
   assert.equal(state.runs.get(run)!.phase, 'cancelled');
 });
 
-test('a restore rehearsal pauses runs, and cancels those that have a clean-up module', () => {
+test('a trial restore pauses runs, but cancels runs that have a clean-up module', () => {
   for (const [run, phase] of [
     [effectful, 'paused'],
     [withCleanUp, 'cancelled'],

@@ -72,7 +72,7 @@ function fire(cell: TestCell, path: string, place = HERE, digest = digestOf(path
   return reply.type === 'skipped' ? reply.reason : reply.type;
 }
 
-test('a trigger remembers seen files across edits, restores and loss of history', () => {
+test('a trigger remembers processed files across edits, restores and loss of history', () => {
   const { cell } = withTrigger();
   assert.deepEqual([fire(cell, 'a'), fire(cell, 'a', THERE)], ['fired', 'duplicate']);
   put(cell, { path: '/elsewhere' });
@@ -84,7 +84,7 @@ test('a trigger remembers seen files across edits, restores and loss of history'
   assert.equal(fire(copy, 'c', HERE, 'not a digest'), 'error');
 });
 
-test('marks a file as seen only once it has started a run', () => {
+test('a trigger marks a file as processed only after starting a run for it', () => {
   const { cell, row } = withTrigger();
   const admission = () => fileAdmission(cell.state, { trigger: row, digests: [digestOf('a')] });
   change(cell, row, 'pause');
@@ -98,7 +98,7 @@ test('marks a file as seen only once it has started a run', () => {
   assert.deepEqual(admission().seen, [digestOf('a')]);
 });
 
-test("a merge combines both sides' seen files unless the trigger was removed", () => {
+test("a merge combines both sides' lists of processed files unless the trigger was removed", () => {
   const { cell, row } = withTrigger();
   const other = copyOf(cell);
   goOn(other, ['a']);
@@ -117,7 +117,7 @@ test("a merge combines both sides' seen files unless the trigger was removed", (
   assert.equal(other.state.tables.triggerFiles.rows.size, 0);
 });
 
-test('forgetting files affects only the given location, and a resent request has no effect', () => {
+test("clearing a trigger's file history is idempotent and affects only the given location", () => {
   const { cell, row } = withTrigger();
   fire(cell, 'a');
   fire(cell, 'b', THERE);
@@ -130,7 +130,7 @@ test('forgetting files affects only the given location, and a resent request has
   assert.deepEqual(seenIn(cell.state, row, HERE), [digestOf('a')]);
 });
 
-test('a trigger rejects new files once its list of seen files is full', () => {
+test('a trigger rejects new files once its list of processed files is full', () => {
   const { cell, row } = withTrigger();
   const entries = `${'0'.repeat(16)}:${HERE},`.repeat(SEEN_FILES_MAX - 1);
   const version = { id: '', count: 1, value: JSON.stringify([entries]), replaced: [] };
@@ -149,7 +149,7 @@ test('existing file triggers can still be edited when the trigger limit is reach
   assert.equal(put(cell, { path: '/other' }).type, 'ok');
 });
 
-test('the trigger view lists the watching nodes, and explains why other nodes are not watching', () => {
+test("a trigger's status shows which nodes watch for files and why the others do not", () => {
   const { cell, row } = withTrigger({ labels: ['nas'] });
   const watch = () => listTriggers(cell.state)[0]!.watch;
   cell.open('a');
@@ -171,7 +171,7 @@ test('the trigger view lists the watching nodes, and explains why other nodes ar
   assert.deepEqual(watchedTriggers(cell.state, 'd'), []);
 });
 
-test('the watch revision changes with the trigger or its watchers, but not with each new file', () => {
+test('the file watch revision number changes with a trigger or its watchers, not with each new file', () => {
   const { cell, row } = withTrigger();
   const changes = (act: () => unknown): boolean => {
     const before = watchRevision(cell.state);

@@ -71,7 +71,7 @@ test("time formatting matches JavaScript's Date", () => {
   assert.equal(isoTime(Date.UTC(2028, 1, 29, 23, 59, 59)), '2028-02-29T23:59:59Z');
 });
 
-test('an approval cannot be claimed or answered early, and outputs the answer', () => {
+test('an approval module cannot be claimed or answered early, and its output is the answer', () => {
   const cell = newCell();
   const run = submit(cell, release);
   assert.match(answer(cell, run, 'approve'), /^WAIT_NOT_OPEN .* not waiting for approval yet/);
@@ -100,7 +100,7 @@ test('the first answer to an approval is final, even after the run finishes', ()
   assert.equal(cell.module(run, 1).outcome?.values['by'], 'ada');
 });
 
-test('buffers an early event for each waiting module, and discards it for skipped modules', () => {
+test('an event that arrives early is buffered for every wait module that is not skipped', () => {
   const cell = newCell();
   const waits = [waitModule('one', [0], scan), waitModule('two', [1], scan)];
   const run = submit(cell, [module('a'), module('b'), ...waits]);
@@ -119,7 +119,7 @@ test('buffers an early event for each waiting module, and discards it for skippe
   assert.equal(cell.module(run, 2).outcome?.values['n'], '1');
 });
 
-test('a wait expires only if it has a duration or a timeout', () => {
+test('a wait module expires only if it has a duration or a timeout', () => {
   const cell = newCell();
   const pause = waitModule('pause', [], { kind: 'duration', durationMs: 1000 });
   const run = submit(cell, [waitModule('gate', []), pause, waitModule('late', [], {}, 2000)]);
@@ -139,7 +139,7 @@ test('a wait expires only if it has a duration or a timeout', () => {
   assert.match(answer(cell, run, 'approve'), /^WAIT_NOT_OPEN .* cancelled/);
 });
 
-test('a wait does not begin during a pause, before its wave, or if its condition is false', () => {
+test('a wait module does not start while paused, before its wave, or if its condition is false', () => {
   const cell = newCell();
   const never = { condition: { text: 'false', under: 0, open: false } };
   const modules = [module('slow'), ...release.slice(0, 1), waitModule('gate', [1])];
@@ -220,7 +220,7 @@ test('a run fails if rebuilt inputs would bypass its approval', () => {
   assert.match(cell.state.runs.get(run)!.reason, /would bypass the approval gate/);
 });
 
-test('a rebuild reports an approval as bypassed only if a retry would skip it', () => {
+test('rebuilding an artifact reports a bypassed approval only if a retry would skip the approval', () => {
   for (const needs of [
     [0, 2],
     [0, 1],
@@ -316,7 +316,7 @@ test('a merge fails a run that would pass unapproved results downstream', () => 
   }
 });
 
-test('a merge imports an early event, but not an approval given for different inputs', () => {
+test('a merge imports a buffered event, but not an approval given for different inputs', () => {
   const cell = newCell();
   const run = submit(cell, [
     module('build'),

@@ -68,7 +68,7 @@ const scriptNotExecuted: readonly (readonly [string, RegExp])[] = [
 ];
 
 for (const [script, says] of scriptNotExecuted)
-  test(`reports a script that cannot be executed: ${JSON.stringify(script)}`, async (t) => {
+  test(`reports an error for a script that cannot be executed: ${JSON.stringify(script)}`, async (t) => {
     const { run } = bench(t);
     const { error, tail } = await run(command(script));
     assert.match(error?.message ?? '', says, tail);
@@ -82,7 +82,7 @@ test('modules do not inherit the environment variables that configure the node',
   assert.equal(outcome.tail, '[none] [none]\n');
 });
 
-test("resolves expressions in env, and reports a resolver error as the module's error", async (t) => {
+test('expressions in `env` are evaluated, and an evaluation error fails the module', async (t) => {
   const { run } = bench(t, {
     evaluate: (env, context) => {
       if (env['X'] === '${{ bad }}') throw new SkeinError('PARAM_INVALID', 'no such thing');
@@ -107,7 +107,7 @@ test("resolves expressions in env, and reports a resolver error as the module's 
   assert.deepEqual(bad.error, { code: 'PARAM_INVALID', message: 'no such thing' });
 });
 
-test('describes how a command failed', async (t) => {
+test("a failed command's error message describes how it failed", async (t) => {
   const { run } = bench(t);
   const failures: [string, string, RegExp, number | null][] = [
     ['exit 3', 'MODULE_EXIT', /^exit code 3$/, 3],
@@ -154,7 +154,7 @@ test('passes oversized environment values as shell variables and files', async (
   assert.equal(outcome.tail, `${Buffer.byteLength(one)}\n120000 120000 ${line}`);
 });
 
-test('a command that cannot start fails with a reason', async (t) => {
+test('a command that cannot start fails with an error that explains why', async (t) => {
   const { run, executor, workDir } = bench(t);
   // This name is not a valid shell variable, so the value cannot be passed through a file.
   const tooBig = await run(command('true', { env: { 'A-B': 'x'.repeat(200_000) } }));
@@ -200,7 +200,7 @@ test(
   },
 );
 
-test('drains unbounded output and keeps only its tail [full]', async (t) => {
+test("reads all of a command's very large output but keeps only the end [full]", async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   const outcome = await run(
@@ -215,7 +215,7 @@ test('drains unbounded output and keeps only its tail [full]', async (t) => {
   }
 });
 
-test('handles binary output', async (t) => {
+test('a command can write binary data to its log', async (t) => {
   const { run } = bench(t);
   const outcome = await run(command('head -c 100000 /dev/urandom; printf "\\000\\033[2J\\377"'));
   assert.ok(outcome.ok && outcome.tail.isWellFormed() && Buffer.byteLength(outcome.tail) <= 2048);
@@ -267,7 +267,7 @@ test('runs 200 commands concurrently [full]', async (t) => {
   );
 });
 
-test('stop terminates running commands and is idempotent', async (t) => {
+test('stopping the executor terminates running commands and is idempotent', async (t) => {
   const { run, executor, workDir } = bench(t);
   const running = run(command('sleep 60'));
   await run(command('true'));

@@ -44,18 +44,21 @@ function pidFile(t: TestContext): { file: string; pids: () => number[] } {
   return { file, pids: () => readFileSync(file, 'utf8').split('\n').filter(Boolean).map(Number) };
 }
 
-test('a command sees the same environment with and without a launcher', { skip }, async (t) => {
-  const lab = bench(t);
-  const found = temporaryFolder(t);
-  const env = {
-    'no-identifier.1': 'kept',
-    EMPTY: '',
-    TEXT: `a=b ä 漢 \n '"$(exit 3)\`exit 3\` @{[ exit ]} \\`,
-    PERL5OPT: '-Mnone',
-    LC_PAPER: 'none',
-    'BASH_FUNC_greet%%': '() { echo hello; }',
-  };
-  const look = (name: string): string => `{
+test(
+  'a command sees the same environment with and without a launcher process',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const found = temporaryFolder(t);
+    const env = {
+      'no-identifier.1': 'kept',
+      EMPTY: '',
+      TEXT: `a=b ä 漢 \n '"$(exit 3)\`exit 3\` @{[ exit ]} \\`,
+      PERL5OPT: '-Mnone',
+      LC_PAPER: 'none',
+      'BASH_FUNC_greet%%': '() { echo hello; }',
+    };
+    const look = (name: string): string => `{
     tr '\\0' '\\n' < /proc/$$/environ; tr '\\0' '\\n' < /proc/$$/cmdline; env; greet
     umask; cat /proc/$$/limits /proc/$$/oom_score_adj; nice; trap -p; pwd; echo "$0 $# $-"
     grep -E '^(Sig(Blk|Ign)|ShdPnd|NoNewPrivs|Cpus_allowed):' /proc/self/status
@@ -63,91 +66,108 @@ test('a command sees the same environment with and without a launcher', { skip }
     echo "group $((group - $$)), session $((session - $$)), terminal $terminal"
     wc -c; readlink /proc/self/fd/0; grep -h flags /proc/self/fdinfo/[02]; ls /proc/self/fd
   } > ${found}/${name}; test /dev/stdout -ef /dev/stderr; cat /proc/$PPID/comm`;
-  const without = bench(t, { maxLaunchers: 0 });
-  const direct = await without.run(command(look('a'), { env, fence: 9001 }));
-  const other = await launched(lab, look('b'), { env, fence: 9001 });
-  assert.deepEqual([direct.error, other.error], [null, null], direct.tail + other.tail);
-  assert.notEqual(direct.tail, `${LAUNCHER_NAME}\n`);
-  assert.equal(other.tail, `${LAUNCHER_NAME}\n`);
-  const [first, second] = ['a', 'b'].map((name) =>
-    readFileSync(join(found, name), 'utf8')
-      .replaceAll(without.workDir, lab.workDir)
-      .replaceAll(/\/[^/]+\/x\d+\b/g, '/x')
-      .replaceAll(/^(SKEIN_EXECUTION=).+$/gm, '$1'),
-  );
-  assert.equal(second, first);
-  assert.match(second ?? '', /^group 0, session 0, terminal 0\n0\n\/dev\/null$/m);
-  assert.match(second ?? '', /^SigBlk:\s0+\nSigIgn:\s0+$/m);
-  assert.ok(second?.includes(`TEXT=${env.TEXT}\n`) && second.includes('no-identifier.1=kept\n'));
-});
-
-test('distinguishes signals from exit codes [full]', { skip }, async (t) => {
-  const lab = bench(t);
-  const direct = bench(t, { maxLaunchers: 0 });
-  for (const [script, message, exitCode] of [
-    ['exit 3', 'exit code 3', 3],
-    ['exit 255', 'exit code 255', 255],
-    ['exit 139', 'exit code 139: a command was ended by SIGSEGV', 139],
-    ['ulimit -c 0; kill -ABRT $$', 'ended by SIGABRT', null],
-    ['ulimit -c 0; kill -FPE $$', 'ended by SIGFPE', null],
-    ['kill -INT $$', 'ended by SIGINT', null],
-    ['kill -KILL 0', 'ended by SIGKILL', null],
-    // An orphan that exits first must not be mistaken for the command.
-    ['(sh -c "exit 7" &); sleep 0.1; exit 4', 'exit code 4', 4],
-  ] as const) {
-    for (const outcome of [
-      await launched(lab, `${LAUNCHED} ${script}`),
-      await direct.run(command(script)),
-    ])
-      assert.deepEqual([outcome.error?.message, outcome.exitCode], [message, exitCode], script);
-  }
-});
-
-test('detects real-time signals in a burst of commands at startup [full]', { skip }, async (t) => {
-  const { run } = bench(t);
-  // Without a launcher, a child that holds the output pipe always hides the signal.
-  const held = 'sleep 1000 & kill -35 $$';
-  const executions = Array.from({ length: 4 }, () => [
-    command(held),
-    command(held, { env: { 'A-B': 'x'.repeat(100_000) } }),
-    steps(['sleep 1000 &', held]),
-    command('echo before; kill -35 $$; echo after'),
-    command(`exec sh -c 'kill -35 $$'`),
-  ]).flat();
-  for (const { error, exitCode } of await Promise.all(executions.map((each) => run(each))))
-    assert.deepEqual([error?.message, exitCode], ['exit code 163', 163]);
-  assert.equal((await run(command('kill -40 $$'))).exitCode, 168);
-});
-
-test('captures short, long and late output completely [full]', { skip }, async (t) => {
-  const lab = bench(t);
-  const tailOf = async (script: string): Promise<string> =>
-    (await launched(lab, `${LAUNCHED} ${script}`)).tail;
-  assert.equal(await tailOf('echo a; echo b > /dev/stderr; echo c'), 'a\nb\nc\n');
-  const much = await tailOf('head -c 1000000 /dev/zero | tr "\\0" z');
-  const [, cut, rest] = /^\[(\d+) bytes cut\]\n(z+)$/.exec(much) ?? [];
-  assert.equal(Number(cut) + Number(rest?.length), 1_000_000);
-  // Late output is awaited only briefly, so a busy machine may miss it.
-  const late = `echo a; (while test -e /proc/$$; do :; done; echo b) &`;
-  let tail = await tailOf(late);
-  for (let left = 10; tail === 'a\n' && left > 0; left -= 1) tail = await tailOf(late);
-  assert.equal(tail, 'a\nb\n');
-});
-
-test('a command and its values never appear in process arguments [full]', { skip }, async (t) => {
-  const lab = bench(t);
-  const { file, pids } = pidFile(t);
-  const secret = `secret${process.pid}`;
-  const script = `${LAUNCHED} : ${secret}; echo $$ >> ${file}; sleep 1000`;
-  void launched(lab, script, { env: { TOKEN: secret } });
-  assert.ok(await until(() => pids().length === 1));
-  const launchers = launchersOf(lab.executor.supervisorPid);
-  for (const pid of [...pids(), ...launchers])
-    assert.ok(!readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(secret));
-});
+    const without = bench(t, { maxLaunchers: 0 });
+    const direct = await without.run(command(look('a'), { env, fence: 9001 }));
+    const other = await launched(lab, look('b'), { env, fence: 9001 });
+    assert.deepEqual([direct.error, other.error], [null, null], direct.tail + other.tail);
+    assert.notEqual(direct.tail, `${LAUNCHER_NAME}\n`);
+    assert.equal(other.tail, `${LAUNCHER_NAME}\n`);
+    const [first, second] = ['a', 'b'].map((name) =>
+      readFileSync(join(found, name), 'utf8')
+        .replaceAll(without.workDir, lab.workDir)
+        .replaceAll(/\/[^/]+\/x\d+\b/g, '/x')
+        .replaceAll(/^(SKEIN_EXECUTION=).+$/gm, '$1'),
+    );
+    assert.equal(second, first);
+    assert.match(second ?? '', /^group 0, session 0, terminal 0\n0\n\/dev\/null$/m);
+    assert.match(second ?? '', /^SigBlk:\s0+\nSigIgn:\s0+$/m);
+    assert.ok(second?.includes(`TEXT=${env.TEXT}\n`) && second.includes('no-identifier.1=kept\n'));
+  },
+);
 
 test(
-  'invalid and large environments behave as they do without a launcher [full]',
+  'the command launcher distinguishes termination by a signal from a normal exit [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const direct = bench(t, { maxLaunchers: 0 });
+    for (const [script, message, exitCode] of [
+      ['exit 3', 'exit code 3', 3],
+      ['exit 255', 'exit code 255', 255],
+      ['exit 139', 'exit code 139: a command was ended by SIGSEGV', 139],
+      ['ulimit -c 0; kill -ABRT $$', 'ended by SIGABRT', null],
+      ['ulimit -c 0; kill -FPE $$', 'ended by SIGFPE', null],
+      ['kill -INT $$', 'ended by SIGINT', null],
+      ['kill -KILL 0', 'ended by SIGKILL', null],
+      // An orphan that exits first must not be mistaken for the command.
+      ['(sh -c "exit 7" &); sleep 0.1; exit 4', 'exit code 4', 4],
+    ] as const) {
+      for (const outcome of [
+        await launched(lab, `${LAUNCHED} ${script}`),
+        await direct.run(command(script)),
+      ])
+        assert.deepEqual([outcome.error?.message, outcome.exitCode], [message, exitCode], script);
+    }
+  },
+);
+
+test(
+  'the command launcher detects real-time signals when many commands run at startup [full]',
+  { skip },
+  async (t) => {
+    const { run } = bench(t);
+    // Without a launcher, a child that holds the output pipe always hides the signal.
+    const held = 'sleep 1000 & kill -35 $$';
+    const executions = Array.from({ length: 4 }, () => [
+      command(held),
+      command(held, { env: { 'A-B': 'x'.repeat(100_000) } }),
+      steps(['sleep 1000 &', held]),
+      command('echo before; kill -35 $$; echo after'),
+      command(`exec sh -c 'kill -35 $$'`),
+    ]).flat();
+    for (const { error, exitCode } of await Promise.all(executions.map((each) => run(each))))
+      assert.deepEqual([error?.message, exitCode], ['exit code 163', 163]);
+    assert.equal((await run(command('kill -40 $$'))).exitCode, 168);
+  },
+);
+
+test(
+  'the command launcher captures all output, whether short, long or delayed [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const tailOf = async (script: string): Promise<string> =>
+      (await launched(lab, `${LAUNCHED} ${script}`)).tail;
+    assert.equal(await tailOf('echo a; echo b > /dev/stderr; echo c'), 'a\nb\nc\n');
+    const much = await tailOf('head -c 1000000 /dev/zero | tr "\\0" z');
+    const [, cut, rest] = /^\[(\d+) bytes cut\]\n(z+)$/.exec(much) ?? [];
+    assert.equal(Number(cut) + Number(rest?.length), 1_000_000);
+    // Late output is awaited only briefly, so a busy machine may miss it.
+    const late = `echo a; (while test -e /proc/$$; do :; done; echo b) &`;
+    let tail = await tailOf(late);
+    for (let left = 10; tail === 'a\n' && left > 0; left -= 1) tail = await tailOf(late);
+    assert.equal(tail, 'a\nb\n');
+  },
+);
+
+test(
+  "a command's text and variable values never appear in process arguments [full]",
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const { file, pids } = pidFile(t);
+    const secret = `secret${process.pid}`;
+    const script = `${LAUNCHED} : ${secret}; echo $$ >> ${file}; sleep 1000`;
+    void launched(lab, script, { env: { TOKEN: secret } });
+    assert.ok(await until(() => pids().length === 1));
+    const launchers = launchersOf(lab.executor.supervisorPid);
+    for (const pid of [...pids(), ...launchers])
+      assert.ok(!readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(secret));
+  },
+);
+
+test(
+  'invalid or large environment variables behave the same with and without a launcher process [full]',
   { skip },
   async (t) => {
     const lab = bench(t);
@@ -184,27 +204,31 @@ test(
   },
 );
 
-test('kills leftover processes, even unmarked orphans [full]', { skip }, async (t) => {
-  const lab = bench(t);
-  const { file, pids } = pidFile(t);
-  const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
-  const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
-  const other = launched(
-    lab,
-    `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
-  );
-  assert.ok(await until(() => pids().length === 1));
-  const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
-  assert.equal((await launched(lab, script)).error, null);
-  assert.ok(await until(() => !pids().slice(1).some(lives)));
-  assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
-  writeFileSync(`${file}.end`, '');
-  assert.equal((await other).error, null);
-  assert.ok(await until(() => !pids().some(lives)));
-});
+test(
+  'the command launcher kills leftover processes, even orphans that cleared their environment [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const { file, pids } = pidFile(t);
+    const stay = `sh -c 'echo $$ >> ${file}; exec sleep 1000' > /dev/null 2>&1 &`;
+    const begun = `until test "$(wc -l < ${file})" = 4; do sleep 0.02; done`;
+    const other = launched(
+      lab,
+      `${LAUNCHED} (setsid env -i ${stay}); until test -e ${file}.end; do sleep 0.05; done`,
+    );
+    assert.ok(await until(() => pids().length === 1));
+    const script = `${LAUNCHED} ${stay} setsid ${stay} setsid env -i ${stay} ${begun}`;
+    assert.equal((await launched(lab, script)).error, null);
+    assert.ok(await until(() => !pids().slice(1).some(lives)));
+    assert.ok(lives(pids()[0] ?? 0), 'the daemon of a command that runs stays');
+    writeFileSync(`${file}.end`, '');
+    assert.equal((await other).error, null);
+    assert.ok(await until(() => !pids().some(lives)));
+  },
+);
 
 test(
-  'a command can be cancelled gracefully, cancelled immediately or fenced [full]',
+  'a command can be stopped gracefully, immediately or by lease expiry [full]',
   { skip },
   async (t) => {
     const lab = bench(t, { graceMs: 60_000 });
@@ -248,7 +272,7 @@ test('stops a command whose process has not started yet [full]', { skip }, async
 
 for (const victim of ['supervisor', 'launcher'])
   test(
-    `killing the ${victim} is reported by its commands and leaves no processes behind [full]`,
+    `when the ${victim} is killed, its commands report an error and no processes remain [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t);
@@ -271,7 +295,7 @@ for (const victim of ['supervisor', 'launcher'])
     },
   );
 
-test('killing an idle launcher or its child is harmless [full]', { skip }, async (t) => {
+test('killing an idle launcher process or its child is harmless [full]', { skip }, async (t) => {
   const lab = bench(t);
   const waiting = await withLaunchers(lab.executor, 2);
   const supervisor = lab.executor.supervisorPid;
@@ -283,7 +307,7 @@ test('killing an idle launcher or its child is harmless [full]', { skip }, async
 });
 
 test(
-  "a service manager's stop signals end commands but not launchers [full]",
+  "a service manager's stop signals terminate commands but not their launcher processes [full]",
   { skip },
   async (t) => {
     const { run, executor } = bench(t);
@@ -306,28 +330,32 @@ test(
   },
 );
 
-test('directories and pipes keep nothing from the previous command [full]', { skip }, async (t) => {
-  const lab = bench(t);
-  const look = `cd ..; find . -printf '%p %m %y\\n' | sort; cat output summary.md progress params.json`;
-  const { tail } = await lab.run(command(look));
-  for (const litter of [
-    'true',
-    'echo a=b > $SKEIN_OUTPUT; echo x > $SKEIN_SUMMARY; echo printed',
-    ': > left',
-    ': > ../left',
-    ': > $SKEIN_INPUT_DIR/left',
-    'chmod 777 ..',
-  ]) {
-    assert.equal((await launched(lab, litter, { params: { a: 1 } })).error, null);
-    assert.equal((await lab.run(command(look))).tail, tail, litter);
-  }
-  const [folder = ''] = readdirSync(lab.workDir);
-  const isTidy = (): boolean =>
-    !readdirSync(join(lab.workDir, folder)).some((name) => name.startsWith('x'));
-  assert.ok(await until(isTidy));
-});
+test(
+  'reused directories and pipes contain no data from the previous command [full]',
+  { skip },
+  async (t) => {
+    const lab = bench(t);
+    const look = `cd ..; find . -printf '%p %m %y\\n' | sort; cat output summary.md progress params.json`;
+    const { tail } = await lab.run(command(look));
+    for (const litter of [
+      'true',
+      'echo a=b > $SKEIN_OUTPUT; echo x > $SKEIN_SUMMARY; echo printed',
+      ': > left',
+      ': > ../left',
+      ': > $SKEIN_INPUT_DIR/left',
+      'chmod 777 ..',
+    ]) {
+      assert.equal((await launched(lab, litter, { params: { a: 1 } })).error, null);
+      assert.equal((await lab.run(command(look))).tail, tail, litter);
+    }
+    const [folder = ''] = readdirSync(lab.workDir);
+    const isTidy = (): boolean =>
+      !readdirSync(join(lab.workDir, folder)).some((name) => name.startsWith('x'));
+    assert.ok(await until(isTidy));
+  },
+);
 
-test('commands do not wait when all launchers are busy [full]', { skip }, async (t) => {
+test('commands do not wait when all launcher processes are busy [full]', { skip }, async (t) => {
   const { run, executor } = bench(t, { maxLaunchers: 2 });
   const { file, pids } = pidFile(t);
   await withLaunchers(executor, 2);
@@ -340,7 +368,7 @@ test('commands do not wait when all launchers are busy [full]', { skip }, async 
 });
 
 test(
-  'stops using launchers after one attempt with a broken Perl installation [full]',
+  'the command launcher is disabled after one attempt with a broken Perl installation [full]',
   { skip },
   async (t) => {
     const { file, pids } = pidFile(t);
@@ -365,13 +393,17 @@ test(
   },
 );
 
-test('a Perl built for another architecture makes no raw system calls', { skip }, () => {
-  const printedBy = (program: string): string | undefined =>
-    spawnSync(findPerl('') ?? 'perl', {
-      input: program.replace(/^close \$self;$/m, 'print "went on"; exit;'),
-      encoding: 'utf8',
-    }).stdout;
-  const program = launcherProgram() ?? '';
-  assert.equal(printedBy(program), 'went on');
-  assert.equal(printedBy(program.replace(/(x18 v', \$header\) == )\d+/, '$13')), '');
-});
+test(
+  'the command launcher avoids raw system calls if Perl was built for another architecture',
+  { skip },
+  () => {
+    const printedBy = (program: string): string | undefined =>
+      spawnSync(findPerl('') ?? 'perl', {
+        input: program.replace(/^close \$self;$/m, 'print "went on"; exit;'),
+        encoding: 'utf8',
+      }).stdout;
+    const program = launcherProgram() ?? '';
+    assert.equal(printedBy(program), 'went on');
+    assert.equal(printedBy(program.replace(/(x18 v', \$header\) == )\d+/, '$13')), '');
+  },
+);

@@ -32,17 +32,21 @@ test('a sandbox requires a node on which bubblewrap works', async () => {
   await assert.rejects(compiled({ uses: 'fn:f' }), /only be used with `run` or `steps`/);
 });
 
-test('a command has its own home and /tmp, and cannot write elsewhere', { skip }, async (t) => {
-  const name = `.skein-test-${process.pid}`;
-  const { outcome, outside } = await run(t, {
-    run: `test -z "$(ls -A ~)"; touch ~/${name} /tmp/${name} here
+test(
+  'a sandboxed command has its own home directory and /tmp, and cannot write elsewhere',
+  { skip },
+  async (t) => {
+    const name = `.skein-test-${process.pid}`;
+    const { outcome, outside } = await run(t, {
+      run: `test -z "$(ls -A ~)"; touch ~/${name} /tmp/${name} here
       mount -o remount,rw / 2> /dev/null || echo remount=refused >> "$SKEIN_OUTPUT"
       touch "$OUTSIDE/file" 2> /dev/null || echo write=refused >> "$SKEIN_OUTPUT"`,
-  });
-  assert.deepEqual(outcome.values, { remount: 'refused', write: 'refused' }, outcome.tail);
-  for (const file of [join(homedir(), name), join('/tmp', name), join(outside, 'file')])
-    assert.equal(existsSync(file), false, file);
-});
+    });
+    assert.deepEqual(outcome.values, { remount: 'refused', write: 'refused' }, outcome.tail);
+    for (const file of [join(homedir(), name), join('/tmp', name), join(outside, 'file')])
+      assert.equal(existsSync(file), false, file);
+  },
+);
 
 test('steps and services share one sandbox [full]', { skip }, async (t) => {
   const { outcome, outside } = await run(t, {

@@ -113,7 +113,7 @@ async function inBashAndSkein(
 }
 
 // Level 4 ran the stored text, which starts the services as jobs.
-test('a command can kill and await its services as jobs [full]', async (t) => {
+test('a command can use `kill` and `wait` on its services as shell jobs [full]', async (t) => {
   const shared = bench(t);
   for (const command of [
     'kill %1; wait %1 || echo $?',
@@ -187,7 +187,7 @@ test('a readiness check that hangs is killed at the timeout [full]', async (t) =
 });
 
 for (const exitCode of [0, 1])
-  test(`reports a dead service, and the command's exit code ${exitCode} decides the outcome [full]`, async (t) => {
+  test(`a service crash is reported, but the command's exit code ${exitCode} determines the outcome [full]`, async (t) => {
     const { ended, executor, fence, written } = await lab(t, {
       services: { db: waiting('db', 'seq 50; echo corrupt page; exit 7') },
       run: `trap 'exit ${exitCode}' USR1; echo $$ > "$D/command"; kill "$(cat "$D/db")"; sleep 600 & wait`,
@@ -228,7 +228,7 @@ for (const [when, file, run, ready] of [
   ['in use', 'up', 'echo > "$D/up"; sleep 600', 'test -s "$D/db"'],
   ['stopping', 'term', 'true', 'test -s "$D/db"'],
 ] as const)
-  test(`the fence deadline kills a service that is ${when} [full]`, async (t) => {
+  test(`lease expiry kills a service that is ${when} [full]`, async (t) => {
     const { ended, executor, read, written } = await lab(t, {
       effectful: true,
       grace: '10m',
@@ -247,7 +247,7 @@ test('a service that listens only on ::1 becomes ready [full]', { skip: noIpv6 }
   assert.equal((await ended).error, null);
 });
 
-test('does not allocate a port that is reserved or in use', async (t) => {
+test('a service is never assigned a TCP port that is reserved or in use', async (t) => {
   const server = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   const { port } = server.address() as AddressInfo;

@@ -35,7 +35,7 @@ function compared(command: string) {
 }
 
 test(
-  "the script name, arguments, options, line numbers and errors match the shell's -c mode",
+  "a command's arguments, options and error messages match those of the shell's -c mode",
   { skip },
   () => {
     for (const command of [
@@ -89,20 +89,24 @@ test(
   },
 );
 
-test("process arguments expose nothing beyond the program's own arguments", { skip }, () => {
-  for (const command of [
-    'PASSWORD=hunter2 sleep 5',
-    'sleep 5 # hunter2',
-    'sleep 5; : hunter2',
-    'echo hunter2',
-    'sleep 5 <<< hunter2',
-    'sleep 5 > hunter2',
-    'sleep 5\nhunter2',
-    'sleep $(echo hunter2)',
-    `sleep ${'5'.repeat(5000)} hunter2`,
-  ])
-    assert.doesNotMatch(shellArguments(bash, command, folder).join(' '), /hunter2/, command);
-});
+test(
+  "the process list shows only a program's own arguments, not the surrounding script",
+  { skip },
+  () => {
+    for (const command of [
+      'PASSWORD=hunter2 sleep 5',
+      'sleep 5 # hunter2',
+      'sleep 5; : hunter2',
+      'echo hunter2',
+      'sleep 5 <<< hunter2',
+      'sleep 5 > hunter2',
+      'sleep 5\nhunter2',
+      'sleep $(echo hunter2)',
+      `sleep ${'5'.repeat(5000)} hunter2`,
+    ])
+      assert.doesNotMatch(shellArguments(bash, command, folder).join(' '), /hunter2/, command);
+  },
+);
 
 test('runs a command of any length, and rejects one with a NUL byte', { skip }, () => {
   const long = `${'x=1\n'.repeat(50_000)}echo "$0 $LINENO"`;
@@ -128,7 +132,7 @@ test(
   },
 );
 
-test('classifies a command with many variables quickly', { skip }, () => {
+test('a shell command with many variables is analysed quickly', { skip }, () => {
   const variables = Array.from(
     { length: 60 },
     (_, i) => `--option-${i} $SOME_VARIABLE_${i} "$Q${i}"`,

@@ -53,7 +53,7 @@ function lab(t: TestContext): Lab {
   };
 }
 
-test('runs all functions waiting for a large bundle without blocking others [full]', async (t) => {
+test('loading a large code bundle delays only the functions that need it [full]', async (t) => {
   const { run, put, calls } = lab(t);
   const blob = await put(source('a'));
   const small = run(bundled('export const one = () => ({ n: 1 });', 'one'));
@@ -68,7 +68,7 @@ test('runs all functions waiting for a large bundle without blocking others [ful
   );
 });
 
-test('a function that writes to its own code does not change the blob', async (t) => {
+test('a function that overwrites its own code file does not change the stored blob', async (t) => {
   const { run, put, calls, store, node } = lab(t);
   const blob = await put(source('b'));
   assert.equal((await run(calls(blob, 'spoil'))).error, null);
@@ -76,7 +76,7 @@ test('a function that writes to its own code does not change the blob', async (t
   assert.ok(await node.verify(blob.cid));
 });
 
-test('requeues a module whose bundle blob is removed, and runs it once the blob is back [full]', async (t) => {
+test('a module is requeued if its code bundle is missing, and runs once the bundle is restored [full]', async (t) => {
   const { run, put, calls, store, notes } = lab(t);
   const blob = await put(source('c'));
   rmSync(store.fileOf(wholeFile(blob.cid)));
@@ -94,7 +94,7 @@ test('requeues a module whose bundle blob is removed, and runs it once the blob 
   assert.equal((await run(calls(blob, 'length'))).error, null);
 });
 
-test('reports a bundle that is missing from the run, and a node without a blob store [full]', async (t) => {
+test('reports an error if a run lacks its code bundle or the node has no blob store [full]', async (t) => {
   const { run } = bench(t);
   const blob: FilesRef = { kind: 'file', cid: 'bafyx' as Cid, name: 'steps.ts', size: 5, count: 1 };
   const without = await run(
@@ -110,7 +110,7 @@ test('reports a bundle that is missing from the run, and a node without a blob s
   assert.equal(unknown.error?.message, 'the run does not contain bundle f00 for ./steps.ts');
 });
 
-test('never leaves a partially copied bundle [full]', async (t) => {
+test('a partially copied code bundle is never left on disk [full]', async (t) => {
   const { run, put, calls, workDir } = lab(t);
   const blob = await put(source('d'));
   await run(calls(blob, 'length'));
@@ -149,7 +149,7 @@ function sent(used: readonly string[] = []): {
   };
 }
 
-test('sends each bundle once, and resends it only if it goes missing', () => {
+test('sends each code bundle once, and resends it only if it goes missing', () => {
   const { bundles, said, ensure } = sent();
   for (const name of ['a', 'b', 'a']) ensure(name, name === 'b' ? 7 : undefined);
   assert.deepEqual(said, ['bundle a', 'bundle b /blobs/b']);
@@ -160,7 +160,7 @@ test('sends each bundle once, and resends it only if it goes missing', () => {
   assert.deepEqual(said.slice(2), ['bundle a', 'bundle b']);
 });
 
-test('evicts least recently used bundles over the count or size limit', () => {
+test('evicts the least recently used code bundles when the count or size limit is exceeded', () => {
   const many = sent();
   for (let at = 0; at < BUNDLES_MAX; at++) many.ensure(`n${at}`);
   many.ensure('n0');
@@ -179,7 +179,7 @@ test('evicts least recently used bundles over the count or size limit', () => {
   );
 });
 
-test('keeps a bundle that is in use, even over the limit', () => {
+test('a code bundle in use is not evicted, even if the cache exceeds its limit', () => {
   const { said, ensure } = sent(['a', 'b']);
   ensure('a', BUNDLES_BYTES_MAX / 2);
   ensure('b', BUNDLES_BYTES_MAX / 2);

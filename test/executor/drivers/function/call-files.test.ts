@@ -131,7 +131,7 @@ test('a function receives its inputs, and its outputs become blobs', async (t) =
   assert.ok(await until(() => one.left().length === 0), one.left().join());
 });
 
-test('collects complete files from writes that a function did not await [full]', async (t) => {
+test('output files are complete even if a function does not await its writes [full]', async (t) => {
   const one = lab(t);
   const { error, files } = await one.execute('hasty', {
     outputs: ['stream', 'promise', 'packed'].map((name) => ({ name, pattern: name })),
@@ -146,7 +146,7 @@ test('collects complete files from writes that a function did not await [full]',
   assert.ok(gunzipSync(await read('packed')).toString() === whole);
 });
 
-test('waits for pending writes however long they take on a busy node [full]', async (t) => {
+test("output collection waits for a function's pending writes, however long they take [full]", async (t) => {
   const one = lab(t);
   const { error, files } = await one.execute('slow', {
     outputs: [{ name: 'pieces', pattern: 'pieces' }],
@@ -174,7 +174,7 @@ test('a function finishes even if it leaves a background task polling other file
   );
 });
 
-test('a function without files gets no working directory, even in a reused process [full]', async (t) => {
+test('a function without input or output files gets no working directory, even in a reused process [full]', async (t) => {
   const one = lab(t);
   const src = { variable: 'SRC', single: true, files: [await one.put('a', 'x')] };
   const other = { variable: 'ALL', single: false, files: [await one.put('d/x', 'deep')] };
@@ -191,7 +191,7 @@ test('a function without files gets no working directory, even in a reused proce
   });
 });
 
-test('cleans up after a missing output or a thrown error [full]', async (t) => {
+test("a function's files are cleaned up if it throws or omits an output [full]", async (t) => {
   const one = lab(t);
   assert.deepEqual((await one.execute('none', { outputs })).error, {
     code: 'MODULE_OUTPUT',
@@ -216,7 +216,7 @@ test('cleans up the files of a stopped function [full]', async (t) => {
   assert.ok(await until(() => one.left().length === 0), one.left().join());
 });
 
-test('reports an input that cannot be staged [full]', async (t) => {
+test("reports an error if a function's input file cannot be staged [full]", async (t) => {
   const one = lab(t);
   const gone: BlobFile = {
     ...(await one.put('a', 'x')),

@@ -57,7 +57,7 @@ const thrown = JSON.stringify({
   durationMs: 1,
 });
 
-test("a function's own error takes precedence over a killed child process, unless memory retries are enabled", async (t) => {
+test("a function's own error is reported instead of a child's OOM kill, unless memory retries are on", async (t) => {
   for (const [tellsMemory, code] of [
     [false, 'MODULE_THREW'],
     [true, 'MODULE_MEMORY'],

@@ -53,7 +53,7 @@ function readsOf(outcome: Outcome): string {
 
 for (const [name, { skip, call, ...code }] of Object.entries(languages))
   test(
-    `${name} reports context reads, and does not receive withheld fields [full]`,
+    `${name} reports which context fields it reads, and cannot read withheld fields [full]`,
     { skip },
     async (t) => {
       const { run } = bench(t);
@@ -92,7 +92,12 @@ for (const [name, { skip, call, ...code }] of Object.entries(languages))
     },
   );
 
-test('tracks context reads in a forked Python process [full]', { skip: lacksPython }, async (t) => {
-  const source = 'import os\ndef f(ctx):\n    os.wait() if os.fork() else os._exit(len(ctx.needs))';
-  assert.equal(readsOf(await bench(t).run(python(source, 'f', cachedItem('')))), 'needs');
-});
+test(
+  'tracks which context fields a forked Python process reads [full]',
+  { skip: lacksPython },
+  async (t) => {
+    const source =
+      'import os\ndef f(ctx):\n    os.wait() if os.fork() else os._exit(len(ctx.needs))';
+    assert.equal(readsOf(await bench(t).run(python(source, 'f', cachedItem('')))), 'needs');
+  },
+);

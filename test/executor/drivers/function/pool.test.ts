@@ -60,7 +60,7 @@ test('a function receives its context, and returns values and a log tail', async
   assert.equal(outcome.tail, 'hello { a: 1 }\nand log\nerr\n');
 });
 
-test('handles every kind of return value and failure [full]', async (t) => {
+test('the function pool reports every kind of return value and failure [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 1 });
   assert.deepEqual((await run(bundled(steps, 'list'))).values, { value: [1, 2] });
   assert.deepEqual((await run(bundled(steps, 'nothing'))).values, {});
@@ -98,7 +98,7 @@ test('handles every kind of return value and failure [full]', async (t) => {
   assert.ok((await run(bundled(steps, 'nothing'))).ok, 'the pool goes on');
 });
 
-test('reports why a bundle cannot be loaded [full]', async (t) => {
+test('reports why a code bundle cannot be loaded [full]', async (t) => {
   const { run } = bench(t);
   const broken = await run(bundled('export const f = ;', 'f'));
   assert.equal(broken.error?.code, 'MODULE_SPAWN');
@@ -110,7 +110,7 @@ test('reports why a bundle cannot be loaded [full]', async (t) => {
   );
 });
 
-test('requeues a module whose bundle does not fit on disk, and runs it once there is space [full]', async (t) => {
+test('requeues a module whose code bundle does not fit on disk, and runs it once there is space [full]', async (t) => {
   const { run, workDir } = bench(t);
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
   const [supervisor] = readdirSync(workDir).filter((name) => name.startsWith('s-'));
@@ -124,7 +124,7 @@ test('requeues a module whose bundle does not fit on disk, and runs it once ther
   assert.ok(again.ok, again.error?.message);
 });
 
-test('reuses a process only for sequential calls to the same bundle [full]', async (t) => {
+test('reuses a process only for sequential calls to the same code bundle [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 3 });
   const first = await run(bundled(steps, 'pid'));
   const second = await run(bundled(steps, 'pid', { runId: 'r2-c0ffee' as never }));
@@ -150,7 +150,7 @@ test('an execution that is waiting for a process can be cancelled [full]', async
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
 });
 
-test('no bundle starves when there are more bundles than processes [full]', async (t) => {
+test('no function starves when there are more code bundles than processes [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 2 });
   const bundles = Array.from(
     { length: 5 },
@@ -165,7 +165,7 @@ test('no bundle starves when there are more bundles than processes [full]', asyn
   );
 });
 
-test('idle processes end when the executor stops [full]', async (t) => {
+test('idle function processes exit when the executor stops [full]', async (t) => {
   const { run, executor } = bench(t);
   const pid = Number((await run(bundled(steps, 'pid'))).values['pid']);
   assert.ok(lives(pid));
@@ -173,7 +173,7 @@ test('idle processes end when the executor stops [full]', async (t) => {
   assert.ok(await until(() => !lives(pid), 1_000));
 });
 
-test('the pool grows beyond the core count when functions are waiting [full]', async (t) => {
+test('the process pool grows beyond the core count when functions are waiting [full]', async (t) => {
   const { run } = bench(t, { maxPooled: 6 });
   const long = `export const f = async () => { await new Promise((done) => setTimeout(done, 1500)); return process.pid; };`;
   const outcomes = await Promise.all(Array.from({ length: 6 }, () => run(bundled(long, 'f'))));

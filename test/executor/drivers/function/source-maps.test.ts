@@ -47,7 +47,7 @@ test('a stack trace shows the source file, line and column', async (t) => {
   );
 });
 
-test('a package that uses require does not shift line numbers [full]', async (t) => {
+test('bundling a package that uses `require` does not shift line numbers in stack traces [full]', async (t) => {
   const folder = realpathSync(temporaryFolder(t));
   mkdirSync(join(folder, 'node_modules/old'), { recursive: true });
   writeFileSync(
@@ -66,7 +66,7 @@ test('a package that uses require does not shift line numbers [full]', async (t)
   );
 });
 
-test('a bundle stored as a blob keeps its source map [full]', async (t) => {
+test('a code bundle stored as a blob keeps its source map [full]', async (t) => {
   const folder = realpathSync(temporaryFolder(t));
   writeFileSync(
     join(folder, 'table.json'),

@@ -17,7 +17,7 @@ function benchWith(t: TestContext, interpreter: string | undefined): Bench {
 }
 
 test(
-  'a Python function gets its context, and its dict becomes the outputs',
+  'a Python function receives its context, and the dict it returns becomes its output values',
   { skip },
   async (t) => {
     const source = `
@@ -58,7 +58,7 @@ def f(ctx):
 );
 
 test(
-  'Python functions support inputs, file items, checkpoints and artifacts [full]',
+  'Python functions support inputs, foreach over files, checkpoints and artifacts [full]',
   { skip },
   async (t) => {
     const blobs = blobStore(t);
@@ -347,7 +347,7 @@ test('an import error reports the failing line [full]', { skip }, async (t) => {
 });
 
 test(
-  'imports packages and files that share a name with a standard module [full]',
+  'a Python function can import packages and files named after standard library modules [full]',
   { skip },
   async (t) => {
     const { run } = bench(t);
@@ -403,18 +403,22 @@ def fine(ctx): return ctx.cancelled
   }
 });
 
-test('reports the latest progress while the function is busy [full]', { skip }, async (t) => {
-  const source = `
+test(
+  "a Python function's latest progress is reported while it is busy [full]",
+  { skip },
+  async (t) => {
+    const source = `
 def f(ctx):
     for step in range(20000): ctx.progress(step / 40000, "loading")
     ctx.progress(0.5, "training")
     ctx.wait()
 `;
-  const { run, executor } = bench(t);
-  const execution = python(source, 'f');
-  const ended = run(execution);
-  assert.ok(await until(() => executor.progress(execution.fence)?.message === 'training'));
-  assert.equal(executor.progress(execution.fence)?.fraction, 0.5);
-  executor.cancel(execution.fence, 'grace', 'MODULE_CANCELLED');
-  await ended;
-});
+    const { run, executor } = bench(t);
+    const execution = python(source, 'f');
+    const ended = run(execution);
+    assert.ok(await until(() => executor.progress(execution.fence)?.message === 'training'));
+    assert.equal(executor.progress(execution.fence)?.fraction, 0.5);
+    executor.cancel(execution.fence, 'grace', 'MODULE_CANCELLED');
+    await ended;
+  },
+);

@@ -60,7 +60,7 @@ function gpus(...ids: string[]): GpuDevice[] {
   return ids.map((id) => ({ name: 'T4', memory: 0, vendor: 'nvidia', id, uuid: '', path: '' }));
 }
 
-test('warm processes are isolated [full]', async (t) => {
+test('reused function processes are isolated from each other [full]', async (t) => {
   let holders: number[] = [];
   const blobs = blobStore(t);
   const { run, executor } = bench(t, {
@@ -75,7 +75,7 @@ test('warm processes are isolated [full]', async (t) => {
       create({ item: { index: 0, value, file: null }, ...more });
 
     await t.test(
-      `a ${language} process serves one submitter and one pipeline`,
+      `a ${language} process is reused only for the same submitter and pipeline`,
       options,
       async () => {
         const pidOf = async (submitter: string, runName: string) =>

@@ -11,7 +11,7 @@ function calls(t: TestContext, ...ids: readonly number[]) {
   return { batch, reported, end: (id: number) => batch.end(id, () => reported.push(id)) };
 }
 
-test('quick calls are reported together when the last one ends', (t) => {
+test('results of short Python calls are sent in one batch when the last call ends', (t) => {
   const { reported, end } = calls(t, 1, 2, 3);
   end(2);
   end(1);
@@ -22,7 +22,7 @@ test('quick calls are reported together when the last one ends', (t) => {
   assert.deepEqual(reported, [2, 1, 3]);
 });
 
-test('a result waits no longer than the limit, even if new calls keep arriving', (t) => {
+test('a batched result is sent within the time limit, even if new calls keep arriving', (t) => {
   const { batch, reported, end } = calls(t, 1, 2);
   end(1);
   t.mock.timers.tick(HOLD_MS - 1);
@@ -32,7 +32,7 @@ test('a result waits no longer than the limit, even if new calls keep arriving',
   assert.deepEqual(reported, [1, 2]);
 });
 
-test("quick calls and slow calls do not delay each other's results", (t) => {
+test("fast and slow Python calls do not delay each other's results", (t) => {
   const { batch, reported, end } = calls(t, 1, 2);
   t.mock.timers.tick(HOLD_MS);
   batch.begin(3);

@@ -44,7 +44,7 @@ test(
   },
 );
 
-test('the number of warm processes is bounded [full]', { skip }, async (t) => {
+test('the number of Python processes kept for reuse is limited [full]', { skip }, async (t) => {
   const { run } = bench(t, { maxPooled: 2 });
   const pids: number[] = [];
   for (let at = 0; at < PYTHON_WARM_COUNT + 2; at++) {
@@ -63,19 +63,23 @@ test('a process that uses a GPU exits when its module ends [full]', { skip }, as
   assert.deepEqual(seen, ['1', '1', '1', null, '1']);
 });
 
-test('an edited sibling module is imported again [full]', { skip }, async (t) => {
-  const { run } = bench(t);
-  for (const value of [1, 2, 1]) {
-    const files = {
-      'steps.py': 'from util import N\nf = lambda ctx: N',
-      'util.py': `N = ${value}`,
-    };
-    assert.deepEqual(outputsOf(await run(python(files, 'f'))), { value });
-  }
-});
+test(
+  'a Python file imported by a function is reloaded after it is edited [full]',
+  { skip },
+  async (t) => {
+    const { run } = bench(t);
+    for (const value of [1, 2, 1]) {
+      const files = {
+        'steps.py': 'from util import N\nf = lambda ctx: N',
+        'util.py': `N = ${value}`,
+      };
+      assert.deepEqual(outputsOf(await run(python(files, 'f'))), { value });
+    }
+  },
+);
 
 test(
-  'imported source files stay loaded between calls but are never stale [full]',
+  'imported Python files stay loaded between calls until they change [full]',
   { skip },
   async (t) => {
     const blobs = blobStore(t);
@@ -117,7 +121,7 @@ def f(ctx):
 );
 
 test(
-  "does not reuse imports or workers tied to an earlier call's directory [full]",
+  "a Python call does not reuse imports or subprocesses tied to an earlier call's directory [full]",
   { skip },
   async (t) => {
     const blobs = blobStore(t);

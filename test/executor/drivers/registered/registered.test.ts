@@ -87,7 +87,7 @@ test('reports the failures of registered functions', async (t) => {
   );
 });
 
-test('runs each of thousands of concurrent calls once without starving the event loop', async (t) => {
+test('thousands of concurrent function calls each run once without starving the event loop', async (t) => {
   const { run, executor } = bench(t, {
     registered: {
       spin: () => {
@@ -106,7 +106,7 @@ test('runs each of thousands of concurrent calls once without starving the event
   assert.deepEqual(executor.running(), []);
 });
 
-test('warns about a function that blocks the event loop, with its name and a remedy', async (t) => {
+test('the warning about a blocked event loop names the function and suggests a fix', async (t) => {
   const { run, notes } = bench(t, {
     registered: {
       compute: () => {

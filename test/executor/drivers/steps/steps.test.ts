@@ -166,7 +166,7 @@ test('a value over 128 KiB works with a custom `shell`, but causes an error in a
   assert.match(nested.tail, /too long for a nested shell/);
 });
 
-test('a step without a name shows its expressions as written [full]', async (t) => {
+test('an unnamed step is displayed with its expressions unevaluated [full]', async (t) => {
   const run = "false ${{ run.name }} ${{ 'b' }}";
   const { error } = await scene(t).outcomeOf(` { steps: [{ run: "${run}" }] }`);
   assert.equal(error?.step, run);
@@ -189,7 +189,7 @@ test('a step fails with a clear error if the working directory was deleted [full
   assert.equal(error?.message, 'the working directory has been deleted');
 });
 
-test('a service runs during all steps [full]', async (t) => {
+test("a service keeps running throughout all of a module's steps [full]", async (t) => {
   const outcome = await scene(t).outcomeOf(`
     services:
       db: { run: 'echo $$ "\${{ run.name }}" > db; exec sleep 1000', ready: test -s db }
@@ -216,7 +216,7 @@ modules:
     assert.deepEqual([outcome.error, outcome.values], [null, { seen: '2 2 []' }]);
   });
 
-test('an invalid file or expression fails its step [full]', async (t) => {
+test('a step fails if it writes an invalid file or uses an invalid expression [full]', async (t) => {
   const { outcomeOf } = scene(t);
   for (const [step, message] of [
     ['run: echo oops >> $SKEIN_ENV', /^SKEIN_ENV: line 1: "oops" is neither/],
@@ -293,7 +293,7 @@ for (const [title, trap, mode, lines] of [
     assert.deepEqual([error?.code, noted()], ['MODULE_CANCELLED', ['started', ...lines]]);
   });
 
-test('the fence deadline ends a clean-up step within the grace period [full]', async (t) => {
+test('lease expiry stops a clean-up step even during the grace period [full]', async (t) => {
   const { executor, run, prepare, noted } = scene(t);
   executor.setFenceDeadline(performance.now() + 60_000);
   const prepared = await prepare(`
