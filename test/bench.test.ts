@@ -24,7 +24,7 @@ import { SEARCH_STEPS_MAX } from '../src/core/plan/limits.ts';
  */
 const SEARCH_SLICES_MAX = (1.25 * SEARCH_STEPS_MAX) / STEPS_PER_SLICE;
 
-test('bench plan: plans every shape, and uses more slices for larger graphs [full]', async () => {
+test('the planning benchmark covers every graph shape, and large graphs are planned incrementally [full]', async () => {
   const figures = await measurePlan([300, 12_000], 1);
   assert.equal(figures.length, 8);
   for (const { modules, planner, reducer, needs, shape } of figures) {
@@ -45,7 +45,7 @@ test('bench plan: plans every shape, and uses more slices for larger graphs [ful
   );
 });
 
-test('bench loop: measures the event loop stall of each operation [full]', async () => {
+test('the event loop benchmark measures how long each operation blocks [full]', async () => {
   const figures = await measureLoop([300]);
   const [{ modules, holdMs }] = figures as [LoopFigures];
   assert.equal(modules, 300);
@@ -61,7 +61,7 @@ test('bench loop: measures the event loop stall of each operation [full]', async
   assert.match(describeLoop(figures), /^loop, 300 modules: longest stall in CPU ms: submit \d+, /);
 });
 
-test('bench idle: monitors three nodes externally [full]', async (t) => {
+test('the idle benchmark measures the CPU, memory and network use of three nodes [full]', async (t) => {
   const figures = await measureIdle(0, 1000);
   if (figures.nodes.length === 0) return t.skip('needs /proc');
   assert.deepEqual(
@@ -75,14 +75,14 @@ test('bench idle: monitors three nodes externally [full]', async (t) => {
   assert.match(describeIdle(figures), /^ {2}leader +CPU [\d.]+ %, \d+ wakes\/s; node \d+ MB /m);
 });
 
-test('bench mdns: records the responses to its queries on a private LAN [full]', async (t) => {
+test('the mDNS benchmark records the responses to its queries on a private LAN [full]', async (t) => {
   const figures = await measureMdns(1, 4000);
   if (typeof figures === 'string') return t.skip(figures);
   assert.ok(figures.floodResponses > 0 && figures.floodResponses < 2, `${figures.floodResponses}`);
   assert.match(describeMdns(figures), /^ {2}with 20 queries a second: [\d.]+ responses /m);
 });
 
-test('bench memory: completes every kind of run, and samples the nodes [full]', async (t) => {
+test("the memory benchmark completes every workload and samples each node's memory use [full]", async (t) => {
   const samples = await measureMemory(10, 5);
   if (samples.length === 0) return t.skip('needs /proc');
   for (const { heapMb, rssMb } of samples.flatMap(({ leader, follower }) => [leader, follower]))
@@ -90,7 +90,7 @@ test('bench memory: completes every kind of run, and samples the nodes [full]', 
   assert.match(describeMemory(samples), /^ +5 +\d+ .*\n +10 +\d+ /m);
 });
 
-test('bench simulator: forms a cluster in a browser and measures frames [full]', async (t) => {
+test('the simulator benchmark forms a cluster in a browser and measures frame times [full]', async (t) => {
   const figures = await measureSimulator([{ machines: 3, steps: 10 }], 20);
   if (figures === undefined) return t.skip('needs Linux and Chromium');
   assert.ok(figures[0]!.formedMs > 0);
@@ -100,7 +100,7 @@ test('bench simulator: forms a cluster in a browser and measures frames [full]',
   );
 });
 
-test('bench page: a timeout names the awaited event and adds diagnostics', async () => {
+test('a timeout in the web UI benchmark names the awaited event and includes diagnostics', async () => {
   const never = new Promise<never>(() => undefined);
   await assert.rejects(
     within(5, 'a card', never, () => Promise.resolve('the page shows "gone"')),
@@ -112,7 +112,7 @@ test('bench page: a timeout names the awaited event and adds diagnostics', async
   assert.equal(await within(60_000, 'a card', Promise.resolve(3)), 3);
 });
 
-test('bench page: opens and measures each view of a run [full]', async (t) => {
+test('the web UI benchmark opens and measures each view of a run [full]', async (t) => {
   const figures = await measurePage([200], 1, { logMiB: 1, tabs: 2, kills: 0 });
   if (figures === undefined) return t.skip('needs Chromium');
   const [, { cpuMs }] = figures as [PageFigures, PageFigures];
@@ -123,7 +123,7 @@ test('bench page: opens and measures each view of a run [full]', async (t) => {
   assert.doesNotMatch(text, /NaN|KB .* exceeded/);
 });
 
-test('bench makespan: plans for 4 and 16 slots are no longer than the HLFET baseline [full]', (t) => {
+test('the makespan on 4 and 16 slots is no worse than that of the HLFET baseline scheduler [full]', (t) => {
   const rows = planAll(workloads());
   if (rows.length === 0) return t.skip('the recorded workflows are missing');
   assert.ok(rows.length >= 34);
@@ -134,7 +134,7 @@ test('bench makespan: plans for 4 and 16 slots are no longer than the HLFET base
   assert.ok(mean <= 0.995, `${mean}`);
 });
 
-test('bench makespan, with files: accounting for transfers gives shorter plans [full]', () => {
+test('accounting for file transfers shortens the makespan in the benchmark [full]', () => {
   const rows = planFiles(syntheticWorkloads(), [4, 16]);
   for (const { graph, slots, plannedOverBlind, plannedMovedMib, blindMovedMib } of rows)
     assert.ok(plannedOverBlind <= 1.01 && plannedMovedMib <= blindMovedMib, `${graph} on ${slots}`);

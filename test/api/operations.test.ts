@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { targetOf } from '../../src/api/target.ts';
 import { declaredFields, presenter, time } from '../../src/api/view.ts';
 
-test('encodes path and query parameters, preserving slashes in file paths', () => {
+test('the API client encodes path and query parameters, preserving slashes in file paths', () => {
   const input = { params: { claim: 'a/b', path: 'c/d e' }, query: { x: '&', y: undefined, z: 0 } };
   assert.deepEqual(targetOf('PUT /claims/{claim}/outputs/{path}', input), {
     method: 'PUT',
@@ -15,7 +15,7 @@ test('encodes path and query parameters, preserving slashes in file paths', () =
   });
 });
 
-test('formats nested times without reordering fields or changing the view', () => {
+test('API responses format nested timestamps without reordering fields or mutating the source object', () => {
   const item = z.strictObject({
     at: time.meta({ description: 'A time' }).exactOptional(),
     ms: z.number(),
@@ -28,7 +28,7 @@ test('formats nested times without reordering fields or changing the view', () =
   assert.deepEqual(view[0], { ms: 1, at: 1000 });
 });
 
-test('selects and orders the fields of a view', () => {
+test('an API response contains only the fields of its schema, in schema order', () => {
   const schema = z.strictObject({ a: z.int(), b: z.int(), c: z.int().exactOptional() });
   const view = { b: 2, internal: 0, a: 1 };
   assert.deepEqual(Object.keys(declaredFields(schema, view)), ['a', 'b']);
@@ -42,7 +42,7 @@ function filesWith(glob: string, pattern: RegExp): string[] {
     .sort();
 }
 
-test('no handler registers its own route or reads the request key header', () => {
+test('no API handler registers its own route or reads the request key header', () => {
   assert.deepEqual(filesWith('http/**/*.ts', /\b(?:app|scope)\.(?:route|get|post|put|delete)\b/), [
     'route.ts',
     'web-files.ts',
@@ -54,7 +54,7 @@ test('no handler registers its own route or reads the request key header', () =>
   ]);
 });
 
-test('the clients import only types from the table of operations', () => {
+test('API clients import only types from the API definition', () => {
   assert.deepEqual(
     filesWith('{cli,web}/**/*.{ts,tsx}', /^import (?!type )[^;]*http\/operations\.ts'/m),
     [],

@@ -83,7 +83,7 @@ test(
 );
 
 test(
-  'a tag must match the versions, the changelog and the checkout [full]',
+  'a release tag must match the package version, the changelog and the checked-out commit [full]',
   needs('git', 'bash'),
   (t) => {
     const shell = repository(t);
@@ -101,7 +101,7 @@ test(
 );
 
 test(
-  'the checksums cover the files of this version [full]',
+  'the release checksums cover the files of the current version [full]',
   needs('git', 'bash', 'sha256sum'),
   (t) => {
     const shell = repository(t);

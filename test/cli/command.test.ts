@@ -17,7 +17,7 @@ function filesWith(pattern: RegExp): string[] {
     .map((file) => file.replaceAll('\\', '/'));
 }
 
-test('commands, options and untyped requests are each created in one file', () => {
+test('command registration, option creation and raw API requests are each confined to one source file', () => {
   assert.deepEqual(filesWith(/\.(?:command|action|option|addOption)\(/), ['command.ts']);
   assert.deepEqual(filesWith(/new Option\(/), ['flags.ts']);
   assert.deepEqual(filesWith(/[cC]lient\s*\.request\(|'idempotency-key'/), ['client/client.ts']);

@@ -110,7 +110,7 @@ const report = `export async function runProcess(argv) {
 }`;
 
 test(
-  're-executes with the bundled Node.js, preserving arguments and exit code',
+  'the CLI restarts itself with the bundled Node.js, preserving its arguments and exit code',
   { skip },
   async (t) => {
     for (const nodeModules of ['beside', 'above'] as const) {
@@ -138,19 +138,23 @@ test('prints the required version if no newer Node.js is available', { skip }, a
   }
 });
 
-test('finds Node.js in the directory of the suggested install command', { skip }, async (t) => {
-  const script = packageWith(t, report, 'none');
-  const env = { XDG_DATA_HOME: join(dirname(script), "user's data") };
-  const advised = start(script, [], env);
-  await advised.ended;
-  const [, quoted] =
-    /npm install --prefix (.+) node@npm:node-\S+@24\n/.exec(advised.output()) ?? [];
-  const prefix = execFileSync('sh', ['-c', `printf %s ${quoted}`], { encoding: 'utf8' });
-  assert.equal(prefix, join(env.XDG_DATA_HOME, 'skein-node'));
-  mkdirSync(join(prefix, 'node_modules'), { recursive: true });
-  symlinkSync(join(root, 'node_modules', 'node'), join(prefix, 'node_modules', 'node'));
-  assert.deepEqual(await start(script, [], env).ended, [7, null]);
-});
+test(
+  'the CLI finds a Node.js binary that was installed with the suggested command',
+  { skip },
+  async (t) => {
+    const script = packageWith(t, report, 'none');
+    const env = { XDG_DATA_HOME: join(dirname(script), "user's data") };
+    const advised = start(script, [], env);
+    await advised.ended;
+    const [, quoted] =
+      /npm install --prefix (.+) node@npm:node-\S+@24\n/.exec(advised.output()) ?? [];
+    const prefix = execFileSync('sh', ['-c', `printf %s ${quoted}`], { encoding: 'utf8' });
+    assert.equal(prefix, join(env.XDG_DATA_HOME, 'skein-node'));
+    mkdirSync(join(prefix, 'node_modules'), { recursive: true });
+    symlinkSync(join(root, 'node_modules', 'node'), join(prefix, 'node_modules', 'node'));
+    assert.deepEqual(await start(script, [], env).ended, [7, null]);
+  },
+);
 
 test(
   'the wrapper forwards signals, and exits with the signal that killed its child',

@@ -10,7 +10,7 @@ import { commandTree, programOf, TestBed } from './harness.ts';
 
 const script = import.meta.filename;
 
-test('each command name or alias registers only its own command', async () => {
+test('at startup, the CLI registers only the command that was invoked by name or alias', async () => {
   const namesIn = ({ commands }: DocumentedCommand): string[] =>
     commands.flatMap((command) => [command.name(), ...command.aliases()]);
   for (const name of namesIn(commandTree()[0]!)) {

@@ -32,7 +32,7 @@ const problem =
       .end(JSON.stringify({ code, detail: `${code} here`, status }));
 const ok: RequestListener = (_request, response) => void response.end('{"fine":true}');
 
-test('fails over to the next endpoint, and prefers it from then on', async (t) => {
+test('the client fails over to the next endpoint, and prefers it from then on', async (t) => {
   let asked = 0;
   const broken = await serve(t, (request) => {
     asked++;
@@ -45,7 +45,7 @@ test('fails over to the next endpoint, and prefers it from then on', async (t) =
   assert.equal(asked, 1);
 });
 
-test('retries when a node drops the connection during startup', async (t) => {
+test('the client retries when a node drops the connection during startup', async (t) => {
   let left = 2;
   const starting = await serve(t, (request, response) =>
     left-- > 0 ? void request.socket.destroy() : ok(request, response),
@@ -60,7 +60,7 @@ test('retries when a node drops the connection during startup', async (t) => {
   );
 });
 
-test('retries a "no leader" error until a leader is elected or the deadline passes', async (t) => {
+test('the client retries after a "no leader" error until a leader is elected or the deadline passes', async (t) => {
   let left = 2;
   const electing = await serve(t, (request, response) =>
     left-- > 0 ? problem('NO_LEADER', 503)(request, response) : ok(request, response),
@@ -87,7 +87,7 @@ test('writes wait longer than reads while a node has no leader', async (t) => {
   await assert.rejects(client.request('POST', '/x'), (error) => isSkeinError(error, 'NO_QUORUM'));
 });
 
-test('does not retry a rejected request', async (t) => {
+test('the client does not retry a rejected request', async (t) => {
   let asked = 0;
   const refusing = await serve(t, (request, response) => {
     asked++;
@@ -99,7 +99,7 @@ test('does not retry a rejected request', async (t) => {
   assert.equal(asked, 1);
 });
 
-test('reports an endpoint that is not a Skein node', async (t) => {
+test('the client reports an endpoint that is not a Skein node', async (t) => {
   const answers: [RequestListener, RegExp][] = [
     [
       (_request, response) => void response.end('<html>hello'),
@@ -122,7 +122,7 @@ test('reports an endpoint that is not a Skein node', async (t) => {
   }
 });
 
-test('skips a node that times out', async (t) => {
+test('the client skips a node that times out', async (t) => {
   const hanging = await serve(t, () => undefined);
   const fine = await serve(t, ok);
   assert.deepEqual(
@@ -135,7 +135,7 @@ test('skips a node that times out', async (t) => {
   );
 });
 
-test('sends the token to TCP endpoints', async (t) => {
+test('the client sends the API token to TCP endpoints', async (t) => {
   const seen: unknown[] = [];
   const endpoint = await serve(t, (request, response) => {
     seen.push(request.headers.authorization);
@@ -162,7 +162,7 @@ test('reports an interrupted file transfer as a network error [full]', async (t)
   );
 });
 
-test('a long-idle stream gets the full reconnection timeout [full]', async (t) => {
+test('an event stream that disconnects after a long idle period gets the full reconnection timeout [full]', async (t) => {
   let left = 0;
   const quiet = await serve(t, (request, response) => {
     if (left++ === 1) return void request.socket.destroy();
@@ -204,7 +204,7 @@ test('a broken event stream resumes on another node from the last event ID', asy
   assert.deepEqual(asked, ['0', '1']);
 });
 
-test('an event stream gives up when no node is found in time', async () => {
+test('an event stream fails if no node is reachable before the timeout', async () => {
   const client = new Client({ endpoints: () => [dead], reconnectMs: 10 });
   await assert.rejects(
     async () => {
@@ -263,7 +263,7 @@ test('an upload waits for a slow source, but times out if the node stops reading
   await assert.rejects(upload(mute, Readable.from(slowly())), /the request timed out/);
 });
 
-test('a request is repeated after a 429 only if the node marks it as retryable', async (t) => {
+test('a request is retried after HTTP 429 only if the node marks it as retryable', async (t) => {
   const refusals = [{ retryable: true }, {}];
   const busy = await serve(t, (_request, response) => {
     const detail = `${refusals.length} left`;

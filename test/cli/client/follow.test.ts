@@ -28,7 +28,7 @@ function playWaves(api: FakeNode, runId: string): void {
   api.finish(runId, 'succeeded');
 }
 
-test('run without a terminal prints one line per transition, then the summary', async (t) => {
+test('without a terminal, `skein run` prints one line per state change and then a summary', async (t) => {
   const bed = new TestBed(t);
   const { api, listener } = await bed.serve();
   writeFileSync(join(bed.home, 'four.yaml'), fourModulesYaml);
@@ -56,7 +56,7 @@ test('run without a terminal prints one line per transition, then the summary', 
   assert.equal(code, 0);
 });
 
-test('the first line is the same before and after a list is expanded', async (t) => {
+test('following a run prints the same header before and after a foreach module is expanded', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const yaml = 'name: p\nmodules: { a: { run: a }, w: { foreach: [1, 2, 3], run: w } }';
@@ -192,7 +192,7 @@ test('prints plain lines when TERM=dumb or in CI', async (t) => {
   assert.ok(coloured.stdout.includes('\u001b[32mSuccess'));
 });
 
-test('Ctrl-C detaches, prints how to reattach, and leaves the run running [full]', async (t) => {
+test('Ctrl-C detaches without stopping the run, and prints how to reattach [full]', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -248,7 +248,7 @@ test('--place-timeout exits with 5 and explains why nothing was scheduled', asyn
   assert.match(stderr, /No module could be scheduled: FetchData: no node has the label gpu/);
 });
 
-test('sends only one explain request at a time to a slow node', async (t) => {
+test("the CLI waits for a slow node's response before requesting wait reasons again", async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -266,7 +266,7 @@ test('sends only one explain request at a time to a slow node', async (t) => {
   assert.equal(most, 1);
 });
 
-test('does not repeat a recently printed wait reason', async (t) => {
+test('the CLI does not repeat a recently printed reason for waiting', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -285,7 +285,7 @@ test('does not repeat a recently printed wait reason', async (t) => {
   );
 });
 
-test('reports a hedged execution, and includes its events in jsonl', async (t) => {
+test('the CLI reports a hedged execution, and includes its events in JSONL output', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -307,7 +307,7 @@ test('reports a hedged execution, and includes its events in jsonl', async (t) =
   );
 });
 
-test('reports that a followed run was paused', async (t) => {
+test('the CLI reports when the run it is following is paused', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -322,7 +322,7 @@ test('reports that a followed run was paused', async (t) => {
   assert.equal((await watching.done).code, 0);
 });
 
-test('a followed run fails over to another local node without duplicating output', async (t) => {
+test('while following a run, the CLI fails over to another local node without duplicating output', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   const first = await bed.serve(api, 0);
@@ -342,7 +342,7 @@ test('a followed run fails over to another local node without duplicating output
   assert.equal(stdout.match(/FetchData succeeded/g)?.length, 1);
 });
 
-test('fills in missed events from the final run state', async (t) => {
+test("the CLI reconstructs missed events from the run's final state", async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   // This node replays no history, as after a restart.
@@ -356,7 +356,7 @@ test('fills in missed events from the final run state', async (t) => {
   assert.match(stdout, /00:00:08 PublishResults succeeded in 00:00:02 on node1\n/);
 });
 
-test('handles the history and completion of 5,000 modules in one burst [full]', async (t) => {
+test('following a run handles a burst of events from 5,000 modules [full]', async (t) => {
   const bed = new TestBed(t);
   const api = new FakeNode();
   await bed.serve(api);

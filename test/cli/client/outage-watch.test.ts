@@ -9,7 +9,7 @@ const countdown = (seconds: number): object => ({
   health: { code: 'no-quorum', summary: `This node takes over in ${seconds} seconds.` },
 });
 
-test('a followed run reports a countdown, a lost connection and the recovery', async (t) => {
+test('while following a run, the CLI reports a takeover countdown, a lost connection and recovery', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const answers = [
     countdown(7),

@@ -37,7 +37,7 @@ test('parses the examples in the SSE standard', () => {
   );
 });
 
-test('handles all line endings, a byte order mark, unknown fields and an ID with NUL', () => {
+test('the SSE parser handles all line endings, a byte order mark, unknown fields and an ID with NUL', () => {
   assert.deepEqual(
     parse(['\uFEFFevent: a\rdata: 1\r\r', 'event: b\r\ndata: 2\r\n\r\n']).map(({ event, data }) => [
       event,
@@ -60,7 +60,7 @@ test('handles all line endings, a byte order mark, unknown fields and an ID with
   assert.equal(parser.retryMs, 250);
 });
 
-test('rejects an unterminated event at the size limit', () => {
+test('the SSE parser rejects an unterminated event at the size limit', () => {
   for (const chunks of [
     ['data: ', 'x'.repeat(60), 'x'.repeat(60)],
     Array.from({ length: 20 }, () => 'data: 12345678\n'),
@@ -115,7 +115,7 @@ const piece = fc.oneof(
   fc.string({ maxLength: 5, unit: 'binary' }),
 );
 
-test('parses the same events regardless of chunk boundaries', () => {
+test('the SSE parser returns the same events however the input is split', () => {
   fc.assert(
     fc.property(
       fc.array(piece, { maxLength: 60 }),
@@ -136,7 +136,7 @@ test('parses the same events regardless of chunk boundaries', () => {
   );
 });
 
-test('event data round-trips', () => {
+test('server-sent event data is unchanged after encoding and parsing', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.nat(), (data, id) => {
       assert.deepEqual(parse([`id: ${id}\nevent: run\ndata: ${JSON.stringify(data)}\n\n`]), [

@@ -22,7 +22,7 @@ async function finishedRun() {
   return { first, last: presentRun(await api.run(runId)), events: api.events.map(presentEvent) };
 }
 
-test('each change is reported once, in order', async () => {
+test('the progress tracker reports each state change once, in order', async () => {
   const { first, last, events } = await finishedRun();
   const tracker = new RunTracker(first);
   assert.deepEqual(tracker.counts, { total: 4, running: 0, done: 0, ready: 2, waiting: 2 });
@@ -40,7 +40,7 @@ test('each change is reported once, in order', async () => {
   assert.deepEqual(tracker.reconcile(last), []);
 });
 
-test('reports a cache hit once', async () => {
+test('the progress tracker reports a cache hit once', async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);
   const change = tracker.apply({
@@ -54,7 +54,7 @@ test('reports a cache hit once', async () => {
   );
 });
 
-test('ignores duplicate and stale events', async () => {
+test('the progress tracker ignores duplicate and stale events', async () => {
   const { first, last, events } = await finishedRun();
   fc.assert(
     fc.property(fc.array(fc.nat(events.length - 1), { maxLength: 40 }), (again) => {
@@ -78,7 +78,7 @@ test('ignores duplicate and stale events', async () => {
   );
 });
 
-test('accepts current-state events that share a sequence number', async () => {
+test('the progress tracker accepts several state events with the same sequence number', async () => {
   const { first, events, last } = await finishedRun();
   const tracker = new RunTracker(first);
   tracker.apply(events[2] as RunEventJson);
@@ -114,7 +114,7 @@ test("measures a module's running time from its assignment, even if the event is
   assert.match(block, /FetchData {2}node1 00:00:04/);
 });
 
-test('ignores events for modules that are not in the run', async () => {
+test('the progress tracker ignores events for modules that are not in the run', async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);
   assert.equal(
@@ -123,7 +123,7 @@ test('ignores events for modules that are not in the run', async () => {
   );
 });
 
-test('counts foreach items instead of their parent module', () => {
+test('the progress tracker counts foreach items instead of their parent module', () => {
   const { runId, ...common } = {
     runId: 'r',
     sequence: 1,

@@ -129,7 +129,7 @@ test('`exec`, `runs rm` and `secret rm` are idempotent for the same request key 
   assert.deepEqual(await skein('secret list -o name'), ['A']);
 });
 
-test('queue placement sets the policy, and ignores a repeated request key [full]', async (t) => {
+test('`queue placement` sets the placement policy, and ignores a repeated request key [full]', async (t) => {
   const bed = new TestBed(t);
   await startNode(t, bed.env);
   const placement = async (...words: string[]): Promise<string> => {

@@ -11,7 +11,7 @@ import { localTime } from '../../../src/cli/output/format.ts';
 import { FAKE_START, FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { TestBed, fourModulesYaml, parseLines } from '../harness.ts';
 
-test('runs list prints a table, newest first, or a message if there are no runs', async (t) => {
+test('`runs list` prints a table, newest first, or a message if there are no runs', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const none = await bed.run(['runs', 'list']);
@@ -32,7 +32,7 @@ test('runs list prints a table, newest first, or a message if there are no runs'
   );
 });
 
-test('-o prints the same data in machine-readable form', async (t) => {
+test("the -o option prints a command's output in a machine-readable format", async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -55,7 +55,7 @@ test('-o prints the same data in machine-readable form', async (t) => {
   );
 });
 
-test('runs list filters by phase, and shows the total when the list is truncated', async (t) => {
+test('`runs list` filters by phase, and shows the total when the list is truncated', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   api.play((await api.submit(fakeSpec())).runId);
@@ -71,7 +71,7 @@ test('runs list filters by phase, and shows the total when the list is truncated
   assert.match((await bed.run(['ps', '--limit', '1'])).stderr, /2 runs in total/);
 });
 
-test('runs view accepts an ID prefix, and shows the modules and the summary', async (t) => {
+test('`runs view` accepts an ID prefix, and shows the modules and the summary', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   api.play((await api.submit(fakeSpec())).runId);
@@ -91,7 +91,7 @@ test('runs view accepts an ID prefix, and shows the modules and the summary', as
   assert.equal(json.moduleList.length, 4);
 });
 
-test('lists caches and removes them by key', async (t) => {
+test('`skein cache` lists caches and removes them by key', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const cache = { key: 'npm-1', about: 'linux/x64: node_modules', size: 210_000_000 };
@@ -105,7 +105,7 @@ test('lists caches and removes them by key', async (t) => {
   assert.equal((await bed.run(['cache', 'list', '-o', 'name'])).stdout, '');
 });
 
-test('an unknown run or ambiguous prefix exits with 2, an error code and a hint', async (t) => {
+test('an unknown or ambiguous run ID gives exit status 2, an error code and a hint', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const unknown = await bed.run(['runs', 'view', 'nope']);
@@ -120,7 +120,7 @@ test('an unknown run or ambiguous prefix exits with 2, an error code and a hint'
   assert.match((await bed.run(['cancel', '7f'])).stderr, /fits 2 runs/);
 });
 
-test('cancel ends a run, and cancelling again reports a conflict', async (t) => {
+test('`skein cancel` ends a run, and cancelling again reports a conflict', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   await api.submit(fakeSpec());
@@ -132,7 +132,7 @@ test('cancel ends a run, and cancelling again reports a conflict', async (t) => 
   assert.match(second.stderr, /RUN_FINAL/);
 });
 
-test('runs wait reports the outcome in its exit code', async (t) => {
+test('`runs wait` reports the outcome in its exit code', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -146,7 +146,7 @@ test('runs wait reports the outcome in its exit code', async (t) => {
   assert.equal((await bed.run(['runs', 'wait', '7f02'])).code, 1);
 });
 
-test('run -d submits once per request key and prints the id', async (t) => {
+test('`run -d` submits one run per request key and prints the run ID', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(join(bed.home, 'four.yaml'), fourModulesYaml);
@@ -201,7 +201,7 @@ test('individual parameters override --params-file', async (t) => {
   );
 });
 
-test('the priority and parallelism flags of run override the pipeline file', async (t) => {
+test('the priority and parallelism flags of `skein run` override the pipeline file', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   writeFileSync(
@@ -287,7 +287,7 @@ test('lists, drains and undrains nodes', async (t) => {
   assert.match((await bed.run(['node', 'drain', 'node'])).stderr, /"node" matches 3 nodes/);
 });
 
-test('node view shows the CPU model and machine type from the API', async (t) => {
+test('`node view` shows the CPU model and machine type from the API', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const view = async (): Promise<string> => (await bed.run(['node', 'view', 'node2'])).stdout;
@@ -299,7 +299,7 @@ test('node view shows the CPU model and machine type from the API', async (t) =>
   assert.match(await view(), /^CPU: +Cortex-A72\nType: +sbc$/m);
 });
 
-test('node list, node view and status show node conditions', async (t) => {
+test('`node list`, `node view` and `status` show node conditions', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const trouble = { code: 'disk-full', text: 'only 12 MiB are free', forMs: 130_000 };
@@ -322,7 +322,7 @@ test('node list, node view and status show node conditions', async (t) => {
   );
 });
 
-test('status shows a notification that was not delivered', async (t) => {
+test('`skein status` shows a notification that was not delivered', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const where = { receiver: '', pipeline: 'backup', address: 'https://ntfy.sh' };
@@ -335,7 +335,7 @@ test('status shows a notification that was not delivered', async (t) => {
   );
 });
 
-test('status shows a merge, and why it is blocked', async (t) => {
+test('`skein status` shows a pending merge and why it is blocked', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { nodeId, name } = api.members[1]!;
@@ -356,7 +356,7 @@ test('status shows a merge, and why it is blocked', async (t) => {
   ]);
 });
 
-test('status shows the leader, the voters and how many nodes can fail', async (t) => {
+test('`skein status` shows the leader, the voters and how many nodes can fail', async (t) => {
   const bed = new TestBed(t);
   const { api, listener } = await bed.serve();
   const { code, stdout } = await bed.run(['status']);
@@ -396,7 +396,7 @@ test('status shows the leader, the voters and how many nodes can fail', async (t
   assert.equal(lost.stderr, 'This data is 12s old: the node cannot reach a quorum.\n');
 });
 
-test('status shows no term or log indexes on a node without a log', async (t) => {
+test('`skein status` shows no term or log indexes on a node without a log', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   api.cluster = { ...api.cluster, term: 0, commitIndex: 0, appliedIndex: 0 };
@@ -436,7 +436,7 @@ test('pipeline subcommands work without a node', async (t) => {
   assert.match(param.stderr, /PARAM_INVALID[^]*cfr[^]*crf/);
 });
 
-test('key show prints the join command, and never creates a key', async (t) => {
+test('`key show` prints the join command, and never creates a key', async (t) => {
   const bed = new TestBed(t);
   const none = await bed.run(['key', 'show']);
   assert.equal(none.code, 2);
@@ -513,7 +513,7 @@ test('a mistyped command exits with 2 and suggests a correction', async (t) => {
   }
 });
 
-test('empty and dot-only names are treated as unknown, over a socket and over TCP', async (t) => {
+test('names that are empty or consist of dots are reported as unknown over both Unix sockets and TCP', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   for (const name of ['', '.', '..']) {
@@ -535,7 +535,7 @@ test('empty and dot-only names are treated as unknown, over a socket and over TC
   }
 });
 
-test('a key on the command line is rejected without being echoed', async (t) => {
+test('a cluster key on the command line is rejected without being echoed', async (t) => {
   const bed = new TestBed(t);
   for (const argv of [
     ['--key', 'sesame'],
@@ -601,7 +601,7 @@ test('finds nodes through local sockets, --data-dir, --api and SKEIN_API', async
   );
 });
 
-test('runs download reports that a run has no artifacts, and whether any are pending', async (t) => {
+test('`runs download` reports that a run has no artifacts, and whether any are pending', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

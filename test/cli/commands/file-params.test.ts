@@ -104,7 +104,7 @@ test('a failed file upload exits with 2 and submits nothing', async (t) => {
   assert.equal(api.submitted.length, 0);
 });
 
-test('uploads files again if their node goes offline before submission', async (t) => {
+test('the CLI uploads files again if the node holding them goes offline before submission', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   const submit = api.submit.bind(api);
@@ -120,7 +120,7 @@ test('uploads files again if their node goes offline before submission', async (
   assert.equal(api.submitted.length, 1);
 });
 
-test('validate, plan and graph require the files but not a node', async (t) => {
+test('`validate`, `plan` and `graph` need the input files but not a running node', async (t) => {
   const bed = withFiles(new TestBed(t));
   for (const verb of ['validate', 'plan', 'graph']) {
     const fine = await bed.run(['pipeline', verb, 'p.yaml', '-p', 'src=a b.txt', '-p', 'all=many']);

@@ -52,7 +52,7 @@ modules:
     requires: { memory: 1024B }
 `;
 
-test('pipeline import writes to standard output or a file, and does not overwrite by default', async (t) => {
+test('`pipeline import` writes to standard output or a file, and does not overwrite by default', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'wf.json'), workflow);
   const note = 'note: 1 task shorter than half a millisecond: planned as 1 ms\n';
@@ -141,7 +141,7 @@ test('an imported pipeline can be validated, planned and submitted', async (t) =
   );
 });
 
-test('rejects a missing or non-text file, an invalid scale and a missing directory', async (t) => {
+test('`pipeline import` rejects a missing or non-text file, an invalid scale and a missing directory', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'wf.json'), workflow);
   writeFileSync(join(bed.home, 'bytes'), Buffer.from([0x7b, 0xff, 0xfe]));
@@ -220,7 +220,7 @@ Imported 1 module from .github/workflows/part.yml (GitHub Actions) into part.yam
   );
 });
 
-test('--out never replaces a workflow, and warns about a subdirectory [full]', async (t) => {
+test('importing with --out never overwrites a workflow file, and warns if the target is a subdirectory [full]', async (t) => {
   const bed = new TestBed(t);
   const folder = join(bed.home, '.github/workflows');
   mkdirSync(folder, { recursive: true });
@@ -241,7 +241,7 @@ test('--out never replaces a workflow, and warns about a subdirectory [full]', a
   assert.doesNotMatch(await into('ci.yaml'), /warning/);
 });
 
-test('a possible behaviour difference fails an import only with --strict', async (t) => {
+test('an import fails on possible differences in behaviour only with --strict', async (t) => {
   const bed = new TestBed(t);
   for (const job of [
     { script: '[ -z "$http_proxy" ] || echo proxied' },

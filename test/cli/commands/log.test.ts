@@ -81,7 +81,7 @@ function damaged(image: Image): Image {
   return flipped(image, segment, frames[Math.floor(frames.length / 2)]! + 40);
 }
 
-test('shows a damaged log, and recovers its readable entries after confirmation', async (t) => {
+test('the CLI shows a damaged log, and recovers its readable entries after confirmation', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(machine.accepted(20));
   machine.store(image);
@@ -124,7 +124,7 @@ test('restoring an archived log archives the current one', async (t) => {
   );
 });
 
-test('recovery lists possible log replicas, and creates a separate cluster if forced', async (t) => {
+test('log recovery lists possible log replicas, and creates a separate cluster if forced', async (t) => {
   for (const as of ['voters', 'standbys'] as const) {
     const machine = await Machine.make(t);
     const image = damaged(joinedBy(machine.accepted(20), 'branta', as));
@@ -145,7 +145,7 @@ test('recovery lists possible log replicas, and creates a separate cluster if fo
   }
 });
 
-test('identifies replicas from a damaged snapshot where possible', async (t) => {
+test('log recovery identifies replicas from a damaged snapshot where possible', async (t) => {
   const places = [
     {
       at: (bytes: Uint8Array) => bytes.length - 20,
@@ -176,7 +176,7 @@ test('identifies replicas from a damaged snapshot where possible', async (t) => 
   }
 });
 
-test('a member whose join entry was lost counts as a possible replica', async (t) => {
+test('log recovery treats a member as a possible replica even if its join entry was lost', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(visitedBy(machine.accepted(20), 'branta'));
   machine.store(image);
@@ -184,7 +184,7 @@ test('a member whose join entry was lost counts as a possible replica', async (t
   assert.match(asked.stderr, /branta may have an intact copy of the log/);
 });
 
-test('restores the lost identity of an intact multi-voter log', async (t) => {
+test('log recovery restores a lost node identity if the log is intact and has several voters', async (t) => {
   const machine = await Machine.make(t);
   const image = joinedBy(machine.accepted(4), 'branta', 'voters');
   machine.store(without(image, 'identity'));
@@ -193,7 +193,7 @@ test('restores the lost identity of an intact multi-voter log', async (t) => {
   assert.deepEqual(machine.stored('log'), image);
 });
 
-test('recovery pauses runs whose effectful modules may already have executed', async (t) => {
+test('log recovery pauses runs whose effectful modules may already have executed', async (t) => {
   const machine = await Machine.make(t);
   machine.store(damaged(machine.accepted(4, { effectful: true })));
   const done = await machine.bed.run(['log', 'recover', '--yes']);
@@ -202,7 +202,7 @@ test('recovery pauses runs whose effectful modules may already have executed', a
   assert.ok([...salvaged.state.runs.values()].every(({ phase }) => phase === 'paused'));
 });
 
-test('recovery lists webhooks whose redelivery could repeat a side effect', async (t) => {
+test('log recovery lists webhooks whose redelivery could repeat a side effect', async (t) => {
   const machine = await Machine.make(t);
   const now = 1_700_000_000_500;
   const webhook = {
@@ -239,7 +239,7 @@ test('recovery lists webhooks whose redelivery could repeat a side effect', asyn
   assert.deepEqual(stdout.match(/\w+(?= cannot recognise webhook deliveries)/g), ['deploy']);
 });
 
-test('does not modify the log of a running node, or a log without runs', async (t) => {
+test('log recovery does not modify the log of a running node, or a log without runs', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(machine.accepted(2));
   machine.store(image);

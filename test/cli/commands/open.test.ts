@@ -6,7 +6,7 @@ import test from 'node:test';
 import { until } from '../../e2e/support/until.ts';
 import { TestBed } from '../harness.ts';
 
-test('prints a login link with --print or without a browser', async (t) => {
+test('`skein open` prints a login link if --print is given or no browser is available', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   for (const argv of [['open'], ['open', '--print'], ['open', '--api', listener.url]]) {
@@ -20,7 +20,7 @@ test('prints a login link with --print or without a browser', async (t) => {
   }
 });
 
-test('omits the token from the URL when the browser belongs to the same user', async (t) => {
+test('`skein open` omits the token from the URL when the browser belongs to the same user', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   const program = join(bed.home, 'browser');

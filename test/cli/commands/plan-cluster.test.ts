@@ -67,7 +67,7 @@ async function filmBed(t: test.TestContext, earlier: boolean): Promise<TestBed> 
 
 const planned = ['pipeline', 'plan', 'film.yaml', '--cluster', '-p', 'src=src.mkv'];
 
-test("shows each module's node, the start order and the duration", async (t) => {
+test("a cluster plan shows each module's node, the start order and the estimated duration", async (t) => {
   const bed = await filmBed(t, true);
   const { stdout, code, stderr } = await bed.run(planned);
   assert.equal(code, 0, stderr);
@@ -108,7 +108,7 @@ test("shows each module's node, the start order and the duration", async (t) => 
   });
 });
 
-test('reports that there is no earlier run to base estimates on', async (t) => {
+test('a cluster plan reports when there is no earlier run to base estimates on', async (t) => {
   const bed = await filmBed(t, false);
   const { stdout } = await bed.run(planned);
   assert.match(
@@ -126,7 +126,7 @@ test('reports that there is no earlier run to base estimates on', async (t) => {
   );
 });
 
-test('a cluster plan rejects a worker count and requires a node', async (t) => {
+test('planning against a cluster requires a running node and rejects an explicit worker count', async (t) => {
   const bed = await filmBed(t, false);
   const both = await bed.run([...planned, '--workers', '3']);
   assert.deepEqual([both.code, /--cluster uses the current nodes/.test(both.stderr)], [2, true]);
@@ -136,7 +136,7 @@ test('a cluster plan rejects a worker count and requires a node', async (t) => {
   assert.equal((await alone.run(planned)).code, 3);
 });
 
-test('assumes that unprobed tools are installed, but reports a missing standard tool', async (t) => {
+test('a cluster plan assumes that unchecked tools are installed, but reports a missing standard tool', async (t) => {
   const bed = await filmBed(t, false);
   const planOf = async (tool: string): Promise<string> => {
     const text = `modules: { pack: { run: pack, requires: { tools: { ${tool}: ">=2" } } } }`;

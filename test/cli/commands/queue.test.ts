@@ -50,7 +50,7 @@ test('`runs pause` and `runs resume` handle repeated calls and finished runs', a
   assert.equal((await bed.run(['runs', 'pause', 'zz'])).code, 2);
 });
 
-test('runs rerun can detach, follow, or report a rejection', async (t) => {
+test('`runs rerun` follows or detaches from the new run, and reports a rejected request', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -187,7 +187,7 @@ test('the queue can be inspected, paused and resumed', async (t) => {
   assert.equal((await bed.run(['queue', 'resume'])).stdout, 'the queue was not paused\n');
 });
 
-test('module list, module explain and runs view show wait reasons', async (t) => {
+test('`module list`, `module explain` and `runs view` show why a module is waiting', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit({
@@ -294,7 +294,7 @@ test('module list, module explain and runs view show wait reasons', async (t) =>
   );
 });
 
-test('node view shows the details of a node', async (t) => {
+test('`node view` shows the details of a node', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -315,7 +315,7 @@ test('node view shows the details of a node', async (t) => {
   assert.equal((await bed.run(['node', 'view', 'nobody'])).code, 2);
 });
 
-test('runs wait reports that the run or the queue is paused', async (t) => {
+test('`runs wait` reports that the run or the queue is paused', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

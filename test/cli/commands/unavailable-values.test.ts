@@ -15,7 +15,7 @@ class NodeWithoutValues extends FakeNode {
   }
 }
 
-test('commands still display a run with unavailable values, and report which are missing', async (t) => {
+test('the CLI displays a run even if some output values are unavailable, and lists the missing ones', async (t) => {
   const cli = new TestBed(t);
   const { api } = await cli.serve(new NodeWithoutValues());
   const { runId } = await api.submit(fakeSpec({ fit: [], report: ['fit'] }));
@@ -49,7 +49,7 @@ for (const command of ['wait', 'watch'])
     assert.equal(code, 1);
   });
 
-test('removes a run through a node that has no space to fetch its values', async (t) => {
+test("a node can remove a run even if it lacks the disk space to fetch the run's output values", async (t) => {
   const cli = new TestBed(t);
   const { api } = await cli.serve();
   const { runId } = await api.submit(fakeSpec({ fit: [] }));

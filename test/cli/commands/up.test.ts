@@ -44,7 +44,7 @@ function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
   return { startNode, stops, given, exit };
 }
 
-test('on a terminal, the banner shows the web UI address and suggests `skein invite`', async (t) => {
+test('on a terminal, the startup banner shows the web UI address and suggests `skein invite`', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(true);
   const running = bed.start([], { startNode, tty: true, env: { NO_COLOR: '1' } });
@@ -72,7 +72,7 @@ test('on a terminal, the banner shows the web UI address and suggests `skein inv
   );
 });
 
-test('does not print an existing key', async (t) => {
+test('`skein up` does not print an existing cluster key', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit } = fakeStart(false);
   const running = bed.start(['up', '--log-format', 'pretty'], {
@@ -85,7 +85,7 @@ test('does not print an existing key', async (t) => {
   assert.equal(stdout.includes(secret), false);
 });
 
-test('the banner shows the preferred address, with a warning if it is loopback', async (t) => {
+test('the startup banner shows the preferred address, with a warning if it is loopback', async (t) => {
   const bed = new TestBed(t);
   const banner = async (addresses: readonly string[], ...flags: string[]): Promise<string> => {
     const joinLines = addresses.map((address) => ({ text: `skein --bootstrap ${address}` }));
@@ -101,7 +101,7 @@ test('the banner shows the preferred address, with a warning if it is loopback',
   assert.match(await banner([], '--log-level', 'debug'), /DEBUG box-NodeAA has started/);
 });
 
-test('without a terminal, prints JSON lines and omits the key', async (t) => {
+test('without a terminal, `skein up` prints JSON lines and omits the cluster key', async (t) => {
   const bed = new TestBed(t);
   const { startNode, exit, given } = fakeStart(true);
   const running = bed.start(

@@ -44,7 +44,7 @@ async function finished(t: TestContext, ...modules: string[]): Promise<TestBed> 
   return bed;
 }
 
-test('downloads one item by display name, or all items of a module', async (t) => {
+test('downloads the artifacts of one item by display name, or of all items in a module', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
   await api.submit(fakeSpec({ count: [], other: [] }));
@@ -71,7 +71,7 @@ test('downloads one item by display name, or all items of a module', async (t) =
   assert.match(none.stderr, /MODULE_NOT_FOUND: .*"count \(part-02\)"/);
 });
 
-test('modules with colliding names get separate directories that never replace run.json', async (t) => {
+test('modules with colliding names get separate download directories that never overwrite run.json', async (t) => {
   const bed = await finished(t, 'a/b', 'a_b', 'run.json', 'tool', '@x:y');
   const { code, stdout, stderr } = await bed.run(['runs', 'download', '7f01', '--out', 'got']);
   assert.equal(code, 0, stderr);
@@ -111,7 +111,7 @@ test('modules with colliding names get separate directories that never replace r
   assert.deepEqual(readdirSync(join(bed.home, 'one')).toSorted(), ['a_b~2', 'run.json']);
 });
 
-test('a write error exits with 2, names the file and leaves no partial file', async (t) => {
+test('a download that cannot write a file names it, exits with code 2 and leaves no partial file', async (t) => {
   const bed = await finished(t, 'a');
   writeFileSync(join(bed.home, 'file'), '');
   mkdirSync(join(bed.home, 'got', 'run.json'), { recursive: true });
@@ -128,7 +128,7 @@ test('a write error exits with 2, names the file and leaves no partial file', as
 });
 
 test(
-  'fails without endless retries if the directory cannot be created',
+  'a download fails instead of retrying forever if its directory cannot be created',
   { skip: process.platform !== 'linux' && 'no /proc' },
   async (t) => {
     const bed = await finished(t, 'a');
@@ -147,7 +147,7 @@ test(
   },
 );
 
-test('handles maximum-length file names, and keeps progress on one line', async (t) => {
+test('a download handles maximum-length file names, and keeps progress on one line', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
   const { runId } = await api.submit(fakeSpec({ a: [] }));
@@ -216,7 +216,7 @@ test('rejects an invalid destination before downloading, and treats - as stdout'
 });
 
 test(
-  'does not replace a destination that is not a regular file',
+  'a download does not replace a destination that is not a regular file',
   { skip: process.platform === 'win32' ? 'no sockets in folders there' : false },
   async (t) => {
     const bed = new TestBed(t);
@@ -232,7 +232,7 @@ test(
   },
 );
 
-test('blob verify continues if a listed blob is removed', async (t) => {
+test('`blob verify` continues if a listed blob is removed', async (t) => {
   const bed = new TestBed(t);
   await bed.serve(new FakeNode());
   const [gone, damaged] = [(await left('gone')).cid, (await left('damaged')).cid];
@@ -324,7 +324,7 @@ test('one write error aborts the remaining downloads', async (t) => {
   assert.match(stderr, /large is a directory/);
 });
 
-test('preserves permissions, timestamps, symlinks and empty directories', async (t) => {
+test('a download preserves permissions, timestamps, symlinks and empty directories', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve(new FakeNode());
   const { runId } = await api.submit(fakeSpec({ build: [] }));
@@ -368,7 +368,7 @@ test('preserves permissions, timestamps, symlinks and empty directories', async 
   }
 });
 
-test('keeps locally modified files under another name', async (t) => {
+test('a download keeps locally modified files under another name', async (t) => {
   const bed = await finished(t, 'a', 'b');
   const download = (): Promise<CliResult> => bed.run(['runs', 'download', '7f01', '--out', 'got']);
   await download();

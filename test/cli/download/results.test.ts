@@ -22,7 +22,7 @@ import type { FakeNode } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
 import { TestBed, type CliResult } from '../harness.ts';
 
-test('strips the literal prefix of a pattern from file names', () => {
+test("downloaded file names omit the literal prefix of the output's glob pattern", () => {
   const cases: [string, string, string][] = [
     ['out/a.jpg', 'out/*.jpg', 'a.jpg'],
     ['out/north/a.jpg', 'out/**/*.jpg', 'north/a.jpg'],
@@ -71,7 +71,7 @@ function namesOf(
   return results.map((result) => names.nameOf(result));
 }
 
-test('prefixes colliding file names with their module, even if only one was produced', () => {
+test('downloads prefix potentially colliding file names with the module name, even if only one file exists', () => {
   const film = ['encode', 'film', 'film.mkv'] as const;
   assert.deepEqual(namesOf({ 'encode.film': 'film.mkv' }, [film]), ['film.mkv']);
   const two = { 'encode.film': 'film.mkv', 'small.film': 'out/Film.mkv' };
@@ -89,7 +89,7 @@ test('prefixes colliding file names with their module, even if only one was prod
   ]);
 });
 
-test('resolves name collisions between outputs, files and directories', () => {
+test('a download resolves name collisions between outputs, files and directories', () => {
   assert.deepEqual(
     namesOf({ 'a.x': 'x/*', 'a.y': 'y/*' }, [
       ['a', 'x', 'log'],
@@ -165,7 +165,7 @@ test('downloads the final artifacts of a partly failed run, and keeps existing f
   assert.deepEqual(readdirSync(join(third.bed.home, 'got')), ['film.mkv'], 'the same is no other');
 });
 
-test('preserves symlinks, empty directories, permissions and timestamps at any destination', async (t) => {
+test('--out preserves symlinks, empty directories, permissions and timestamps at any destination', async (t) => {
   const bed = new TestBed(t);
   const { api }: { api: FakeNode } = await bed.serve();
   const outputs = '{ site: site }';
@@ -233,7 +233,7 @@ test('rejects an invalid --out option before submitting the run', async (t) => {
   assert.equal(api.submitted.length, 0);
 });
 
-test('warns about items whose files were renamed, and suggests a fix', async (t) => {
+test('a download warns about items whose files were renamed, and suggests a fix', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const yaml = 'modules: { enc: { foreach: [a, b, c], run: enc, outputs: { film: "*.mkv" } } }';

@@ -32,7 +32,7 @@ function scratch(t: TestContext): string {
   return directory;
 }
 
-test('only missing and truncated files are written again', { skip }, (t) => {
+test('unpacking the executable again rewrites only missing and truncated files', { skip }, (t) => {
   const root = unpack(join(scratch(t), 'program'), files, contentOf);
   assert.equal(statSync(join(root, 'bin/tool')).mode & 0o777, 0o700);
   const { ino } = statSync(join(root, 'bin/tool'));
@@ -43,21 +43,25 @@ test('only missing and truncated files are written again', { skip }, (t) => {
   assert.equal(statSync(join(root, 'bin/tool')).ino, ino);
 });
 
-test('a directory that other users could change is refused and left empty', { skip }, (t) => {
-  const [shared, link] = [join(scratch(t), 'shared'), join(scratch(t), 'link')];
-  mkdirSync(shared);
-  symlinkSync(shared, link);
-  chmodSync(shared, 0o777);
-  for (const parent of [shared, link])
-    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
-  chmodSync(shared, 0o1777);
-  assert.throws(() => unpack(shared, files, contentOf), /accessible to other users/);
-  assert.deepEqual(readdirSync(shared), []);
-  unpack(join(shared, 'program'), files, contentOf);
-});
+test(
+  'the executable refuses to unpack into a directory that other users can modify',
+  { skip },
+  (t) => {
+    const [shared, link] = [join(scratch(t), 'shared'), join(scratch(t), 'link')];
+    mkdirSync(shared);
+    symlinkSync(shared, link);
+    chmodSync(shared, 0o777);
+    for (const parent of [shared, link])
+      assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /users can write to/);
+    chmodSync(shared, 0o1777);
+    assert.throws(() => unpack(shared, files, contentOf), /accessible to other users/);
+    assert.deepEqual(readdirSync(shared), []);
+    unpack(join(shared, 'program'), files, contentOf);
+  },
+);
 
 test(
-  "another user's or group's directory is refused",
+  'the executable refuses to unpack into a directory owned by another user or group',
   { skip: process.geteuid?.() !== 0 && 'needs root' },
   (t) => {
     const parent = scratch(t);
@@ -70,15 +74,19 @@ test(
   },
 );
 
-test('rejects a directory that is writable by a shared primary group', { skip }, (t) => {
-  const parent = scratch(t);
-  chmodSync(parent, 0o770);
-  const user = { username: 'not-the-name-of-the-group', gid: statSync(parent).gid };
-  const userInfo = t.mock.method(os, 'userInfo', () => user);
-  syncBuiltinESMExports();
-  t.after(() => {
-    userInfo.mock.restore();
+test(
+  'the executable refuses to unpack into a directory writable by a shared primary group',
+  { skip },
+  (t) => {
+    const parent = scratch(t);
+    chmodSync(parent, 0o770);
+    const user = { username: 'not-the-name-of-the-group', gid: statSync(parent).gid };
+    const userInfo = t.mock.method(os, 'userInfo', () => user);
     syncBuiltinESMExports();
-  });
-  assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
-});
+    t.after(() => {
+      userInfo.mock.restore();
+      syncBuiltinESMExports();
+    });
+    assert.throws(() => unpack(join(parent, 'program'), files, contentOf), /a group can write to/);
+  },
+);

@@ -16,7 +16,7 @@ function offered(commandLine: string): string[] {
     .map((line) => line.split('\t')[0]!);
 }
 
-test('every command, option and choice is offered', () => {
+test('shell completion offers every command, option and allowed value', () => {
   for (const command of tree) {
     const name = fullName(command);
     for (const each of command.commands) assert.ok(offered(`${name} `).includes(each.name()), name);
@@ -28,7 +28,7 @@ test('every command, option and choice is offered', () => {
   }
 });
 
-test('values depend on the argument or option at the cursor', () => {
+test('shell completion suggests values for the argument or option at the cursor', () => {
   for (const [commandLine, expected] of [
     ['skein run ', 'files'],
     ['skein run --logs -p a=b ', 'files'],
@@ -49,7 +49,7 @@ test('values depend on the argument or option at the cursor', () => {
   assert.ok(offered('skein help runs ').includes('list'));
 });
 
-test('an unsupported shell is a usage error', async (t) => {
+test('requesting completion for an unsupported shell is a usage error', async (t) => {
   const { code, stderr } = await new TestBed(t).run(['completion', 'csh']);
   assert.equal(code, 2);
   assert.match(stderr, /bash, zsh, fish/);

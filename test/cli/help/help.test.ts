@@ -62,7 +62,7 @@ test('every command has an example, and each example parses as that command', ()
   }
 });
 
-test('a node accepts the option values in the examples of `up`', async (t) => {
+test('a node accepts the option values used in the help examples for `skein up`', async (t) => {
   const bed = new TestBed(t);
   for (const [, commandLine] of pages.find(({ name }) => name === 'skein up')!.examples) {
     const { stderr } = await bed.run(argumentsOf(commandLine));
@@ -70,7 +70,7 @@ test('a node accepts the option values in the examples of `up`', async (t) => {
   }
 });
 
-test('the help is wrapped to the width, except for command lines', () => {
+test('help text wraps to the available width, except for example commands', () => {
   for (const page of pages)
     for (const width of [50, 80, 120]) {
       const text = helpText(page, width);

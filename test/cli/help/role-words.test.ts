@@ -6,7 +6,7 @@ import { TestBed } from '../harness.ts';
 
 const JOIN = 'skein --bootstrap HOST:9000';
 
-test('a role command or flag exits with 2 and names the equivalent', async (t) => {
+test('master/worker-style commands and flags exit with code 2 and suggest the Skein equivalent', async (t) => {
   const bed = new TestBed(t);
   for (const [words, equivalent] of [
     ['orchestrator', 'skein --http-port PORT'],
@@ -30,7 +30,7 @@ test('a role command or flag exits with 2 and names the equivalent', async (t) =
   }
 });
 
-test('role names are accepted in other commands and as argument values', () => {
+test('role names such as "worker" are accepted in other commands and as argument values', () => {
   for (const words of [
     'worker list',
     'worker --help',

@@ -24,7 +24,7 @@ test('every command group rejects an unknown subcommand, even when help is reque
     }
 });
 
-test('the nearest command is suggested', async (t) => {
+test('the CLI suggests the closest match for an unknown command', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'build.yaml'), '');
   for (const [commandLine, meant] of [

@@ -5,7 +5,7 @@ import { countsText, finishedCount } from '../../../src/core/lib/module-counts.t
 import { fakeSpec } from '../../support/fake-node.ts';
 import { TestBed } from '../harness.ts';
 
-test('watch, wait and view report each failure once, and group items with similar failures', async (t) => {
+test('`runs watch`, `runs wait` and `runs view` report each failure once, and group items with similar failures', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec({ test: [] }));
@@ -48,7 +48,7 @@ test('watch, wait and view report each failure once, and group items with simila
   }
 });
 
-test('module counts list every non-empty state', () => {
+test('the summary shows a count for every state that has at least one module', () => {
   const none = {
     succeeded: 0,
     failed: 0,

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { logFaultTolerance } from '../../../src/cli/output/fault-tolerance-notice.ts';
 import { FakeNode } from '../../support/fake-node.ts';
 
-test('reports fault tolerance once after startup, when it has stabilised', (t) => {
+test("a node reports the cluster's fault tolerance once, after it has stabilised at startup", (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const api = new FakeNode(['one', 'two']);
   const told: string[] = [];

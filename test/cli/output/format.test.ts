@@ -9,7 +9,7 @@ import { uuidV7Time } from '../../../src/core/lib/uuid-v7.ts';
 import { clockDuration, shortSpan, wholeDuration } from '../../../src/core/text/duration.ts';
 import { sanitize } from '../../../src/terminal/sanitize.ts';
 
-test('formats durations', () => {
+test('formats durations in human-readable units', () => {
   assert.deepEqual([0, 499, 8000, 3_600_000, 359_999_000, -5].map(clockDuration), [
     '00:00:00',
     '00:00:00',
@@ -37,7 +37,7 @@ test('node labels include a suffix of the peer ID', () => {
   assert.equal(nodeLabel('n', ''), 'n');
 });
 
-test('keeps only the final text of an overwritten line', () => {
+test('output formatting keeps only the final text of a line that was overwritten', () => {
   assert.deepEqual(['a\r', '\r 10%\r100%', '10%\r100%\r', 'plain', ''].map(afterLastReturn), [
     'a',
     '100%',

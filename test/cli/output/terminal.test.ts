@@ -142,7 +142,7 @@ test('every command sanitises what it prints to a terminal', async (t) => {
     );
 });
 
-test('the live display is sanitised, and keeps its own colours', async (t) => {
+test('the live status display sanitises untrusted text but keeps its own colours', async (t) => {
   const { bed, runId, fail } = await hostileCluster(t);
   const watching = bed.start(['runs', 'watch', runId], { tty: true });
   await watching.saw(/evil/);

@@ -80,7 +80,7 @@ async function withLarge(
   return { bed, file, url: listener.url, bytes };
 }
 
-test('blob put resumes after the connection breaks [full]', async (t) => {
+test('`blob put` resumes after the connection breaks [full]', async (t) => {
   const { bed, url, bytes } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 2);
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -93,7 +93,7 @@ test('blob put resumes after the connection breaks [full]', async (t) => {
   assert.ok(Buffer.concat(await content.toArray()).equals(bytes));
 });
 
-test('a slow upload shows progress on one line on a terminal, and periodically elsewhere [full]', async (t) => {
+test('a slow upload updates one progress line on a terminal, and prints periodic updates otherwise [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   writeFileSync(
     join(bed.home, 'p.yaml'),
@@ -140,7 +140,7 @@ test("uploading a run's files shows progress [full]", async (t) => {
   assert.deepEqual([line.cuts, line.bytes < 2 * SIZE], [1, true]);
 });
 
-test('a file modified during upload is never sent with mixed content [full]', async (t) => {
+test('a file modified during upload is never sent as a mix of old and new content [full]', async (t) => {
   const { bed, url, file } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, () => appendFileSync(file, 'more'));
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -189,7 +189,7 @@ test('sends the whole file to the next node if the first refuses the connection 
   }
 });
 
-test('fails immediately without reporting a broken connection if no node is reachable [full]', async (t) => {
+test('if no node is reachable, an upload fails immediately without reporting a broken connection [full]', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'small'), 'x');
   writeFileSync(
@@ -209,7 +209,7 @@ test('fails immediately without reporting a broken connection if no node is reac
   assert.ok(performance.now() - before < 20_000);
 });
 
-test("resumes at the node's offset after an outage, with one message per interruption [full]", async (t) => {
+test('an upload resumes from the last byte the node received, and reports each interruption once [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, (server) => {
     const { port } = server.address() as AddressInfo;
@@ -222,7 +222,7 @@ test("resumes at the node's offset after an outage, with one message per interru
   assert.ok(line.bytes < SIZE + 2 * 2 * BLOB_CHUNK_BYTES, String(line.bytes));
 });
 
-test('does not report already uploaded source files as missing', () => {
+test('upload progress does not report already uploaded source files as missing', () => {
   const said: string[] = [];
   let now = 0;
   const stderr = { write: (text: string) => said.push(text) };
@@ -232,7 +232,7 @@ test('does not report already uploaded source files as missing', () => {
   assert.deepEqual(said.join(''), 'source: scanned 0 of 3,011 files (2 KiB)\n');
 });
 
-test('lists skipped source files once even if completion is reported twice', () => {
+test('upload progress lists skipped source files once even if completion is reported twice', () => {
   const said: string[] = [];
   const stderr = { write: (text: string) => said.push(text) };
   const meter = new UploadMeter({ stderr, env: {}, now: () => 0 } as unknown as CliIo);

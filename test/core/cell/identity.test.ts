@@ -41,7 +41,7 @@ const released = [
 ] as const;
 
 for (const [what, written, expected] of released)
-  test(`a module with ${what} keeps its released cache key and request identity`, async () => {
+  test(`a module with ${what} has the same cache key and request identity as in released versions`, async () => {
     const text = JSON.stringify({
       name: 'identity',
       params: { n: { type: 'number', default: 1 } },

@@ -54,7 +54,7 @@ for (const [policies, files] of [
   });
 }
 
-test('conditions match the reference model after every command', () => {
+test('module conditions evaluate as in the reference model after every log command', () => {
   const seen = new Map<string, number>();
   const count = (what: string): unknown => seen.set(what, (seen.get(what) ?? 0) + 1);
   fc.assert(
@@ -73,7 +73,7 @@ test('conditions match the reference model after every command', () => {
 });
 
 for (const name of ['condition-ignored', 'clean-up-cancelled']) {
-  test(`the model catches the mutant ${name} [full]`, () => {
+  test(`the reference model detects the injected bug ${name} [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, conditions: true, mutants: new Set([name]) }),
@@ -85,7 +85,7 @@ for (const name of ['condition-ignored', 'clean-up-cancelled']) {
 }
 
 for (const name of ['copies-not-demanded', 'invalidate-keeps-generation', 'room-freed-twice']) {
-  test(`the model catches the mutant ${name} [full]`, () => {
+  test(`the reference model detects the injected bug ${name} [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, files: true, mutants: new Set([name]) }),
@@ -97,7 +97,7 @@ for (const name of ['copies-not-demanded', 'invalidate-keeps-generation', 'room-
 }
 
 for (const { name } of policyMutants) {
-  test(`the model catches the mutant ${name} [full]`, () => {
+  test(`the reference model detects the injected bug ${name} [full]`, () => {
     const { failed } = fc.check(
       fc.property(steps(150), (list) =>
         followLog(list, { policies: true, mutants: new Set([name]) }),

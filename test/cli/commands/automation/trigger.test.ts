@@ -32,7 +32,7 @@ modules:
       - { if: trigger.name == 'report', run: "echo step of \${{ trigger['name'] }}" }
 `;
 
-test('skein trigger [full]', async (t) => {
+test('`skein trigger` manages triggers on a running node [full]', async (t) => {
   const bed = new TestBed(t);
   const { httpPort } = await startNode(t, bed.env);
   const write = (name: string, text: string): void => writeFileSync(join(bed.home, name), text);
@@ -50,13 +50,16 @@ test('skein trigger [full]', async (t) => {
   write('a.txt', 'A');
   write('b.txt', 'B');
 
-  await t.test('`skein run` ignores `on`, and `trigger.*` is empty', async () => {
-    const output = await skein('run report.yaml -p data=a.txt --logs');
-    assert.match(output, /plain old-A \[ \]/);
-    assert.match(output, /time=\./);
-    assert.doesNotMatch(output, /step of/);
-    assert.match(await skein('schedule list'), /^No triggers/);
-  });
+  await t.test(
+    "`skein run` ignores a pipeline's triggers and leaves the `trigger.*` values empty",
+    async () => {
+      const output = await skein('run report.yaml -p data=a.txt --logs');
+      assert.match(output, /plain old-A \[ \]/);
+      assert.match(output, /time=\./);
+      assert.doesNotMatch(output, /step of/);
+      assert.match(await skein('schedule list'), /^No triggers/);
+    },
+  );
 
   await t.test('a trigger keeps its files and parameters until it is added again', async () => {
     assert.match(await skein('trigger add report.yaml', 2), /`data` is missing/);
@@ -160,7 +163,7 @@ test('skein trigger [full]', async (t) => {
     assert.equal(await skein('trigger list -o name'), 'report\n');
   });
 
-  await t.test('removing a secret names the triggers that use it', async () => {
+  await t.test('removing a secret lists the triggers that use it', async () => {
     const module = 'modules: { a: { run: "true" } }';
     const users = {
       env: 'modules: { a: { run: "true", env: { A: "${{ secrets.USED }}" } } }',

@@ -9,7 +9,7 @@ import { loadPipeline } from '../../../../src/pipeline/load.ts';
 import { accessCluster, OWNER } from '../../../http/access-cluster.ts';
 import { TestBed } from '../../harness.ts';
 
-test('worker list shows an item by its title [full]', async (t) => {
+test('`worker list` shows the display name of a foreach item [full]', async (t) => {
   const call = accessCluster('worker-list', 1).servers[0]!;
   const text = 'modules: { up: { worker: w, foreach: [linux] } }';
   const spec = await compileRun(await loadPipeline({ text }));

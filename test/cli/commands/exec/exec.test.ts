@@ -7,7 +7,7 @@ import { planRun } from '../../../../src/cli/commands/exec/compile.ts';
 import { EXEC_ITEM_BYTES_MAX, EXEC_ITEMS_MAX } from '../../../../src/cli/limits.ts';
 import { fourModulesYaml, TestBed } from '../../harness.ts';
 
-test('exec refuses bad input with exit code 125', async (t) => {
+test('`skein exec` rejects invalid input with exit code 125', async (t) => {
   const bed = new TestBed(t);
   mkdirSync(join(bed.home, 'directory'));
   writeFileSync(join(bed.home, 'back\\slash'), '');
@@ -40,13 +40,13 @@ test('exec refuses bad input with exit code 125', async (t) => {
   }
 });
 
-test('without items, exec runs nothing', async (t) => {
+test('`skein exec` runs nothing if its input list is empty', async (t) => {
   const { code, stdout, stderr } = await new TestBed(t).run(['exec', 'rm', '{}'], { stdin: '\n' });
   assert.deepEqual([code, stdout], [0, '']);
   assert.match(stderr, /no items, so nothing was run/);
 });
 
-test('preserves all items in order when a list exceeds the foreach limit', async () => {
+test('`skein exec` preserves all items in order when a list exceeds the foreach limit', async () => {
   const items = Array.from({ length: 10_002 }, (_, at) => ({ argument: String(at) }));
   const { batches, tasks } = await planRun(
     {
@@ -74,7 +74,7 @@ test('preserves all items in order when a list exceeds the foreach limit', async
   );
 });
 
-test('without a node, run and exec suggest --local', async (t) => {
+test('`run` and `exec` suggest --local if no node is running', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'pipeline.yaml'), fourModulesYaml);
   for (const [expected, ...words] of [
@@ -89,7 +89,7 @@ test('without a node, run and exec suggest --local', async (t) => {
     assert.match((await bed.run(['run', '.', '--local', option])).stderr, /cannot be used with/);
 });
 
-test('exec warns before storing the output of a command that uses a secret', async (t) => {
+test('`skein exec` warns before storing the output of a command that uses a secret', async (t) => {
   const bed = new TestBed(t);
   const warning = /secrets are not masked in redirected standard output/;
   assert.match((await bed.run(['exec', '--secret', 'TOKEN', 'env'])).stderr, warning);

@@ -34,7 +34,7 @@ async function setUp(t: TestContext): Promise<{ cli: TestBed; api: FakeNode }> {
   return { cli, api };
 }
 
-test('matches lines as displayed in a terminal, and truncates long lines', async () => {
+test('--grep matches lines as displayed in a terminal, and truncates long lines', async () => {
   const matches = async (pattern: string, text: string): Promise<string[]> => {
     const found: string[] = [];
     const lines = new LineMatcher(await compileSearch(pattern, {}), (line) => found.push(line));
@@ -132,7 +132,7 @@ test('--grep lists the logs that it could not search, and exits with 2 [full]', 
   });
 });
 
-test('--grep warns when a run may have dropped short logs [full]', async (t) => {
+test("--grep warns when some of a run's short module logs may have been discarded [full]", async (t) => {
   const { cli, api } = await setUp(t);
   const { runId } = await api.submit(fakeSpec({ build: [], test: [] }));
   api.module(runId, 'build', 'succeeded', { tail: 'x'.repeat(SUMMARY_TAILS_LENGTH_MAX) });

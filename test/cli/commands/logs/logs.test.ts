@@ -59,7 +59,7 @@ test("prints a single module's log byte for byte", async (t) => {
   });
 });
 
-test('reports attempts and lost output separately from the log', async (t) => {
+test('`skein logs` prints notices about attempts and lost output separately from the log text', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', [
     { type: 'lost', fence: 8, attempt: 1, node: 'node3', why: 'node' },
@@ -76,7 +76,7 @@ test('reports attempts and lost output separately from the log', async (t) => {
   assert.equal((await cli.run(['logs', runId, 'split', '--attempt', '2'])).stdout, 'second\n');
 });
 
-test('the replayed output of a cached module is marked', async (t) => {
+test('`skein logs` marks output that is replayed from the cache', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(0, 2, 'node1', 'old\n'));
   api.printed.set('encode', printed(8, 1, 'node1', 'new\n'));
@@ -136,7 +136,7 @@ test('a combined log prefixes whole lines with module names, and uses colour onl
   );
 });
 
-test('reports a module that never ran and an attempt that does not exist', async (t) => {
+test('`skein logs` reports when a module never ran or an attempt does not exist', async (t) => {
   const { bed: cli, runId } = await bed(t);
   assert.deepEqual(await cli.run(['logs', runId, 'encode']), {
     code: 0,
@@ -149,7 +149,7 @@ test('reports a module that never ran and an attempt that does not exist', async
   );
 });
 
-test('prints the item logs of a foreach module, and follows until the module ends', async (t) => {
+test('`skein logs` prints and follows the logs of foreach items until the module ends', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('encode[0]', printed(8, 1, 'node1', 'small\n'));
   api.printed.set('encode[1]', printed(9, 1, 'node1', 'large\n'));
@@ -167,7 +167,7 @@ test('prints the item logs of a foreach module, and follows until the module end
   assert.deepEqual(await cli.run(['logs', runId, 'encode']), { code: 0, stdout: both, stderr: '' });
 });
 
-test('following stops when the run ends, and the exit code reflects its outcome', async (t) => {
+test("following logs stops when the run ends, and the exit code reflects the run's outcome", async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(8, 1, 'node1', 'hello\n'));
   const follow = cli.start(['logs', '-f', runId]);
@@ -179,7 +179,7 @@ test('following stops when the run ends, and the exit code reflects its outcome'
   assert.equal((await cli.run(['logs', '-f', runId, 'split'])).code, 1);
 });
 
-test('run --logs interleaves logs with state changes without repeating them in the summary', async (t) => {
+test('`run --logs` interleaves logs with state changes without repeating them in the summary', async (t) => {
   const { bed: cli, api } = await bed(t);
   writeFileSync(
     join(cli.home, 'p.yaml'),
@@ -219,7 +219,7 @@ test('run --logs interleaves logs with state changes without repeating them in t
   }
 });
 
-test('run --logs emits run and log events, and rejects formats that cannot hold logs', async (t) => {
+test('`run --logs` emits run and log events, and rejects output formats that cannot include logs', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(8, 1, 'node1', 'hello\n'));
   api.module(runId, 'split', 'succeeded', { tail: 'hello\n' });
@@ -275,7 +275,7 @@ test('an unreadable log does not abort the run or hide other logs', async (t) =>
   assert.match(run.stderr, /BLOB_NOT_FOUND: the log of split: no node has it/);
 });
 
-test('Ctrl-C stops following, and an unknown module is an error', async (t) => {
+test('Ctrl-C stops following logs, and requesting the logs of an unknown module fails', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   const follow = cli.start(['logs', '-f', runId]);
   api.printed.set('split', printed(8, 1, 'node1', 'hello\n'));
@@ -345,7 +345,7 @@ test('run views show module progress with a time estimate [full]', async (t) => 
   assert.doesNotMatch((await cli.run(['module', 'list', runId])).stdout, /PROGRESS/);
 });
 
-test('shows overwritten lines live, and prints their final text only once', (t) => {
+test('log lines that are redrawn in place update in real time, and their final text is printed once', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const written: string[] = [];
   const stdout = new Writable({

@@ -38,7 +38,7 @@ async function plan(from: string, to: string, overrides = none, before = TEXT): 
   return planResume(await compared(before.replace(from, to)), then, overrides);
 }
 
-test('a module counts as changed only if its action, outputs or inputs change', async () => {
+test('on resume, a module counts as changed only if its action, outputs or inputs change', async () => {
   const cases: [from: string, to: string, build: string][] = [
     ['1m', '2m', ''],
     ['default: a', 'default: b', ''],
@@ -51,7 +51,7 @@ test('a module counts as changed only if its action, outputs or inputs change', 
     assert.equal((await plan(from, to))[0]!.change, change, to);
 });
 
-test('a module is reported as reused only if the cluster confirms it', async () => {
+test('on resume, a module is reported as reused only if the cluster confirms it', async () => {
   const verdicts = (await plan('1m', '2m')).slice(0, 1);
   const report = (action: 'reuse' | 'unknown' | 'run'): string | undefined =>
     reportLines(
@@ -82,7 +82,7 @@ test("a checkpoint is kept only if its module's inputs are unchanged", async () 
   assert.equal(await isKept('default: a', 'default: b'), false);
 });
 
-test('matches items to the earlier run one-to-one by value', async () => {
+test('resuming matches each item by value to at most one item of the earlier run', async () => {
   assert.deepEqual((await plan('[1, 2, 3]', '[3, 2, 4, 1, 1]'))[1]!.entry?.items, [3, 0, 0, 1, 0]);
 });
 
@@ -99,7 +99,7 @@ test('a reordered item that reads its index is not reused, and blocks resuming i
   assert.throws(() => checkEffects(effects, 'abcd', none), /its items have other indexes/);
 });
 
-test('a successful effectful module downstream of a change requires a decision', async () => {
+test('resuming requires a user decision if a successful effectful module depends on a changed module', async () => {
   const check = async (overrides: typeof none): Promise<void> =>
     checkEffects(await plan('make', 'gmake', overrides), 'abcd', overrides);
   await assert.rejects(check(none), /deploy is effectful.*its dependency build may run again/);
@@ -107,7 +107,7 @@ test('a successful effectful module downstream of a change requires a decision',
   await check({ ...none, reuse: new Set(['deploy']) });
 });
 
-test('resuming reports which parts of a cache key are ignored', async () => {
+test('resuming reports the pipeline changes that it ignores when reusing a result', async () => {
   const cases = [
     ['timeout: 1m', 'timeout: 2m', []],
     ['timeout: 1m', 'requires: { memory: 1GB }', ['`requires.memory`']],
@@ -156,7 +156,7 @@ test('a reordered item is reused if its function did not read its index', () => 
   assert.deepEqual(reused({ AT: '${{ item.index }}' }), [0, 0]);
 });
 
-test('making a file parameter executable counts as a change', () => {
+test('resuming detects that a file parameter has become executable', () => {
   const verdict = (env: Record<string, string>): Verdict => {
     const run = runOf({ env });
     const withFile = (kind: string) => {

@@ -32,7 +32,7 @@ async function finished(
   return (...args: string[]) => bed.run(['runs', 'results', 'latest', ...args]);
 }
 
-test('sweep results have a column for each matrix key, as written in the pipeline', async (t) => {
+test('the `runs results` table has a column for each matrix key, as written in the pipeline', async (t) => {
   const values = [3.1, 3.9, 3.11].map((python, at) => ({ python, depth: at }));
   const written = [{ python: '3.10', depth: 0 }, ...values.slice(1)];
   const matrix = over({ type: 'list', values, written, fields: ['python', 'depth'] });
@@ -61,7 +61,7 @@ test('sweep results have a column for each matrix key, as written in the pipelin
   assert.equal((await results('trian')).code, 2);
 });
 
-test('results have key columns for items generated from an output', async (t) => {
+test("the `runs results` table has key columns for items generated from another module's output", async (t) => {
   const results = await finished(t, [module('plan'), module('try', [0], over(valueOf(0)))], {
     0: { list: '[{"rate":0.1},{"rate":-2}]' },
     2: { note: '=1+1' },
@@ -75,7 +75,7 @@ test('results have key columns for items generated from an output', async (t) =>
   ]);
 });
 
-test('reports values that were dropped by an older version', async (t) => {
+test('`runs results` reports output values that an older Skein version discarded', async (t) => {
   const items = Array.from({ length: 80 }, (_, at) => at);
   const values = Object.fromEntries(items.map((at) => [at + 1, { text: 'x'.repeat(4000) }]));
   const modules = [module('wide', [], over(list(...items)))];

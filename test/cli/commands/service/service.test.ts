@@ -13,31 +13,39 @@ import { stablePath } from '../../../../src/io/service/stable-path.ts';
 const skip = process.platform === 'linux' ? false : 'prints a systemd unit only on Linux';
 const noPython = spawnSync('python3', ['--version']).status === 0 ? false : 'needs python3';
 
-test('install --print records PATH and options, and writes nothing', { skip }, async (t) => {
-  const bed = new TestBed(t);
-  const env = { PATH: '/opt/my tools:.:/bin:/bin', SKEIN_NAME: 'anser', OTHER: 'private' };
-  const args = ['service', 'install', '--print', '--data-dir', '/srv/100% "$new"'];
-  const { code, stdout } = await bed.run(args, { env });
-  assert.equal(code, 0);
-  assert.ok(stdout.includes(String.raw` up --data-dir "/srv/100%% \"$$new\""`), stdout);
-  assert.match(stdout, /^Environment="PATH=\/opt\/my tools:\/bin"$/m);
-  assert.match(stdout, /^Environment=SKEIN_NAME=anser$/m);
-  assert.doesNotMatch(stdout, /private/);
-  assert.deepEqual(readdirSync(bed.home), []);
-});
+test(
+  '`service install --print` includes PATH and the node options, and writes no files',
+  { skip },
+  async (t) => {
+    const bed = new TestBed(t);
+    const env = { PATH: '/opt/my tools:.:/bin:/bin', SKEIN_NAME: 'anser', OTHER: 'private' };
+    const args = ['service', 'install', '--print', '--data-dir', '/srv/100% "$new"'];
+    const { code, stdout } = await bed.run(args, { env });
+    assert.equal(code, 0);
+    assert.ok(stdout.includes(String.raw` up --data-dir "/srv/100%% \"$$new\""`), stdout);
+    assert.match(stdout, /^Environment="PATH=\/opt\/my tools:\/bin"$/m);
+    assert.match(stdout, /^Environment=SKEIN_NAME=anser$/m);
+    assert.doesNotMatch(stdout, /private/);
+    assert.deepEqual(readdirSync(bed.home), []);
+  },
+);
 
-test('install refuses secrets and invalid options in the environment', { skip }, async (t) => {
-  const bed = new TestBed(t);
-  const secret = 'a-secret-of-sufficient-length';
-  for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_FENCE_COMMAND', 'SKEIN_SLOTS']) {
-    const result = await bed.run(['service', 'install', '--print'], { env: { [name]: secret } });
-    assert.deepEqual([result.code, result.stdout], [2, '']);
-    assert.match(result.stderr, new RegExp(name));
-    if (name !== 'SKEIN_SLOTS') assert.ok(!result.stderr.includes(secret));
-  }
-});
+test(
+  '`service install` rejects secrets and invalid options in the environment',
+  { skip },
+  async (t) => {
+    const bed = new TestBed(t);
+    const secret = 'a-secret-of-sufficient-length';
+    for (const name of ['SKEIN_KEY', 'SKEIN_HTTP_TOKEN', 'SKEIN_FENCE_COMMAND', 'SKEIN_SLOTS']) {
+      const result = await bed.run(['service', 'install', '--print'], { env: { [name]: secret } });
+      assert.deepEqual([result.code, result.stdout], [2, '']);
+      assert.match(result.stderr, new RegExp(name));
+      if (name !== 'SKEIN_SLOTS') assert.ok(!result.stderr.includes(secret));
+    }
+  },
+);
 
-test("Python's plistlib reads the launchd agent", { skip: noPython }, () => {
+test("Python's plistlib can parse the generated launchd agent file", { skip: noPython }, () => {
   const command = ['/Applications/R&D <1>/skein', 'up', '--data-dir', '/tmp/100% "é"'];
   const environment = { PATH: '/opt/a&b:/bin' };
   const script =
@@ -59,7 +67,7 @@ test('modules do not inherit the socket of the service manager', () => {
 });
 
 test(
-  'install copies proxy settings without credentials, and lists the omitted environment variables',
+  '`service install` copies proxy settings without credentials, and lists the omitted environment variables',
   { skip },
   async (t) => {
     const env = {

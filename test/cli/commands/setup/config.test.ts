@@ -34,7 +34,7 @@ async function optionsOf(
   return found;
 }
 
-test('a flag overrides the environment, which overrides the file', async (t) => {
+test('flags override environment variables, which override the config file', async (t) => {
   const bed = new TestBed(t);
   const path = configure(bed, 'name: 007\nslots: 3\nlabel: [a, b=c]\nno-mdns: true\ndata-dir: d\n');
   writeFileSync(join(bed.home, 'skein.yaml'), 'name: pipeline\nmodules: {}\n');
@@ -74,7 +74,7 @@ test('an invalid config file prevents startup, and the error gives the line numb
   }
 });
 
-test('config set preserves comments and links, and writes nothing invalid', async (t) => {
+test('`config set` preserves comments and symlinks, and never writes an invalid file', async (t) => {
   const bed = new TestBed(t);
   const path = join(bed.home, 'link.yaml');
   const target = configure(bed, '# Top\nname: a\nslots: 2 # few\nlabel:\n  - gpu # big\n  - old\n');
@@ -98,7 +98,7 @@ test('config set preserves comments and links, and writes nothing invalid', asyn
   assert.ok(lstatSync(path).isSymbolicLink());
 });
 
-test('config unset can remove a misspelt key, and leaves an empty file usable', async (t) => {
+test('`config unset` can remove a misspelt key, and leaves an empty file usable', async (t) => {
   const bed = new TestBed(t);
   const path = configure(bed, '# Mine\nslotz: 1\n');
   assert.equal((await bed.run(['config', 'unset', 'slotz'])).code, 0);
@@ -107,7 +107,7 @@ test('config unset can remove a misspelt key, and leaves an empty file usable', 
   assert.match(readFileSync(path, 'utf8'), /^# Mine$/m);
 });
 
-test('config view shows origins and hides secrets', async (t) => {
+test('`config view` shows the source of each setting and hides secrets', async (t) => {
   const bed = new TestBed(t);
   configure(bed, 'name: file\nslots: 3\n');
   const env = { SKEIN_NAME: 'env', SKEIN_KEY: 'hunter2' };
@@ -119,7 +119,7 @@ test('config view shows origins and hides secrets', async (t) => {
   assert.doesNotMatch(stdout + json.stdout, /hunter2/);
 });
 
-test('commands use SKEIN_API, then the configured data directory, then any local node', async (t) => {
+test('the CLI prefers SKEIN_API, then the configured data directory, then any local node', async (t) => {
   const bed = new TestBed(t);
   await bed.serve(new FakeNode(['first']), 0);
   await bed.serve(new FakeNode(['configured']), 1);
@@ -133,7 +133,7 @@ test('commands use SKEIN_API, then the configured data directory, then any local
   assert.equal((await status({ SKEIN_API: listener.url })).code, 3);
 });
 
-test('SKEIN_API falls back to the node in SKEIN_DATA_DIR, with a warning', async (t) => {
+test('the CLI warns when it falls back from SKEIN_API to the node in SKEIN_DATA_DIR', async (t) => {
   const bed = new TestBed(t);
   await bed.serve(new FakeNode(['local']), 0);
   const { listener } = await bed.serve(new FakeNode(['remote']), 1);
@@ -158,7 +158,7 @@ test('finds both named and numbered data directories', (t) => {
   assert.deepEqual(knownDataDirs(env), dataDirs);
 });
 
-test('config set validates a timeout against the other settings in the file', async (t) => {
+test('`config set` validates a timeout against the other settings in the file', async (t) => {
   const bed = new TestBed(t);
   const set = ['config', 'set', 'node-timeout', '45s'];
   assert.match((await bed.run(set)).stderr, /Raise --quorum-timeout first/);
@@ -167,12 +167,12 @@ test('config set validates a timeout against the other settings in the file', as
   assert.equal((await optionsOf(bed)).timing.sessionTtlMs, 45_000);
 });
 
-test('config schema prints the JSON Schema', async (t) => {
+test('`config schema` prints the JSON Schema', async (t) => {
   const { stdout } = await new TestBed(t).run(['config', 'schema']);
   assert.deepEqual(JSON.parse(stdout), configSchema());
 });
 
-test('config unset warns if the remaining options would stop a node from starting', async (t) => {
+test('`config unset` warns if the remaining options would stop a node from starting', async (t) => {
   const bed = new TestBed(t);
   configure(bed, 'quorum-timeout: 1m\nnode-timeout: 45s\n');
   const { code, stderr } = await bed.run(['config', 'unset', 'quorum-timeout']);

@@ -18,7 +18,7 @@ function check(outputs: Record<string, string | false>, file = '') {
   });
 }
 
-test('ufw: uses the first matching rule, or else the default policy', async () => {
+test('the firewall check uses the first matching ufw rule, or else the default policy', async () => {
   const head = 'Status: active\nDefault: deny (incoming), allow (outgoing), disabled (routed)\n\n';
   for (const [rules, state, command = 'sudo ufw allow 9000/tcp'] of [
     ['22/tcp                     ALLOW IN    Anywhere', 'blocked'],
@@ -44,7 +44,7 @@ test('ufw: uses the first matching rule, or else the default policy', async () =
   assert.equal(await check({ ufw: false }, 'ENABLED=no'), undefined);
 });
 
-test('firewalld: checks the open ports of the default zone', async () => {
+test("the firewall check reads the open ports of firewalld's default zone", async () => {
   const zone = (ports: string) =>
     check({ 'firewall-cmd': `public\n  target: default\n  ports: ${ports}\n` });
   assert.equal((await zone('80/tcp 8990-9010/tcp'))?.state, 'open');
@@ -59,7 +59,7 @@ const skip =
   attempt('unshare', ['--net', 'nft', 'list', 'ruleset']).code !== 0 &&
   'needs nft, and permission to create a network namespace';
 
-test('nftables: rules, sets, maps and jumps are followed', { skip }, () => {
+test('the firewall check evaluates nftables rules, sets, maps and jumps', { skip }, () => {
   const usual =
     'policy drop; iif lo accept; ct state established,related accept; ip protocol icmp accept; icmpv6 type echo-request accept; tcp dport 22 accept';
   for (const [rules, isBlocked] of [

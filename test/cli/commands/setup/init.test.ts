@@ -6,7 +6,7 @@ import test from 'node:test';
 import { templates } from '../../../../src/pipeline/templates.ts';
 import { TestBed } from '../../harness.ts';
 
-test('every template is valid without warnings', async (t) => {
+test('every `skein init` template validates without warnings', async (t) => {
   const bed = new TestBed(t);
   for (const name of Object.keys(templates)) {
     const { stdout } = await bed.run(['init', name, '--dir', `my ${name}`]);
@@ -16,7 +16,7 @@ test('every template is valid without warnings', async (t) => {
   }
 });
 
-test('an existing file or symlink is left alone', async (t) => {
+test('`skein init` does not overwrite an existing file or symlink', async (t) => {
   const bed = new TestBed(t);
   const file = join(bed.home, 'pipeline.yaml');
   symlinkSync('elsewhere', file);
@@ -29,7 +29,7 @@ test('an existing file or symlink is left alone', async (t) => {
   assert.equal(readFileSync(file, 'utf8'), 'mine');
 });
 
-test('an unknown template and an unusable directory are usage errors', async (t) => {
+test('`skein init` reports an unknown template or unusable directory as a usage error', async (t) => {
   const bed = new TestBed(t);
   writeFileSync(join(bed.home, 'file'), '');
   for (const [argv, message] of [

@@ -32,7 +32,7 @@ test('detects a truncated or mistyped invitation', () => {
   }
 });
 
-test('join rejects a damaged invitation without printing or saving it', async (t) => {
+test('`skein join` rejects a damaged invitation without printing or saving it', async (t) => {
   const bed = new TestBed(t);
   const cut = word.slice(0, -3);
   for (const result of [
@@ -47,7 +47,7 @@ test('join rejects a damaged invitation without printing or saving it', async (t
   assert.equal(existsSync(join(bed.home, 'config')), false);
 });
 
-test('invite needs a running node', async (t) => {
+test('`skein invite` requires a running node', async (t) => {
   const { code, stdout, stderr } = await new TestBed(t).run(['invite']);
   assert.deepEqual([code, stdout], [3, '']);
   assert.match(stderr, /Start a node/);

@@ -10,7 +10,7 @@ import { formatKey, parseKey } from '../../../../src/io/key/cluster-key.ts';
 import { Keyring } from '../../../../src/io/key/keyring.ts';
 import { TestBed } from '../../harness.ts';
 
-test('accepting the current key reports that it is already in use and clears any pending acceptance', async (t) => {
+test('`key accept` reports that the current key is already in use, and cancels a pending key change', async (t) => {
   const [current, other] = [1, 2].map((byte) => formatKey(new Uint8Array(32).fill(byte)));
   const bed = new TestBed(t);
   const dataDir = join(bed.home, 'data/skein/0');
@@ -23,7 +23,7 @@ test('accepting the current key reports that it is already in use and clears any
   assert.equal(hasAcceptedKey(dataDir), false);
 });
 
-test("the manual's command generates a valid key", () => {
+test('the command shown in the manual generates a valid cluster key', () => {
   const page = readFileSync(new URL('../../../../docs/operations/security.md', import.meta.url));
   const [, code] = /### Replace the key[^#]*node -p "(.+)"/.exec(page.toString())!;
   assert.equal(parseKey(runInNewContext(code!, { crypto }) as string, 'the output').length, 32);

@@ -7,7 +7,7 @@ import { formatKey } from '../../../../src/io/key/cluster-key.ts';
 import { Keyring } from '../../../../src/io/key/keyring.ts';
 import { TestBed } from '../../harness.ts';
 
-test('key show prints the current key, and doctor does not recommend the retired key [full]', async (t) => {
+test('after key rotation, `key show` prints the new key and `doctor` does not recommend the old one [full]', async (t) => {
   const [retired, current] = [1, 2].map((byte) => formatKey(new Uint8Array(32).fill(byte)));
   const bed = new TestBed(t);
   const dataDir = join(bed.home, 'data/skein/0');

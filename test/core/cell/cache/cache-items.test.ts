@@ -27,7 +27,7 @@ import { cids, list, over, valueOf } from '../support/foreach-cells.ts';
 import { PARAMS_FILE, PIPELINE_FILE } from '../../../../src/core/cell/cache/released/scope.ts';
 import { Bed, cached, command, hints, tree } from '../support/cache-bed.ts';
 
-test('every field of a module and a run is either hashed or listed as irrelevant', () => {
+test('every module and run field is either part of the cache key or explicitly excluded', () => {
   // A new field is hashed by default. Add it here after deciding that it can affect a result.
   const hashed =
     'action env files checkpoint caches secrets container serviceContainers sandbox temporaryHome variableSecrets strictCache'.split(
@@ -40,7 +40,7 @@ test('every field of a module and a run is either hashed or listed as irrelevant
   assert.deepEqual(Object.keys(runRest.fields).toSorted(), unhashedRunFields.toSorted());
 });
 
-test('changing a hashed field causes a cache miss whose explanation names the field', () => {
+test('changing a field in the cache key causes a cache miss whose explanation names the field', () => {
   const output = { name: 'o', pattern: 'o' };
   const files = { o: { kind: 'file', cid: cids[0]!, name: 'o', size: 1, count: 1 } } as const;
   const base = { files: { inputs: [], outputs: [output] } };
@@ -172,7 +172,7 @@ function overFiles(files: readonly number[]): [ModuleSpec[], Partial<RunSpec>] {
   return [[cached('a', [], each)], { params: { clips } }];
 }
 
-test('items over a file list are cached independently of each other', () => {
+test('foreach items generated from a file list are cached independently', () => {
   const bed = new Bed();
   bed.run(...overFiles([20, 30, 40]));
   assert.deepEqual(bed.run(...overFiles([10, 20, 31, 40])), ['a[0]', 'a[2]']);
@@ -184,7 +184,7 @@ test('items over a file list are cached independently of each other', () => {
   assert.deepEqual(visibleParams({ ...spec(modules), ...more }, 0), {});
 });
 
-test('looking up an item takes the same time in a long list as in a short one [full]', () => {
+test('the cache lookup time for an item does not grow with the length of its list [full]', () => {
   const perItem = (count: number): number => {
     const bed = new Bed();
     bed.run(...overFiles([0]));
@@ -216,7 +216,7 @@ test('results cached at earlier levels are reused unless their key omitted an in
   assert.deepEqual(bed.run(modules.slice(0, 2), { params: { rate: 1 } }), []);
 });
 
-test('cache explanations distinguish disabled caching, evicted results and new work', () => {
+test('cache miss explanations distinguish disabled caching, evicted results and new work', () => {
   const bed = new Bed(5);
   bed.run([module('a')]);
   assert.deepEqual(bed.explain(0), ['off']);
@@ -229,7 +229,7 @@ test('cache explanations distinguish disabled caching, evicted results and new w
   assert.deepEqual(bed.explain(66), ['evicted']);
 });
 
-test('at level 5, a cached module runs exactly once per distinct set of observed inputs [both]', () => {
+test('at level 5, a cached module runs exactly once for each distinct set of inputs that it reads [both]', () => {
   const round = fc.record({
     values: fc.uniqueArray(fc.integer({ min: 0, max: 5 }), { minLength: 1, maxLength: 4 }),
     tool: fc.integer({ min: 0, max: 1 }),

@@ -93,7 +93,7 @@ test("only changes to a module's inputs cause a cache miss", () => {
   }
 });
 
-test('a strict module sees only the parameters used in its expressions', () => {
+test('a module with strict caching receives only the parameters used in its expressions', () => {
   const given = (text: string): string => {
     const modules = one({
       ...strict,
@@ -108,7 +108,7 @@ test('a strict module sees only the parameters used in its expressions', () => {
   );
 });
 
-test('an item depends on the matching item of its dependency', () => {
+test("an item's cache key depends on the corresponding item of its dependency", () => {
   const bed = new Bed();
   const run = (sums: Record<string, number>, prepare = 'cp'): string[] => {
     const files = Object.keys(sums);
@@ -142,7 +142,7 @@ test('computes a cache key for a long chain of dependencies without outputs [ful
   assert.equal(bed.cell.state.cache.size, 1);
 });
 
-test('a result cached at an earlier level is reused only if its key was complete', () => {
+test('a result cached at an earlier level is reused only if its cache key covered all inputs', () => {
   const table: readonly [level: number, Edit, unread: number, gap: string][] = [
     [4, rate({}), 0, ''],
     [4, pipelineFile({}), 0, ''],
@@ -207,7 +207,7 @@ test('changing the installed packages causes a cache miss', () => {
   assert.deepEqual(bed.explain(0), ['changed', 'the packages that uv installed changed']);
 });
 
-test('a claim is refused if its dependency ended after the lookup', () => {
+test("a claim is rejected if the module's dependency finished after the cache lookup", () => {
   const { cell, session } = new Bed();
   const run = cell.submit([module('first'), cached('a', [0])]);
   const claims = [{ run, module: 1, session }];
@@ -293,7 +293,7 @@ test('resuming reruns a module whose input changed from a single value to a list
   assert.deepEqual(run(over(list(1)), resuming(bed)), ['a[0]']);
 });
 
-test('resuming reruns an item if a dependency outcome visible to it has changed', () => {
+test("resuming reruns an item if it can read a dependency's outcome and that outcome has changed", () => {
   const table: readonly [ModuleSketch, unread: number, isRepeated: boolean][] = [
     [{}, 0, false],
     [{ env: { A: '${{ needs.a.outcome }}' } }, 0, true],
@@ -330,7 +330,7 @@ test('resuming reruns a reordered item only if it read its index', () => {
   assert.deepEqual(run(['reads', 'x'], resuming(bed)), ['a', 'b[0]']);
 });
 
-test('does not reuse a result built on an outdated setup module', () => {
+test('a cached result is not reused after the setup module it depends on has changed', () => {
   const bed = new Bed();
   const modules = (bytes: number): ModuleSpec[] => [
     cached('a', [1]),
@@ -343,7 +343,7 @@ test('does not reuse a result built on an outdated setup module', () => {
   assert.deepEqual(bed.run(modules(2)), ['setup', 'a']);
 });
 
-test('the reducer does not import the code that computes keys', () => {
+test('the reducer does not import the code that computes cache keys', () => {
   const files = new Set([new URL('../../../../src/core/cell/cell.ts', import.meta.url).href]);
   for (const file of files)
     for (const [, path] of readFileSync(new URL(file), 'utf8').matchAll(/ from '(\.[^']+)';/g))

@@ -96,7 +96,7 @@ test('every input of a module affects its cache key', () => {
   }
 });
 
-test('only the submitted files that a command uses are hashed and visible to it', () => {
+test('a command can access only the submitted files that it uses, and only those affect its cache key', () => {
   const cids = [
     'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy',
     'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq',
@@ -237,7 +237,7 @@ test('a cached result is removed with the last run that reused it', () => {
   assert.notEqual(chain(cell, session, 'x').fence, 0);
 });
 
-test('`reuse` completes a ready module even if the node has no free slot', () => {
+test('a ready module can complete from the cache even if the node has no free slot', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 1 } });
   done(cell, session, 'x');
@@ -366,7 +366,7 @@ test('a rerun executes the named modules and their dependents, and reuses the re
   assert.equal(cell.refusal({ ...more, requestKey: 'k4' }), 'MODULE_NOT_FOUND');
 });
 
-test('keepFailed is set by a rerun, and does not change cache keys', () => {
+test('a rerun can enable `keepFailed` without changing cache keys', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = done(cell, session, 'x');
@@ -400,7 +400,7 @@ test('the log index and the failed step of every attempt survive a snapshot', ()
   assert.equal(restored.tailsLength, cell.state.runs.get(run)!.tailsLength);
 });
 
-test('failedOnly reuses and reports successful results', () => {
+test('a rerun with `failedOnly` reuses successful results and reports them as reused', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = broken(cell, session);
@@ -462,7 +462,7 @@ test('a rerun does not reuse results with lost artifacts unless the module is ef
   }
 });
 
-test('a rerun with a barrier continues from the wave that stopped', () => {
+test('a rerun with `barrier: wave` continues from the wave where the original run stopped', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = cell.submit(
@@ -494,7 +494,7 @@ test('a rerun with a barrier continues from the wave that stopped', () => {
   assert.equal(cell.module(run, 3).phase, 'ready');
 });
 
-test('a rerun is idempotent by key, and rejects unknown, unfinished and pruned runs', () => {
+test('rerun requests are idempotent, and are rejected for unknown, unfinished or pruned runs', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const live = cell.submit([module('a')]);
@@ -520,7 +520,7 @@ test('a rerun is idempotent by key, and rejects unknown, unfinished and pruned r
   );
 });
 
-test('every replica evicts the oldest finished specifications once over budget', () => {
+test('every replica evicts the specifications of the oldest finished runs when a size limit is exceeded', () => {
   const cell = new TestCell();
   cell.state = {
     ...cell.state,

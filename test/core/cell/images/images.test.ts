@@ -72,7 +72,7 @@ function partitioned(modules: readonly ModuleSpec[]) {
   return { source, target, run, merge };
 }
 
-test('the first image pinned for each name and architecture wins, and survives a snapshot', () => {
+test('a run keeps the first container image pinned for each name and architecture, even after a snapshot', () => {
   const { cell } = new Bed();
   const run = cell.submit([inApp('a')]);
   for (const images of [[app('1'), app('')], [app('2'), app('3', 'arm64')], [app('1')]])
@@ -80,7 +80,7 @@ test('the first image pinned for each name and architecture wins, and survives a
   assert.deepEqual(ids(copyOf(cell).state.runs.get(run)!), ['1', '3']);
 });
 
-test('limits the number of images pinned per run', () => {
+test('limits the number of container images pinned per run', () => {
   const { cell } = new Bed();
   const run = cell.submit([inApp('a')]);
   const images = Array.from({ length: IMAGES_PER_RUN_MAX }, (_, at) => app('1', `arch${at}`));
@@ -89,7 +89,7 @@ test('limits the number of images pinned per run', () => {
   assert.equal(cell.refusal({ type: 'pin', run, images: [app('2', 'arch0')] }), '');
 });
 
-test('changing the image causes a cache miss whose explanation names the image', () => {
+test('changing the container image causes a cache miss whose explanation names the image', () => {
   const bed = new Bed();
   const modules = [inApp('a', [], { cache: true })];
   let run = 0;
@@ -105,7 +105,7 @@ test('changing the image causes a cache miss whose explanation names the image',
   assert.equal(once('1'), 'reused');
 });
 
-test('does not cache a result without image IDs, and requeues a reuse request on a cache miss', () => {
+test('a container result without image IDs is not cached, and a failed cache reuse requeues the module', () => {
   const bed = new Bed();
   const { cell, session } = bed;
   const modules = [inApp('a', [], { cache: true })];
@@ -118,7 +118,7 @@ test('does not cache a result without image IDs, and requeues a reuse request on
   assert.deepEqual([cell.module(run, 0).phase, cell.module(run, 0).failures], ['ready', 0]);
 });
 
-test('a rerun keeps the images of reused results, and resolves other images again', () => {
+test('a rerun keeps the container images of reused results, and resolves other images again', () => {
   const bed = new Bed();
   const run = bed.cell.submit([inApp('a'), inApp('b', [0])]);
   bed.execute(run, 0, '1');
@@ -130,7 +130,7 @@ test('a rerun keeps the images of reused results, and resolves other images agai
   assert.equal(bed.execute(bed.rerun(run, false, [0]), 0, '3'), '3');
 });
 
-test('resuming reuses a result from a different image only if it is forced or effectful', () => {
+test('resuming reuses a result from a different container image only if forced or if the module is effectful', () => {
   const resume = (id: string, more: ModuleSketch = {}, forced = false): string => {
     const bed = new Bed();
     const modules = [inApp('a', [], more)];
@@ -148,7 +148,7 @@ test('resuming reuses a result from a different image only if it is forced or ef
   );
 });
 
-test('an image mismatch requeues the module, or fails the run if the module is effectful', () => {
+test('a container image mismatch requeues the module, or fails the run if the module is effectful', () => {
   for (const effectful of [false, true]) {
     const bed = new Bed();
     const { cell, session } = bed;
@@ -162,7 +162,7 @@ test('an image mismatch requeues the module, or fails the run if the module is e
   }
 });
 
-test('a late result from another image is stale', () => {
+test('a late result from a different container image is rejected as stale', () => {
   const bed = new Bed();
   const { cell, session } = bed;
   const run = cell.submit([inApp('a')]);
@@ -174,7 +174,7 @@ test('a late result from another image is stale', () => {
   assert.equal(cell.result(run, 0, fence, made('1')), 'accepted');
 });
 
-test('a merge keeps the pinned image that has produced results', () => {
+test('a merge keeps the pinned container image that has produced results', () => {
   for (const side of ['source', 'target'] as const) {
     const sides = partitioned([inApp('a'), inApp('b')]);
     const { run, target } = sides;
@@ -187,7 +187,7 @@ test('a merge keeps the pinned image that has produced results', () => {
   }
 });
 
-test('a merge fails a run whose results come from conflicting images', () => {
+test('a merge fails a run whose results come from conflicting container images', () => {
   const { source, target, run, merge } = partitioned([inApp('a'), inApp('b'), module('c')]);
   source.execute(run, 0, '1');
   target.execute(run, 1, '2');
@@ -203,7 +203,7 @@ test('a merge fails a run whose results come from conflicting images', () => {
   );
 });
 
-test('a run keeps the images from the side of the partition where it succeeded', () => {
+test('a run keeps the container images from the side of the partition where it succeeded', () => {
   for (const [winner, loser] of [
     ['source', 'target'],
     ['target', 'source'],

@@ -67,7 +67,7 @@ function threeParts(level = featureLevels.tables): {
   return { late, merged, twinId };
 }
 
-test('a merge cancels a duplicate run that the other side has removed', () => {
+test('a merge cancels a run whose duplicate was removed in the other cell', () => {
   const { late, merged, twinId } = threeParts();
   handOver(merged.state, late);
   assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
@@ -75,7 +75,7 @@ test('a merge cancels a duplicate run that the other side has removed', () => {
   isWhole(late);
 });
 
-test('a cell that never had the duplicate run forwards its removal', () => {
+test('the removal of a duplicate run propagates through a cell that never had the run', () => {
   const { late, merged, twinId } = threeParts();
   const between = stranger();
   handOver(merged.state, between);
@@ -95,7 +95,7 @@ test('a cell with level 3 members uses level 3 retention for request keys', () =
   assert.deepEqual([...threeParts(3).merged.state.requests.keys()], [key]);
 });
 
-test('importing a cancelled duplicate first does not end the surviving run', () => {
+test('a merge that imports a cancelled duplicate run first does not cancel the remaining run', () => {
   const [first, merged] = twoParts();
   handOver(first.state, merged);
   const next = stranger();
@@ -109,7 +109,7 @@ test('importing a cancelled duplicate first does not end the surviving run', () 
   isWhole(next);
 });
 
-test("one run survives when each side has cancelled the other's duplicate", () => {
+test("one of two duplicate runs survives when each cell has cancelled the other cell's run", () => {
   for (const isRemoved of [false, true]) {
     const [first, second] = twoParts();
     disagree(first, second);
@@ -123,7 +123,7 @@ test("one run survives when each side has cancelled the other's duplicate", () =
   }
 });
 
-test('one run survives when merging cells chose different duplicates and a third duplicate failed', () => {
+test('one run survives when merging cells kept different duplicate runs and a third duplicate failed', () => {
   const modules = [module('build')];
   const [first, second] = twoParts(featureLevels.tables, modules);
   disagree(first, second);
@@ -140,7 +140,7 @@ test('one run survives when merging cells chose different duplicates and a third
   );
 });
 
-test("a duplicate run's success overrides its failure and survives the next merge", () => {
+test("a duplicate run's successful outcome overrides its failed outcome, even after another merge", () => {
   const [first, merged] = twoParts();
   const late = cutOffFrom(first);
   const [{ number, runId }] = [...first.state.runs.values()] as [RunRecord];

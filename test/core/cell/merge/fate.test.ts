@@ -329,7 +329,7 @@ const used: Record<string, [modules: ModuleSpec[], history: string, fate?: strin
 
 for (const [title, [modules, history, fate = 'succeeded']] of Object.entries(used))
   testRule(
-    `keeps the result that an effectful module has used: ${title}`,
+    `a merge keeps the result that an effectful module has used: ${title}`,
     ['used-result-dropped'],
     () => {
       for (const [cell, order] of mergesOf(specOf(modules), history)) {
@@ -342,7 +342,7 @@ for (const [title, [modules, history, fate = 'succeeded']] of Object.entries(use
   );
 
 testRule(
-  'warns if effectful modules have used the results of both sides',
+  'a merge warns if effectful modules have used results from both sides of a partition',
   ['used-result-unreported'],
   () => {
     const spec = specOf([first, effect('left', [0]), effect('right', [0]), module('other')]);
@@ -355,7 +355,7 @@ testRule(
   },
 );
 
-test('warns if both sides have finished the run with different results', () => {
+test('a merge warns if the two sides of a partition finished a run with different results', () => {
   const spec = specOf([first, effect('deploy', [0])]);
   for (const length of [1, 2])
     for (const [cell, order] of mergesOf(spec, `|ok 0, ok 1|ok 0 ${length}, ok 1`))
@@ -434,7 +434,7 @@ test('a run paused by a merge finishes its running effectful module and can be r
   assert.equal(phasesOf(merge(cell, stale)), 'running,paused');
 });
 
-test('a later merge does not pause a rerun that its user has resumed', () => {
+test('a later merge does not pause a rerun that the user has resumed', () => {
   const [cell] = mergesOf(release, '|fail 0, rerun|ok 0, ok 1|').next().value as [TestCell];
   const stale = copyOf(cell);
   goOn(stale, [], { agreed: cell.index });
@@ -472,7 +472,7 @@ test('a run that the other side may have removed does not roll back while it is 
   assert.equal(phasesOf(copyOf(cell)), 'paused');
 });
 
-test('a merge pauses a run and its rerun although their request keys were used before', () => {
+test('a merge pauses a run and its rerun even if their request keys were used before', () => {
   const history = '|ok 0, start 1|fail 0, rerun';
   const [earlier] = mergesOf(release, history).next().value as [TestCell];
   for (const run of earlier.state.runs.keys())
@@ -486,7 +486,7 @@ test('a merge pauses a run and its rerun although their request keys were used b
 });
 
 testRule(
-  'a reopened run must confirm the artifacts of its reused results again',
+  'a run reopened by a merge must confirm again that its reused artifacts exist',
   ['reopened-files-trusted'],
   () => {
     const made = module('made', [], {
@@ -503,7 +503,7 @@ const grouped: RunSpec = {
   concurrency: { group: 'production', cancelInProgress: false, queue: 'max' },
 };
 
-test('a reopened run is queued before a newer, unstarted run of its concurrency group', () => {
+test('a run reopened by a merge is queued before a newer, unstarted run of its concurrency group', () => {
   for (const [cell, order] of mergesOf(grouped, '|fail 0, submit|ok 0|'))
     for (const one of [cell, copyOf(cell)])
       assert.deepEqual(
@@ -513,7 +513,7 @@ test('a reopened run is queued before a newer, unstarted run of its concurrency 
       );
 });
 
-test('a reopened run is cancelled if a newer run of its group has made progress', () => {
+test('a run reopened by a merge is cancelled if a newer run in its concurrency group has made progress', () => {
   for (const [cell, order] of mergesOf(grouped, '|fail 0, submit, ok 0|ok 0|'))
     assert.equal(phasesOf(cell), 'cancelled,running', order);
 });

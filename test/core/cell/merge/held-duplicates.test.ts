@@ -79,7 +79,7 @@ function sides(level = LEVEL, modules = chain) {
   };
 }
 
-test('a held run stops executing, and is cancelled when its duplicate succeeds', () => {
+test('a run suspended in favour of its duplicate is cancelled when the duplicate succeeds', () => {
   const { here, there, ours, theirs } = sides();
   does(here, ours, 'start 0');
   does(there, theirs, 'succeed 0');
@@ -98,7 +98,7 @@ test('a held run stops executing, and is cancelled when its duplicate succeeds',
   assert.deepEqual([held.phase, runOf(copyOf(here), ours).cancelCode], ['cancelled', 'duplicate']);
 });
 
-test('a held run is released when its duplicate fails, unless a side effect would be repeated', () => {
+test('a suspended run continues when its duplicate fails, unless a side effect would be repeated', () => {
   for (const effectful of [false, true]) {
     const { here, there, ours, theirs } = sides(
       LEVEL,
@@ -113,7 +113,7 @@ test('a held run is released when its duplicate fails, unless a side effect woul
   }
 });
 
-test('one run survives when a third cell merges two cells that chose different duplicates', () => {
+test('one run survives when two cells that kept different duplicate runs merge into a third cell', () => {
   for (const level of [5, LEVEL]) {
     const { here, there, third, ours, theirs } = sides(level);
     const [earlyHere, earlyThere] = [copyOf(here), copyOf(there)];
@@ -145,7 +145,7 @@ test('resuming a run also resumes its duplicate after a merge, even if the run h
 });
 
 testRule(
-  "a cancellation reaches a duplicate via a third cell, even after an upgrade and the run's removal",
+  "a cancellation propagates to a duplicate run via a third cell, even after an upgrade and the run's removal",
   ['cancels-not-migrated'],
   () => {
     for (const level of [4, 5, LEVEL]) {
@@ -248,7 +248,7 @@ function fillKeys({ state }: TestCell, at: number): void {
 }
 
 testRule(
-  'an evicted request key starts a new run, even after a merge with a side that still has the key',
+  'reusing an evicted request key starts a new run, even after merging with a cell that still has the key',
   ['key-reuse-not-migrated'],
   () => {
     for (const [level, before, after] of [
@@ -299,7 +299,7 @@ test('a cancellation imported without its run applies when the request is retrie
 });
 
 testRule(
-  'a full table evicts the oldest row that does not belong to a live run',
+  'at the limit on pause records, the oldest record that does not belong to an active run is evicted',
   ['facts-never-evicted', 'live-fact-evicted'],
   () => {
     const cell = founded();
@@ -357,7 +357,7 @@ test('a worker without fence support cannot claim the same module again in a dup
 });
 
 testRule(
-  'after an upgrade, a request key resolves to the duplicate run that succeeded',
+  'after an upgrade, a request key resolves to whichever duplicate run succeeded',
   ['keys-not-migrated'],
   () => {
     const { here, there, ours, theirs } = sides(5, [module('build')]);

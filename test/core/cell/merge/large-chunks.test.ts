@@ -24,7 +24,7 @@ function add(cell: TestCell, key: string, part: number, parts: number, bytes: Ui
   return reply.type === 'error' ? reply.code : reply.type;
 }
 
-test('a merge imports a run that exceeds the Submit part limit at level 5, and rejects it at level 4', () => {
+test('a merge accepts a run that exceeds the multipart submission limit at level 5, but not at level 4', () => {
   const source = new TestCell();
   goOn(source, []);
   const run = source.submit([module('one', [], { env: { BALLAST: 'x'.repeat(200) } })]);
@@ -46,7 +46,7 @@ test('a merge imports a run that exceeds the Submit part limit at level 5, and r
   }
 });
 
-test('buffers one large merge chunk at a time, up to a size limit, without blocking submits', () => {
+test('a cell buffers one large merge message at a time, up to a size limit, without blocking submissions', () => {
   const cell = cellAt(5);
   const bytes = new Uint8Array(PART_BYTES_MAX);
   const parts = PARTS_PER_MERGE_CHUNK_MAX;

@@ -7,7 +7,7 @@ import { cellId, nodeId, type RunNumber } from '../../../../src/core/lib/ids.ts'
 import { cellName, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { copyOf, goOn, handOver, isWhole, successor } from '../support/halves.ts';
 
-test('a forked cell keeps run IDs, keys and results under a new name, with higher fences', () => {
+test('a takeover renames the cell and raises its fences, but keeps run IDs, request keys and results', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('first'), module('second', [0])], 'k');
@@ -71,7 +71,7 @@ test('an exclusive module waits until no other cell can assign it', () => {
   isWhole(copy);
 });
 
-test("the yielding side of a partition does not schedule the other side's runs unless forced", () => {
+test('a cell that leaves existing runs to the other side of a partition schedules them only if forced', () => {
   const cell = new TestCell();
   const [, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('plain')]);
@@ -87,7 +87,7 @@ test("the yielding side of a partition does not schedule the other side's runs u
   isWhole(copy);
 });
 
-test('merging two diverged sides keeps the finished work of both', () => {
+test('merging two diverged cells keeps the finished work of both', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -207,7 +207,7 @@ test('a cell closes only when the merge target has the current state of all its 
   assert.equal(other.phase(other.submit([module('x')])), 'queued');
 });
 
-test('the lineage stays bounded when two nodes start one after the other every day', () => {
+test('the history of ancestor cells stays bounded when two nodes start one after the other every day', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')], 'kept');
   const { runId } = cell.state.runs.get(run)!;
@@ -223,7 +223,7 @@ test('the lineage stays bounded when two nodes start one after the other every d
   isWhole(cell);
 });
 
-test('cells forked at the same entry issue distinct fences, even after an aborted merge', () => {
+test('cells that diverge at the same log entry issue distinct fences, even after an aborted merge', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: 4 });
   const a = cell.open('a');

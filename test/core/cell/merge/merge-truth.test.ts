@@ -84,7 +84,7 @@ test('a run that succeeded in the merge source keeps its ID and results, whateve
   }
 });
 
-test('a cancellation merges in both directions and preserves finished items', () => {
+test('a cancellation survives a merge in either direction, and finished items are preserved', () => {
   const foreach = {
     source: { type: 'value', module: 0, output: 'list' },
     failFast: true,
@@ -104,7 +104,7 @@ test('a cancellation merges in both directions and preserves finished items', ()
   }
 });
 
-test('a result from different inputs is kept but does not complete the module', () => {
+test('a merge keeps a result computed from different inputs, but does not mark the module as done', () => {
   const { there, here } = parted((cell) => cell.submit(release, 'k'));
   execute(there, 0, succeeded({ built: 'there' }));
   execute(there, 1, { ...succeeded({ tested: 'there' }), log });
@@ -122,7 +122,7 @@ test('a result from different inputs is kept but does not complete the module', 
   assert.equal(phases(runOf(restored, 'again')), 'queued: succeeded ready waiting');
 });
 
-test('a result from different inputs does not complete the module after a second merge', () => {
+test('a result computed from different inputs still does not complete its module after a second merge', () => {
   const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
   const third = copyOf(here);
   goOn(third, [], { agreed: here.index, name: cellId('3'.repeat(32)) });
@@ -143,7 +143,7 @@ test('a result from different inputs does not complete the module after a second
   assert.equal(phases(runOf(third, 'again')), 'queued: succeeded ready waiting succeeded');
 });
 
-test('a run fails if required output values were dropped by the other side at level 5', () => {
+test('a merged run fails if the other cell discarded required output values at level 5', () => {
   const value = 'x'.repeat(4000);
   const count = Math.ceil(SUMMARY_VALUES_BYTES_MAX / value.length) + 1;
   const uploads = Array.from({ length: count }, (_, at) => module(`upload${at}`, [], effectful));
@@ -161,7 +161,7 @@ test('a run fails if required output values were dropped by the other side at le
   }
 });
 
-test('an imported success does not make a failed run succeed if some modules never ran', () => {
+test('importing a successful result does not make a failed run succeed if some modules never ran', () => {
   const { there, here } = parted((cell) => cell.submit([...release, module('other')], 'k'));
   execute(there, 0);
   execute(here, 0, failed());
@@ -180,7 +180,7 @@ function submitTo(
   cell.apply({ type: 'submit', requestKey, spec: { ...spec(modules), concurrency } });
 }
 
-test('a run superseded while queued cleans up the work it did on the other side', () => {
+test('a run superseded while queued cleans up the work it did on the other side of a partition', () => {
   const { there, here } = parted((cell) => {
     submitTo(cell, 'first', [module('x')]);
     submitTo(cell, 'k', [module('lock'), module('work', [0]), module('unlock', [1], always)]);
@@ -197,7 +197,7 @@ test('a run superseded while queued cleans up the work it did on the other side'
   start(here, 0, 'last');
 });
 
-test('warns if clock skew could have reversed the order of two runs', () => {
+test('a merge warns if clock skew could have reversed the order of two runs', () => {
   for (const gapMs of [5000, 120_000])
     for (const hasStarted of [false, true]) {
       const { there, here } = parted();
@@ -305,7 +305,7 @@ const foreach = {
 } as const;
 const phasesOf = (run: RunRecord) => run.modules.map(({ phase }) => phase);
 
-test('a result gathered from a list of a different length does not complete the module', () => {
+test('an imported result does not complete a module if it was computed from a different number of items', () => {
   const { there, here } = parted((cell) =>
     cell.submit(
       [
@@ -325,7 +325,7 @@ test('a result gathered from a list of a different length does not complete the 
   assert.deepEqual(phasesOf(runOf(here)).slice(2, 4), ['ready', 'waiting']);
 });
 
-test('a run warns about the items of a list that a merge has discarded', () => {
+test('a run shows a warning when a merge discards its foreach items', () => {
   const warning =
     'each had another list on one side of a partition; the results of its items are not recorded (1 of 3 had started)';
   for (const level of [5, LEVEL])
@@ -362,7 +362,7 @@ function deployedApart(listHere: string[]) {
   return { there, here };
 }
 
-test('an effectful item counts as done only if both sides have the same list', () => {
+test('after a merge, an effectful item counts as done only if both cells have the same foreach list', () => {
   for (const [list, phase, first] of [
     [['a', 'b'], 'running', 'succeeded'],
     [['c', 'b'], 'failed', undefined],
@@ -376,7 +376,7 @@ test('an effectful item counts as done only if both sides have the same list', (
   }
 });
 
-test('a rerun executes an effectful item whose stored result came from a different list', () => {
+test('a rerun executes an effectful item whose stored result came from a different foreach list', () => {
   const { there, here } = deployedApart(['c', 'd']);
   cancel(here);
   merge(there, here);
@@ -414,7 +414,7 @@ test('cancelling a run between merge attempts also cancels its duplicate', () =>
   );
 });
 
-test('imported items that an effectful module used are not reused for a different list', () => {
+test('imported items that an effectful module used are not reused for a different foreach list', () => {
   const { there, here } = parted((cell) =>
     cell.submit(
       [
@@ -443,7 +443,7 @@ test('imported items that an effectful module used are not reused for a differen
   assert.equal(runOf(here).phase, 'succeeded');
 });
 
-test('the values of a failed module survive a merge', () => {
+test('the output values of a failed module survive a merge', () => {
   const tidy = module('tidy', [0], { condition: { text: 'always()', under: 15, open: false } });
   const { there, here } = parted();
   there.submit([module('rent', [], { retry: { attempts: 1 } }), tidy], 'k');

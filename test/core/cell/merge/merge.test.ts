@@ -60,7 +60,7 @@ for (const [mine, theirs] of [
   [1, 2],
   [2, 1],
 ] as const)
-  test(`two uncommitted runs with the same index stay separate (${mine} and ${theirs} modules)`, () => {
+  test(`two uncommitted runs with the same log index stay separate after a merge (${mine} and ${theirs} modules)`, () => {
     const there = new TestCell();
     there.open('a');
     const here = copyOf(there);
@@ -127,7 +127,7 @@ test("request keys resolve to the right runs when an imported run has another ru
   isWhole(here);
 });
 
-test('a merge does not duplicate a run whose commit the forked cell missed', () => {
+test('a merge does not duplicate a run that the diverged cell did not know was committed', () => {
   const there = new TestCell();
   there.open('a');
   const agreed = there.index;
@@ -161,7 +161,7 @@ test('an uncommitted run continued on both sides of a partition merges into one 
   isWhole(first);
 });
 
-test("the previous leader's old session does not count as having rejoined", () => {
+test('a stale session does not make the previous leader count as having rejoined the cell', () => {
   const { here } = parted([module('x')]);
   here.open('b');
   announce(here, cellName, ['a', 'b']);
@@ -219,7 +219,7 @@ test('a cell that starts a merge and disappears blocks only its own runs', () =>
   assert.equal(here.claim(findRun(here.state, runId)!.number, 0, z), 0);
 });
 
-test('a merge keeps request keys and their retention horizon, even for removed runs', () => {
+test('a merge keeps request keys and their expiry cutoff, even for removed runs', () => {
   const there = new TestCell();
   const a = there.open('a');
   const run = there.submit([module('x')], 'k');
@@ -235,7 +235,7 @@ test('a merge keeps request keys and their retention horizon, even for removed r
   assert.equal(here.state.requestHorizon, 77);
 });
 
-test('a merge prefers a successful or still viable run to a failed one', () => {
+test('a merge prefers a run that has succeeded or can still succeed to one that has failed', () => {
   const made = parted([module('x')]);
   const { there, here, a, b, run } = made;
   const { runId } = there.state.runs.get(run)!;
@@ -268,7 +268,7 @@ test('an imported run that was removed stays removed on a second import', () => 
   isWhole(here);
 });
 
-test('imported effectful items are not repeated when their list is expanded later', () => {
+test('imported effectful items are not repeated when their foreach list is expanded later', () => {
   const source = { type: 'value', module: 0, output: 'hosts' } as const;
   const foreach = { source, failFast: true, parallelMax: 0 };
   const modules = [module('list'), module('deploy', [0], { effectful: true, foreach })];
@@ -313,7 +313,7 @@ test('merging a cancellation from one or both sides does not interrupt clean-up'
   }
 });
 
-test('a merge imports a pause unless it predates the partition and was resumed locally', () => {
+test('a merge pauses a run that the other cell paused, unless the pause predates the partition and was lifted locally', () => {
   const pause = (cell: TestCell, run: RunNumber, on: boolean): void => {
     cell.now += 1000;
     cell.apply({ type: 'runPause', run, on, reason: 'wait' });
@@ -381,7 +381,7 @@ test('a node keeps its claim through a merge unless the fence is already in use'
   }
 });
 
-test('forcing a cell during a merge does not allow exclusive modules to run', () => {
+test('forcing a takeover during a merge does not allow exclusive modules to run', () => {
   const there = new TestCell();
   const run = there.submit([module('mail', [], { effectful: true }), module('x')], 'k');
   const here = elsewhere();

@@ -229,7 +229,7 @@ function merged(target: TestCell, source: TestCell): TestCell {
   return cell;
 }
 
-test('a random shared run has the same expected outcome in every merge order and grouping [both]', () => {
+test('a random run shared by several cells has the expected outcome in any merge order or grouping [both]', () => {
   const seed = Number(process.env['MERGE_SEED'] ?? 1);
   const histories = fc.tuple(fc.nat(539), steps(20), steps(50), steps(50), steps(50));
   const problems: string[] = [];
@@ -272,7 +272,7 @@ function content(state: CellState): unknown {
   return [unpositioned, runs.map((run) => (run.encode() as readonly unknown[]).with(1, 0))];
 }
 
-test('applying any command a second time has no effect', () => {
+test('applying any log command a second time has no effect', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(steps(120), fc.nat(59), (list, kind) => {

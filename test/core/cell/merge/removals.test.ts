@@ -65,7 +65,7 @@ function assertBothWays(a: TestCell, b: TestCell, expected: readonly string[]): 
   assert.deepEqual([phases(merged(a, b)), phases(merged(b, a))], [expected, expected]);
 }
 
-test('removes the stale copy of an expired run whose request key is forgotten', () => {
+test('a merge removes the stale copy of an expired run even after its request key has been evicted', () => {
   const office = officeAt();
   const run = submit(office);
   const laptop = laptopOf(office);
@@ -76,7 +76,7 @@ test('removes the stale copy of an expired run whose request key is forgotten', 
   assertBothWays(office, laptop, []);
 });
 
-test('a run continues after a merge even if its copy failed and expired on the other side', () => {
+test('a run continues after a merge even if its copy failed and expired in the other cell', () => {
   const office = officeAt();
   const run = office.submit([module('train')]);
   const { runId, requestKey } = office.state.runs.get(run)!;
@@ -90,7 +90,7 @@ test('a run continues after a merge even if its copy failed and expired on the o
   assert.equal(findRun(state, runId)!.number, state.requests.get(requestKey)!.run);
 });
 
-test("keeps a finished run that has expired only by the other side's clock", () => {
+test("a merge keeps a finished run that has expired only according to the other cell's clock", () => {
   const office = officeAt();
   const run = submit(office);
   finish(office, run);
@@ -103,7 +103,7 @@ test("keeps a finished run that has expired only by the other side's clock", () 
 });
 
 testRule(
-  'an expired run restored by a merge does not supersede a newer run in its group',
+  'an expired run restored by a merge does not supersede a newer run in its concurrency group',
   ['returned-run-ordered-by-clock'],
   () => {
     const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
@@ -126,7 +126,7 @@ testRule(
   },
 );
 
-test('pauses a run once if its expired copy failed in an effectful module', () => {
+test('a merge pauses a run once if its copy failed in an effectful module and has since expired', () => {
   const office = officeAt();
   const run = submit(office);
   const laptop = laptopOf(office);
@@ -147,7 +147,7 @@ test('a run whose expired copy failed without side effects is paused only after 
   assertBothWays(office, laptop, ['paused']);
 });
 
-test('retires an old imported run before newer local ones', () => {
+test('run retention removes an old imported run before newer local runs', () => {
   const office = officeAt();
   const laptop = laptopOf(office);
   finish(office, submit(office));
@@ -160,7 +160,7 @@ test('retires an old imported run before newer local ones', () => {
   );
 });
 
-test('distinguishes a renamed copy from another run with the same ID', () => {
+test('a merge distinguishes a renamed copy of a run from an unrelated run with the same ID', () => {
   for (const key of ['pay', 'other']) {
     const office = officeAt();
     const [laptop, agreed] = [copyOf(office), office.index];
@@ -173,7 +173,7 @@ test('distinguishes a renamed copy from another run with the same ID', () => {
 });
 
 testRule(
-  'distinguishes a removed run from a run that has not been merged yet',
+  'a merge distinguishes a removed run from one that has not been imported yet',
   ['removed-run-awaited', 'unmerged-run-removed'],
   () => {
     const office = officeAt();
@@ -189,7 +189,7 @@ testRule(
   },
 );
 
-test('cancels a run whose duplicate succeeded and has since expired', () => {
+test('a merge cancels a run whose duplicate succeeded and has since expired', () => {
   const office = officeAt();
   const laptop = laptopOf(office);
   submit(laptop);
@@ -197,7 +197,7 @@ test('cancels a run whose duplicate succeeded and has since expired', () => {
   assertBothWays(office, laptop, ['cancelled']);
 });
 
-test('keeps a new run that reuses the request key of an expired successful run', () => {
+test('a merge keeps a new run that reuses the request key of an expired successful run', () => {
   const office = officeAt();
   finishAndExpire(office, submit(office));
   office.state.requests.clear();
@@ -207,7 +207,7 @@ test('keeps a new run that reuses the request key of an expired successful run',
 });
 
 testRule(
-  'honours a removal at level 5, before and after the upgrade',
+  'a run removed at level 5 stays removed in merges before and after an upgrade',
   ['removals-not-migrated'],
   () => {
     const office = officeAt(5);
@@ -223,7 +223,7 @@ testRule(
   },
 );
 
-test('a run that predates the oldest tombstone and exists on only one side is paused once', () => {
+test('a merge pauses a run once if only one cell has it and it predates all removal records', () => {
   const office = officeAt();
   submit(office, 'known to both');
   const laptop = laptopOf(office);

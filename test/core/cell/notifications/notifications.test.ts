@@ -154,7 +154,7 @@ test('a trigger that cannot start a run sends a failure notification', () => {
   assert.deepEqual(deliver(cell), ['ops recovery 3']);
 });
 
-test('a merge imports only pending notifications, with their IDs', () => {
+test('a merge imports only pending notifications and preserves their IDs', () => {
   const source = newCell();
   add(source, 'ops', ['success']);
   const shared = start(source);
@@ -186,7 +186,7 @@ test('a run that fails again after a merge has reopened it counts as one failure
   assert.deepEqual(deliver(restored), ['ops failure 1', 'ops recovery 1']);
 });
 
-test('sends an approval notification once, and names the blocking run when a run is superseded', () => {
+test("an approval notification is sent once, and a superseded run's notification names the blocking run", () => {
   const cell = newCell();
   add(cell, 'ops', ['approval']);
   const [waiting, behind] = [cell.module(start(cell), 0), cell.module(start(cell), 0)];
@@ -211,7 +211,7 @@ test('a full outbox drops the oldest notification, and reports the loss until th
   assert.deepEqual(deliveryProblems(cell.state), []);
 });
 
-test('bounds the cluster-wide outbox without dropping notifications from a short queue [full]', () => {
+test('the cluster-wide notification limit does not drop messages for a receiver with a short queue [full]', () => {
   const cell = newCell();
   add(cell, 'rare', ['failure']);
   end(cell, failed());
@@ -221,7 +221,7 @@ test('bounds the cluster-wide outbox without dropping notifications from a short
   assert.equal(owed(cell)[0]!.name, 'rare');
 });
 
-test('removing a receiver clears its pending notifications and error, also across a merge', () => {
+test('removing a notification receiver clears its pending messages and delivery error, even after a merge', () => {
   const source = newCell();
   add(source, 'ops', ['failure']);
   const target = copyOf(source);
@@ -237,7 +237,7 @@ test('removing a receiver clears its pending notifications and error, also acros
     assert.deepEqual([keysOf(cell), deliveryProblems(cell.state)], [[], []]);
 });
 
-test("reports a delivery error for a pipeline's receiver until the pipeline no longer lists it", () => {
+test('a delivery error is reported until the pipeline no longer lists the notification receiver', () => {
   const cell = newCell();
   const notify = [{ url: 'https://typo.test/hook', format: 'json', on: ['failure'] }] as const;
   end(cell, failed(), start(cell, { notify }));
@@ -249,12 +249,12 @@ test("reports a delivery error for a pipeline's receiver until the pipeline no l
   assert.deepEqual(deliveryProblems(cell.state), []);
 });
 
-test('rejects a run whose receiver address refers to a missing secret', () => {
+test('rejects a run whose notification address refers to a missing secret', () => {
   const notify = [{ url: '${{ secrets.HOOK }}', format: 'slack', on: ['failure'] }] as const;
   assert.throws(() => start(newCell(), { notify }), /notify: the secret HOOK does not exist/);
 });
 
-test('receiver addresses are displayed without credentials', () => {
+test('notification receiver addresses are displayed without credentials', () => {
   const cases = {
     'https://hooks.slack.com/services/T0/B0/secret': 'https://hooks.slack.com',
     'smtp://me:p@ss@mail.test:587?to=a@b.test': 'smtp://mail.test:587',
@@ -287,7 +287,7 @@ function partitioned(modules: RunSpec['modules']) {
 }
 
 testRule(
-  'a merge sends a failure notification if a rejection overrides a cancellation',
+  'a merge sends a failure notification if a rejected approval overrides a cancellation',
   ['corrected-ending-unreported'],
   () => {
     const { source, target, run, merge } = partitioned([waitModule('gate', []), module('lint')]);

@@ -95,7 +95,7 @@ test('a result that is too large for an older log format becomes a failure', () 
   assert.match(JSON.stringify(command), /"ok":false,"values":{}.*until all nodes are upgraded/);
 });
 
-test('queries return the same results after packing and restarting, unless packs are missing', () => {
+test('moving run data to blobs and restarting does not change query results, unless the blobs are missing', () => {
   const { cell, record, packs, end, fit, pack } = started();
   fit();
   end(1);
@@ -114,7 +114,7 @@ test('queries return the same results after packing and restarting, unless packs
   assert.ok(answers(cell).every((answer) => isSkeinError(answer, 'BLOB_NOT_FOUND')));
 });
 
-test('a run view flags unavailable values and omitted logs, and includes the remaining data', () => {
+test('the details of a run flag unavailable output values and omitted logs, and include all other data', () => {
   for (const [lost, logsBytes, expected] of [
     ['values', 1, [{}, true, 693, undefined]],
     ['logs', 1, [values, undefined, 0, true]],
@@ -144,14 +144,14 @@ test('a run view flags unavailable values and omitted logs, and includes the rem
   }
 });
 
-test('the logs of a live run can be packed, but its values cannot', () => {
+test("an active run's module logs can be moved to blobs, but its output values cannot", () => {
   const { record, fit, pack } = started();
   fit();
   assert.deepEqual([pack('values'), pack('logs')], ['RUN_LIVE', '']);
   assert.deepEqual([record.modules[0]!.outcome?.values, record.tailsLength], [values, 0]);
 });
 
-test('a rerun is refused until the original values are unpacked', () => {
+test("a rerun is rejected until the original run's output values are loaded from their blobs", () => {
   const { cell, run, packs, finishAndPack } = started();
   finishAndPack();
   const rerun = { type: 'rerun', requestKey: 'again', run, failedOnly: true, modules: [] } as const;
@@ -164,7 +164,7 @@ test('a rerun is refused until the original values are unpacked', () => {
   assert.deepEqual(cell.module(cell.index, 0).outcome?.values, values);
 });
 
-test('packs are backed up, repaired and protected from eviction until their run is removed', () => {
+test('blobs of run data are backed up, repaired and protected from eviction until the run is removed', () => {
   const { cell, run, record, finishAndPack } = started();
   finishAndPack();
   const isProtected = (): boolean => {
@@ -179,7 +179,7 @@ test('packs are backed up, repaired and protected from eviction until their run 
   assert.ok(!isProtected());
 });
 
-test("a merge requires a run's packed values if unfinished modules depend on them", () => {
+test('a merge requires output values stored in blobs if unfinished modules depend on them', () => {
   const { cell, run, record, packs, finishAndPack } = started();
   const target = copyOf(cell);
   goOn(target, ['a']);

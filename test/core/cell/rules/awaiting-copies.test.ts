@@ -45,7 +45,7 @@ class Rendered extends Files {
   }
 }
 
-test('a claim awaiting replication releases its CPU, memory, mutex and parallelism slot', () => {
+test('a module awaiting artifact replication releases its CPU, memory, mutex and parallelism slot', () => {
   const cell = new Rendered('ab', {
     ...frame,
     policy: { priority: 0, limits: [{ key: 'licence', max: 1 }], hedgeFactor: 0 },
@@ -71,7 +71,7 @@ test('a claim awaiting replication releases its CPU, memory, mutex and paralleli
   );
 });
 
-test('a claim awaiting replication frees its resources exactly once, however it ends', () => {
+test('an execution awaiting artifact replication frees its resources exactly once, however it ends', () => {
   const ends: Record<string, (cell: Rendered) => unknown> = {
     result: (cell) => cell.deliver(cell.run, 0, cell.fence, left('o'), 'ab'),
     'lost files': (cell) => cell.deliver(cell.run, 0, cell.fence, failed('OUTPUT_LOST'), 'a'),
@@ -112,7 +112,7 @@ test('a claim awaiting replication frees its resources exactly once, however it 
   }
 });
 
-test('a claim awaiting replication holds no resources after reconnecting, unless its session expired', () => {
+test('a module awaiting artifact replication holds no resources after its node reconnects, unless the session expired', () => {
   const cell = new Rendered();
   const running = [{ run: cell.run, module: 0, fence: cell.fence }];
   cell.sessions['a'] = cell.open('a', { running });
@@ -130,7 +130,7 @@ test('a claim awaiting replication holds no resources after reconnecting, unless
   assert.deepEqual(used(cell), [0, 0, 0, 0]);
 });
 
-test("claims awaiting replication release their slots only up to the node's slot count", () => {
+test('a node frees no more slots for modules awaiting artifact replication than it has in total', () => {
   const cell = new Rendered();
   const next = cell.claim(cell.run, 1, cell.sessions['a']!);
   cell.told(next, next);
@@ -140,7 +140,7 @@ test("claims awaiting replication release their slots only up to the node's slot
   assert.deepEqual([cell.events.length, used(cell)], [1, [0, 0, 0, 0]]);
 });
 
-test('ignores replication reports for foreign, unknown or already reported claims', () => {
+test('a replication report is ignored if it is a duplicate or its claim is unknown or held by another node', () => {
   const cell = new Rendered();
   cell.told(cell.fence, cell.fence + 1, 0);
   cell.apply({ type: 'committing', session: cell.sessions['b']!, fences: [cell.fence] });
@@ -148,7 +148,7 @@ test('ignores replication reports for foreign, unknown or already reported claim
   assert.deepEqual([cell.events, used(cell)], [[], [0, 0, 0, 0]]);
 });
 
-test('does not hedge a module that is awaiting replication', () => {
+test('does not hedge a module that is awaiting artifact replication', () => {
   const cell = new Rendered('ab', {
     ...frame,
     policy: { priority: 0, limits: [], hedgeFactor: 2 },

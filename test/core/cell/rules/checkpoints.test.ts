@@ -29,7 +29,7 @@ function tell(cell: TestCell, run: number, fence: number, files: FilesRef, index
   return cell.events.some(({ type }) => type === 'checkpointed');
 }
 
-test("keeps the live claim's newest checkpoint until the module succeeds", () => {
+test('the newest checkpoint of the current execution is kept until the module succeeds', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([kept(2), module('plain')]);

@@ -70,7 +70,7 @@ test('a concurrency group allows one run at a time, regardless of outcome', () =
   }
 });
 
-test('a third run supersedes the queued run, which keeps its request key', () => {
+test('a third run in a concurrency group supersedes the queued run, which keeps its request key', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const [one, two] = [
@@ -137,7 +137,7 @@ test('a cancelled execution counts as stopped when its session ends', () => {
   assert.deepEqual([cell.problem(two, b), cell.turns], ['', [two]]);
 });
 
-test('a cancelled queued run skips clean-up, and a paused one keeps its position', () => {
+test('a queued run skips clean-up when cancelled, and keeps its queue position when paused', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const one = cell.enter({ queue: 'max' }, [module('x')]);
@@ -157,7 +157,7 @@ test('a cancelled queued run skips clean-up, and a paused one keeps its position
   );
 });
 
-test('a rerun queues like any other run, and uses no cached results before its turn', () => {
+test('a rerun waits in its concurrency group, and uses no cached results while queued', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const cached = [{ ...module('x'), cache: true as const }, module('y', [0])];
@@ -182,7 +182,7 @@ test('a rerun queues like any other run, and uses no cached results before its t
   assert.equal(cell.module(reply.run, 0).phase, 'succeeded');
 });
 
-test('a snapshot preserves group queues, including executions that are stopping', () => {
+test('a snapshot preserves concurrency group queues, including executions that are stopping', () => {
   const cell = new GroupCell();
   const session = cell.open('a');
   const one = cell.enter();

@@ -93,7 +93,7 @@ test('allows one hedged execution on another node if the module opts in', () => 
   );
 });
 
-test('the first accepted result wins, and the other execution is cancelled', () => {
+test('the first accepted result of a hedged module wins, and the other execution is cancelled', () => {
   for (const winner of ['first', 'second'] as const) {
     const two = new Two();
     const loser = winner === 'first' ? 'second' : 'first';
@@ -140,7 +140,7 @@ test('a hedged module uses up an attempt only when its last execution fails', ()
   two.goesOn(two.first, two.sessions[0]);
 });
 
-test('only a failure listed in `never` stops both executions of a hedged module', () => {
+test('a failure stops both executions of a hedged module only if it is listed in `retry.never`', () => {
   for (const at of ['first', 'second'] as const) {
     const two = new Two({ never: ['1'] });
     assert.equal(two.cell.result(two.run, 0, two[at], failed()), 'accepted');
@@ -160,7 +160,7 @@ test('only a failure listed in `never` stops both executions of a hedged module'
   }
 });
 
-test('a lost hedged execution does not count as a loss, and its late result can still win', () => {
+test('a lost hedged execution does not count towards the node loss limit, and its late result can still be accepted', () => {
   for (const how of ['expire', 'release'] as const) {
     const two = new Two();
     const lose = (session: SessionId, fence: Fence): unknown =>
@@ -227,7 +227,7 @@ test('a declined, requeued or timed-out execution is not hedged again until the 
   }
 });
 
-test('Cancel stops both executions of a hedged module', () => {
+test('cancelling a run stops both executions of a hedged module', () => {
   const two = new Two();
   two.cell.apply({ type: 'cancel', run: two.run, reason: '' });
   assert.deepEqual(two.stops(), [

@@ -70,7 +70,7 @@ test('clients can remove only offline nodes, and cannot add nodes', () => {
   assert.deepEqual(offline(cell), []);
 });
 
-test('an embedded or non-voting node is forgotten only if it stops gracefully soon after joining', () => {
+test('an embedded or non-voting node is removed from the node list only if it stops gracefully soon after joining', () => {
   const cell = newCell();
   end(cell, cell.open('without a log'), 'left');
   const embedded = { functions: ['resize'] };
@@ -82,7 +82,7 @@ test('an embedded or non-voting node is forgotten only if it stops gracefully so
   assert.deepEqual(offline(cell), ['server stopped', 'crashed']);
 });
 
-test('a new identity replaces a stopped node of the same name, but not a crashed one', () => {
+test('a node with a new identity replaces a stopped node of the same name, but not a crashed one', () => {
   const cell = newCell();
   end(cell, join(cell, 'a'), 'left');
   end(cell, join(cell, 'b'), 'silent');
@@ -91,7 +91,7 @@ test('a new identity replaces a stopped node of the same name, but not a crashed
   assert.deepEqual(offline(cell), ['b']);
 });
 
-test('evicts the longest-offline node when the node list is full', () => {
+test('a full node list evicts the node that has been offline the longest', () => {
   const cell = newCell();
   for (let i = 0; i <= OFFLINE_NODES_MAX; i++) {
     cell.now += 1000;
@@ -101,7 +101,7 @@ test('evicts the longest-offline node when the node list is full', () => {
   assert.equal(offline(cell).at(-1), 'n1');
 });
 
-test('does not record nodes at a feature level without tables', () => {
+test('the node list is not stored at levels that do not support it', () => {
   const cell = new TestCell();
   cell.state.level = featureLevels.tables - 1;
   end(cell, join(cell, 'a'), 'silent');

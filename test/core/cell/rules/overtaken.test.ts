@@ -35,7 +35,7 @@ function overtaken(more: Partial<ModuleSpec> = {}): {
 
 const another: Outcome = { ...succeeded(), files: { o: { ...ref, name: 'other' } } };
 
-test('accepts a result from earlier inputs if they are rebuilt identically or are still pending', () => {
+test('a result is accepted if its inputs were rebuilt identically or are still being rebuilt', () => {
   for (const madeAgain of [false, true]) {
     const { cell, run, fence, hash } = overtaken();
     if (madeAgain) cell.done(run, 0, 'c', left('o'));
@@ -64,7 +64,7 @@ test('discards a result and reruns the module if its inputs were rebuilt differe
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('accepts an effectful result even if its inputs have changed', () => {
+test("accepts an effectful module's result even if its inputs have changed", () => {
   const { cell, run, fence, hash } = overtaken({ effectful: true });
   cell.done(run, 0, 'c', another);
   assert.equal(cell.deliver(run, 1, fence, succeeded(), 'b', { inputsHash: hash }), 'accepted');

@@ -64,7 +64,7 @@ test('a pause is cleared when the run finishes or is cancelled', () => {
   );
 });
 
-test('a reconnecting node regains its running claims despite a pause', () => {
+test('a reconnecting node regains the claims for its running modules despite a pause', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -122,7 +122,7 @@ test('enforces a concurrency limit across runs and within a batch of claims', ()
   assert.deepEqual([holdersOf(cell.state, 'nas'), problem(cell, second, 0, b)], [[], '']);
 });
 
-test('a cancelled execution holds its concurrency permit until the node confirms that it stopped', () => {
+test('a cancelled execution counts against its concurrency limit until the node confirms that it stopped', () => {
   for (const how of ['result', 'decline', 'session'] as const) {
     const cell = new TestCell();
     const [a, b] = [cell.open('a'), cell.open('b')];
@@ -157,7 +157,7 @@ test('a cancelled execution holds its concurrency permit until the node confirms
   }
 });
 
-test('a node that reconnects while stopping an execution keeps the concurrency permit', () => {
+test('an execution that is stopping still counts against its concurrency limit after its node reconnects', () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   void a;
@@ -171,7 +171,7 @@ test('a node that reconnects while stopping an execution keeps the concurrency p
   assert.ok(cell.claim(other, 0, b) > 0, 'it does not name it any more');
 });
 
-test('a lost module with a concurrency limit is reassigned only after its session ends', () => {
+test("a lost module with a concurrency limit is reassigned only after its node's session ends", () => {
   const cell = new TestCell();
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('x', [], nas)]);
@@ -221,7 +221,7 @@ test('a retry waits for the timed-out attempt to release its concurrency permit'
   assert.ok(cell.claim(run, 0, b) > 0);
 });
 
-test('max-parallel bounds the claims of one run', () => {
+test('`max-parallel` limits how many modules of a run are assigned at once', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 10 } });
   const run = cell.submit(

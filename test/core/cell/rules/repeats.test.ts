@@ -170,7 +170,7 @@ test('a merge keeps the later cache invalidation, even after both no-cache runs 
   }
 });
 
-test("a no-cache run invalidates an offline platform's level 5 result, even after the run is removed", () => {
+test('a --no-cache run invalidates a level 5 result for a platform with no online node, even after the run is removed', () => {
   const cell = newCell(5);
   const arm = { capabilities: { arch: 'arm64' } };
   const session = cell.open('b', arm);
@@ -183,7 +183,7 @@ test("a no-cache run invalidates an offline platform's level 5 result, even afte
   assert.equal(answer(cell, 'fresh'), 'fresh');
 });
 
-test('does not cache an execution that predates a no-cache run, even after that run is removed', () => {
+test('the result of an execution that predates a --no-cache run is not cached, even after that run is removed', () => {
   const cell = newCell();
   const slow = submit(cell, work);
   const fence = cell.claim(slow, 0, lastSession(cell));
@@ -210,7 +210,7 @@ test('an earlier no-cache run that finishes last does not restore an outdated re
   assert.equal(answer(cell, 'fresh'), 'fresh');
 });
 
-test('a no-cache result from an expired session still invalidates the old cache entry', () => {
+test('a --no-cache result from an expired session still invalidates the old cache entry', () => {
   const cell = newCell();
   answer(cell, 'old');
   const other = copyOf(cell);
@@ -228,7 +228,7 @@ test('a no-cache result from an expired session still invalidates the old cache 
   assert.equal(answer(cell, 'later'), 'fresh');
 });
 
-test('a no-cache module runs again if it finishes while its input is being rebuilt', () => {
+test('a module that bypasses the cache runs again if it finishes while its input is being rebuilt', () => {
   const cell = new Files('ab');
   cell.apply({ type: 'level', level: 6 });
   const modules = [chain[0]!, module('w', [0], { cache: true, ...makes([takes(0)]) }), chain[1]!];
@@ -242,7 +242,7 @@ test('a no-cache module runs again if it finishes while its input is being rebui
   assert.equal(cell.phases(run), 'ready waiting waiting');
 });
 
-test('a replaced result stays invalid even if a merge discards the record with the new cache key', () => {
+test('a replaced cached result stays invalid even if a merge discards its replacement', () => {
   for (const replacing of [0, 1]) {
     const target = newCell();
     answer(target, 'old');
@@ -260,7 +260,7 @@ test('a replaced result stays invalid even if a merge discards the record with t
   }
 });
 
-test('a resumed run replaces the results of all items that end in one log entry', () => {
+test('a resumed run replaces the cached results of all items that finish in the same log entry', () => {
   const cell = newCell();
   const modules = [module('m', [], { cache: true, ...over(list('a', 'b')) })];
   const before = submit(cell, modules);
@@ -299,7 +299,7 @@ test('rerunning a module without outputs also reruns its cached dependent', () =
   assert.equal(finish(cell, rerun(cell, broken))[0], 'count');
 });
 
-test('rerunning failures does not repeat effectful items when their list grows', () => {
+test('rerunning failed modules does not repeat effectful items when their foreach list grows', () => {
   const cell = newCell();
   const before = submit(cell, [
     module('make', [], { continueOnError: true, ...over(list(1, 2), { failFast: false }) }),
@@ -355,7 +355,7 @@ test('an effectful module refused by `--resume` is rerun only when named explici
   assert.deepEqual(finish(cell, rerun(cell, run, 1)), ['deploy']);
 });
 
-test('a full run does not reuse the result of an `--only` item that reads its module name', async () => {
+test("a full run does not reuse an item's result from an `--only` run if the item reads its module name", async () => {
   const text = `modules:
   named: { cache: true, foreach: [a, b], run: 'echo $SKEIN_MODULE' }
   indexed: { cache: true, foreach: [a, b], run: 'echo $SKEIN_ITEM_INDEX' }`;
@@ -403,7 +403,7 @@ test('a resumed module continues from its checkpoint if its inputs are the same'
   }
 });
 
-test('a dry run predicts actions from the cached results without changing the state', async () => {
+test('a dry run uses cached results to predict which modules will run, without changing any state', async () => {
   const compile = async (more: string, rerunNames: string[] = []): Promise<RunSpec> => {
     const text = `modules:
   list: { cache: true, run: list }
@@ -440,7 +440,7 @@ ${more}`;
   assert.equal(stateHash(copyOf(cell).state), hash);
 });
 
-test('replacing a result without outputs invalidates its dependents in all runs', () => {
+test('replacing the cached result of a module without outputs invalidates its dependents in all runs', () => {
   const cell = newCell();
   const modules = [cached('sync'), module('index', [0]), cached('count', [1]), cached('plot', [2])];
   const run = (some: readonly ModuleSpec[], more: Partial<RunSpec> = {}): string[] =>

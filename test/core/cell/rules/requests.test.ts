@@ -57,13 +57,13 @@ function crowded(
 const submitted = (cell: TestCell, requestKey: string): string =>
   cell.refusal({ type: 'submit', requestKey, spec: one });
 
-test('accepts an old request key as new if it cannot have been evicted', () => {
+test('an unknown request key with an old timestamp is accepted if it cannot have been evicted', () => {
   const cell = new TestCell();
   cell.now = start + month;
   assert.equal(submitted(cell, key(start, 1)), '');
 });
 
-test('a fast log clock does not cause new requests to be rejected or old ones to run twice [full]', () => {
+test('log timestamps in the future do not cause new requests to be rejected or old ones to run twice [full]', () => {
   const cell = new TestCell();
   const keys = crowded(
     cell,
@@ -127,7 +127,7 @@ test('beyond 10,000 request keys, the oldest are evicted and rejected as expired
   assert.equal(cell.refusal({ type: 'submit', requestKey: key(cell.now, 1), spec: one }), '');
 });
 
-test('the key of a live run is never forgotten [full]', () => {
+test('the request key of an active run is never evicted [full]', () => {
   const cell = new TestCell();
   const live = key(start, 0);
   const run = cell.submit([module('a')], live);
@@ -155,7 +155,7 @@ function send(
   return reply.type === 'error' ? reply.code : reply.type;
 }
 
-test('a multipart Submit takes effect at the index of its last part', () => {
+test('a multipart submission takes effect at the log index of its last part', () => {
   const cell = new TestCell();
   assert.deepEqual(
     [send(cell, 'k', 0), send(cell, 'k', 1), send(cell, 'k', 2)],
@@ -167,7 +167,7 @@ test('a multipart Submit takes effect at the index of its last part', () => {
   assert.equal(cell.state.runs.size, 1);
 });
 
-test('restarting a multipart Submit halfway creates only one run', () => {
+test('restarting a multipart submission halfway creates only one run', () => {
   const cell = new TestCell();
   for (const part of [0, 1, 0, 1, 1]) assert.equal(send(cell, 'k', part), 'ok');
   assert.equal(send(cell, 'k', 2), 'run');
@@ -180,7 +180,7 @@ test('keeps the parts of two multipart submissions separate', () => {
   assert.equal(cell.state.runs.size, 2);
 });
 
-test('rejects missing parts, inconsistent part counts and a malformed Submit', () => {
+test('a multipart submission is rejected if it is malformed, lacks parts or has inconsistent part counts', () => {
   const cell = new TestCell();
   send(cell, 'k', 0);
   assert.equal(send(cell, 'k', 2), 'REQUEST_INVALID');
@@ -199,7 +199,7 @@ test('rejects missing parts, inconsistent part counts and a malformed Submit', (
   assert.equal(send(cell, 'z', 0, 3, new Uint8Array()), 'REQUEST_INVALID');
 });
 
-test('limits the size and number of Submit parts', () => {
+test('limits the size and number of parts in a multipart submission', () => {
   const big = new Uint8Array(limits.PART_BYTES_MAX);
   const cell = new TestCell();
   assert.equal(
@@ -226,7 +226,7 @@ test('limits the total size of submissions in progress', () => {
   assert.equal(send(cell, 'last', 0, 3, big), 'LIMIT_EXCEEDED');
 });
 
-test('drops an incomplete multipart Submit after 10 minutes', () => {
+test('drops an incomplete multipart submission after 10 minutes', () => {
   const cell = new TestCell();
   send(cell, 'k', 0);
   cell.now += limits.UNFINISHED_AGE_MAX_MS + 1;

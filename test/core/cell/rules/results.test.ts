@@ -149,7 +149,7 @@ test('a claim reserves CPU and memory from commit until it ends, even within a b
   assert.notEqual(cell.claim(run, 1, session), 0);
 });
 
-test('matches a valueless label, a GPU and a registered function', () => {
+test('a node can claim a module that requires a label without a value, a GPU and a registered function', () => {
   const cell = new TestCell();
   const session = cell.open('a', {
     capabilities: { gpus: ['RTX'], labels: { ssd: '', zone: 'a=b' }, functions: ['f'] },
@@ -161,7 +161,7 @@ test('matches a valueless label, a GPU and a registered function', () => {
   assert.notEqual(cell.claim(run, 0, session), 0);
 });
 
-test('a batch over the limit is refused as a whole', () => {
+test('a batch of claims that exceeds the size limit is rejected entirely', () => {
   const cell = new TestCell();
   const claims = Array.from({ length: CLAIMS_PER_BATCH_MAX + 1 }, () => ({
     run: 1,
@@ -198,13 +198,13 @@ test('a finished module keeps its first result', () => {
   assert.deepEqual(cell.module(run, 1).outcome?.values, { from: 'b' });
 });
 
-test('a result from another generation is stale', () => {
+test('a result from a different generation of the module is rejected as stale', () => {
   const { cell, run, newer } = claimedTwice();
   for (const generation of [0, 2, NaN])
     assert.equal(cell.result(run, 1, newer, succeeded(), { generation }), 'stale');
 });
 
-test('accepts a result with the latest fence after its session expires, even if effectful', () => {
+test('a result with the latest fence is accepted after its session expires, even for an effectful module', () => {
   for (const effectful of [false, true]) {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -216,7 +216,7 @@ test('accepts a result with the latest fence after its session expires, even if 
   }
 });
 
-test('accepts a success with an older fence and the same inputs, and cancels the newer claim', () => {
+test('accepts a successful result with an older fence and the same inputs, and cancels the newer claim', () => {
   const { cell, run, older, newer, b } = claimedTwice();
   assert.equal(cell.result(run, 1, older, succeeded()), 'accepted');
   const record = cell.module(run, 1);
@@ -264,20 +264,20 @@ for (const [what, more, { inputsHash, ok = true, fence }] of stale) {
   });
 }
 
-test('never accepts fence 0, even for an unclaimed module', () => {
+test('a result with fence 0 is never accepted, even for an unclaimed module', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')]);
   assert.equal(cell.result(run, 0, 0, succeeded()), 'stale');
 });
 
-test('handles a result for an unknown run or module', () => {
+test('reporting a result for a nonexistent run or module returns "unknown"', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')]);
   assert.equal(cell.result(run + 9, 0, 1, succeeded()), 'unknown');
   assert.equal(cell.result(run, 9, 1, succeeded()), 'unknown');
 });
 
-test('treats a result that arrives after Cancel as a duplicate', () => {
+test('treats a result that arrives after cancellation as a duplicate', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -305,7 +305,7 @@ for (const [code, waitMs] of [
   ['MODULE_FENCED', 0],
   ['NODE_EXHAUSTED', DECLINED_WAIT_MS],
 ] as const) {
-  test(`${code} requeues the module without counting an attempt or a loss${waitMs === 0 ? ', immediately' : ', after a short delay'}`, () => {
+  test(`${code} requeues the module without counting an attempt or a node loss${waitMs === 0 ? ', immediately' : ', after a short delay'}`, () => {
     const cell = new TestCell();
     const session = cell.open('a');
     const run = cell.submit([module('x')]);
@@ -322,7 +322,7 @@ for (const [code, waitMs] of [
   });
 }
 
-test('a lost node is not counted a second time when it reports that it was fenced', () => {
+test('a node loss is not counted again when the node reports that it killed the module', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x', [], { effectful: true })]);
@@ -332,7 +332,7 @@ test('a lost node is not counted a second time when it reports that it was fence
   assert.deepEqual([cell.module(run, 0).phase, cell.module(run, 0).losses], ['ready', 1]);
 });
 
-test("inputsHash depends only on the dependencies' values", () => {
+test("a module's input hash depends only on the output values of its dependencies", () => {
   const hash = (values: Record<string, number>, name: string): string => {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -347,7 +347,7 @@ test("inputsHash depends only on the dependencies' values", () => {
   assert.equal(inputsHashOf(new TestCell().state, 1, 0), '');
 });
 
-test('releasing a claim requires the current fence, and delays only declined modules', () => {
+test('releasing a claim requires the current fence, and delays reassignment only if the node declined the module', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -367,7 +367,7 @@ test('releasing a claim requires the current fence, and delays only declined mod
   assert.deepEqual([cell.module(run, 0).failures, cell.module(run, 0).losses], [0, 0]);
 });
 
-test('a claim released as lost counts as a loss, but an effectful claim waits for session expiry', () => {
+test('releasing a lost claim counts as a node loss, but an effectful module waits for the session to expire', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y', [], { effectful: true })]);
@@ -381,7 +381,7 @@ test('a claim released as lost counts as a loss, but an effectful claim waits fo
   assert.deepEqual([cell.module(run, 1).phase, cell.module(run, 1).losses], ['claimed', 0]);
 });
 
-test('a timed-out claim fails the attempt, and an effectful module is not retried', () => {
+test('a timeout fails the attempt, and an effectful module is not retried afterwards', () => {
   for (const effectful of [false, true]) {
     const cell = new TestCell();
     const session = cell.open('a');
@@ -401,7 +401,7 @@ test('a timed-out claim fails the attempt, and an effectful module is not retrie
   }
 });
 
-test('values over 4 KB or invalid JSON fail the attempt with MODULE_OUTPUT', () => {
+test('output values that exceed 4 KB or are invalid JSON fail the attempt with MODULE_OUTPUT', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const bad = [
@@ -422,7 +422,7 @@ test('values over 4 KB or invalid JSON fail the attempt with MODULE_OUTPUT', () 
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('truncating an outcome keeps the end of the log and the start of the message', () => {
+test('truncating a result keeps the end of the module log and the start of the error message', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);

@@ -61,7 +61,7 @@ function earlier(modules: readonly ModuleSpec[], first: Outcome): ReturnType<typ
   };
 }
 
-test('a module is reused only if its dependency gives the same outputs again', () => {
+test("resuming reuses a module's result only if its dependency produces the same outputs again", () => {
   const resume = earlier([module('a'), module('b', [0])], succeeded({ v: 1 }));
   assert.deepEqual(resume(succeeded({ v: 1 })), ['succeeded']);
   assert.deepEqual(resume(succeeded({ v: 2 })), ['runs']);
@@ -69,7 +69,7 @@ test('a module is reused only if its dependency gives the same outputs again', (
   assert.deepEqual(resume(succeeded({ v: 1 }), { run: 'gone-cell' }), ['runs']);
 });
 
-test('a module runs again if its dependency reran without outputs or failed again', () => {
+test('on resume, a module runs again if its dependency reran without outputs or failed again', () => {
   assert.deepEqual(earlier([module('a'), module('b', [0])], succeeded())(succeeded()), ['runs']);
   const excused = [module('a', [], { continueOnError: true }), module('b', [0])];
   assert.deepEqual(earlier(excused, failed())(failed()), ['runs']);
@@ -83,7 +83,7 @@ test('an effectful module whose result cannot be reused fails instead of running
   assert.deepEqual(resume(succeeded({ v: 1 }), { run: 'gone-cell' }), ['failed']);
 });
 
-test('resuming matches computed items by value, and also by index if they use `item.index`', () => {
+test('resuming matches dynamically generated items by value, and also by index if they use `item.index`', () => {
   const listed = (...list: Json[]): Outcome => succeeded({ list });
   const each = over(valueOf(0));
   const resume = earlier([module('a'), module('b', [0], each)], listed('x', 'y'));

@@ -60,7 +60,7 @@ test('a run is queued until its first claim, and succeeds when all its modules h
   });
 });
 
-test('a failed module skips its descendants and fails the run after independent branches finish', () => {
+test('when a module fails, its descendants are skipped and the run fails after independent branches finish', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -85,7 +85,7 @@ test('a failed module skips its descendants and fails the run after independent 
   );
 });
 
-test('a retry waits for a capped exponential backoff in whole milliseconds', () => {
+test('retry delays use capped exponential backoff in whole milliseconds', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -164,7 +164,7 @@ test("jitter scales each module's retry delay by a factor in [0.5, 1.5)", () => 
   assert.ok(mean > 8_500 && mean < 11_500, `mean ${mean}`);
 });
 
-test('Cancel ends all unfinished modules, notifies their nodes, and is rejected when repeated', () => {
+test('cancelling a run ends its unfinished modules and notifies their nodes, and cannot be repeated', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a'), module('b'), module('c', [0])]);
@@ -189,7 +189,7 @@ test('Cancel ends all unfinished modules, notifies their nodes, and is rejected 
   assert.equal(cell.refusal({ type: 'cancel', run: 12_345, reason: '' }), 'RUN_NOT_FOUND');
 });
 
-test('a finished run keeps names, dependencies and results, and drops commands', () => {
+test("a finished run keeps its modules' names, dependencies and results, but not their commands", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -224,7 +224,7 @@ test('a finished run keeps names, dependencies and results, and drops commands',
   );
 });
 
-test('a run summary is bounded, and prefers the log tails of failed modules', () => {
+test('a run summary has a size limit, and prioritises the last log lines of failed modules', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 600 } });
   const run = cell.submit(Array.from({ length: 600 }, (_, i) => module(`m${i}`)));
@@ -246,7 +246,7 @@ test('a run summary is bounded, and prefers the log tails of failed modules', ()
   assert.ok(record.modules.slice(0, 500).some((m) => m.outcome?.tail === ''));
 });
 
-test('Retire removes only finished runs', () => {
+test('run retention removes only finished runs', () => {
   const cell = new TestCell();
   const live = cell.submit([module('a')]);
   const done = cell.submit([module('a')]);
@@ -262,7 +262,7 @@ test('Retire removes only finished runs', () => {
   assert.equal(cell.state.finishedModules, 0);
 });
 
-test('selects runs to retire by age and count, oldest first', () => {
+test('run retention selects runs by age and count, oldest first', () => {
   const cell = new TestCell();
   const runs: number[] = [];
   for (let i = 0; i < 3; i++) {
@@ -321,7 +321,7 @@ const badSpecs: readonly (readonly [string, string, RunSpec])[] = [
 ];
 
 for (const [what, code, bad] of badSpecs) {
-  test(`Submit refuses ${what} with ${code}`, () => {
+  test(`run submission rejects ${what} with ${code}`, () => {
     const cell = new TestCell();
     assert.equal(cell.refusal({ type: 'submit', requestKey: 'k', spec: bad }), code);
     assert.deepEqual(
@@ -336,7 +336,7 @@ for (const [what, code, bad] of badSpecs) {
   });
 }
 
-test('rejects new runs while there are too many live modules', () => {
+test('rejects new runs while there are too many modules in active runs', () => {
   const cell = new TestCell();
   cell.submit([module0]);
   cell.state.liveModules = limits.LIVE_MODULES_MAX;
@@ -346,7 +346,7 @@ test('rejects new runs while there are too many live modules', () => {
   );
 });
 
-test('Close permanently blocks later commands, but is rejected by an established cell', () => {
+test('a closed cell rejects all later commands, and a cell with unmerged runs cannot be closed', () => {
   const established = new TestCell();
   established.submit([module0]);
   assert.equal(established.refusal({ type: 'close', senior: cellId('bb') }), 'REQUEST_INVALID');
@@ -369,7 +369,7 @@ test('Close permanently blocks later commands, but is rejected by an established
   assert.equal(cell.state.closedFor, 'bb');
 });
 
-test('Genesis must be the first command, and is accepted only once', () => {
+test('the command that creates a cell must come first in the log, and is accepted only once', () => {
   const cell = new TestCell(false);
   assert.equal(
     cell.refusal({ type: 'submit', requestKey: 'k', spec: spec([module0]) }),
@@ -387,7 +387,7 @@ test('Genesis must be the first command, and is accepted only once', () => {
   assert.equal(cell.state.cellId, 'aa');
 });
 
-test('applying an entry twice or out of order throws an error', () => {
+test('applying a log entry twice or out of order throws an error', () => {
   const state = createCell(hooks);
   const genesis: Command = {
     type: 'genesis',
@@ -401,7 +401,7 @@ test('applying an entry twice or out of order throws an error', () => {
     assert.throws(() => apply(state, index, genesis), /cannot follow/);
 });
 
-test("learns each module's average duration from its successful executions", () => {
+test("each module's average duration is calculated from its successful executions", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const once = (durationMs: number, ok = true): void => {
@@ -443,7 +443,7 @@ test('runs are listed newest first, and found by id, short id or unique prefix',
     assert.equal(findRun(cell.state, none), undefined, none);
 });
 
-test('100,000 modules are accepted and cancelled [full]', () => {
+test('a run with 100,000 modules can be submitted and cancelled [full]', () => {
   const cell = new TestCell();
   const modules: ModuleSpec[] = Array.from({ length: 100_000 }, (_, i) =>
     module(`m${i}`, i < 100 ? [] : [i - 100]),

@@ -5,7 +5,7 @@ import { sessionOf } from '../../../../src/core/cell/state/accessors.ts';
 import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { TestCell, capabilities, failed, module, succeeded } from '../support/cells.ts';
 
-test('SessionOpen with a new bootId replaces the old session and marks its claims as lost', () => {
+test("a restarted node's new session replaces its old session, whose claims are marked as lost", () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -21,7 +21,7 @@ test('SessionOpen with a new bootId replaces the old session and marks its claim
   );
 });
 
-test('a new session regains its running claims under the same fences unless they were reassigned', () => {
+test('a reconnecting node regains its claims with the same fences unless the modules were reassigned', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -36,7 +36,7 @@ test('a new session regains its running claims under the same fences unless they
   assert.equal(cell.result(run, 0, fence, succeeded()), 'accepted');
 });
 
-test('regaining a claim after session expiry reverts the loss count', () => {
+test("regaining a claim after session expiry decrements the module's node loss count", () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -59,7 +59,7 @@ test('does not restore a claim that another node has taken over', () => {
   assert.equal(cell.module(run, 0).session, second);
 });
 
-test('does not restore a claim that is foreign, unknown or finished', () => {
+test('a reconnecting node cannot regain a claim that is unknown, finished or held by another node', () => {
   const cell = new TestCell();
   const first = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -88,7 +88,7 @@ test("does not restore a failed attempt's claim when its node reconnects", () =>
   assert.equal(cell.module(run, 0).phase, 'ready');
 });
 
-test('does not count a loss when a node reconnects without a claim but has not restarted', () => {
+test('no node loss is counted when a node reconnects without its claim but has not restarted', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -102,7 +102,7 @@ test('does not count a loss when a node reconnects without a claim but has not r
   );
 });
 
-test("SessionExpire requeues the session's claims, and counts a loss but not an attempt", () => {
+test("session expiry requeues the node's modules, and counts as a node loss but not as an attempt", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -135,7 +135,7 @@ test('a module fails with POISON after 3 node losses', () => {
   assert.equal(cell.module(run, 2).phase, 'ready', 'an independent branch goes on');
 });
 
-test('reverted losses do not count towards POISON', () => {
+test('a node loss does not count towards the POISON limit if the node regains its claim', () => {
   const cell = new TestCell();
   let session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -147,7 +147,7 @@ test('reverted losses do not count towards POISON', () => {
   assert.deepEqual([cell.module(run, 0).phase, cell.module(run, 0).losses], ['claimed', 0]);
 });
 
-test('a graceful leave requeues work without a loss, and clears the drain flag', () => {
+test('a graceful shutdown requeues modules without counting a node loss, and clears the drain flag', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -170,7 +170,7 @@ test('draining blocks new claims and keeps existing ones', () => {
   assert.notEqual(cell.claim(run, 1, session), 0);
 });
 
-test("the state's timestamp is monotonic and ignores invalid times", () => {
+test("the cell's clock never goes backwards and ignores invalid timestamps", () => {
   const cell = new TestCell();
   const { now } = cell.state;
   for (const stamp of [now - 5_000, NaN, -1, Infinity]) {
@@ -183,7 +183,7 @@ test("the state's timestamp is monotonic and ignores invalid times", () => {
   assert.equal(cell.state.now, now + 1);
 });
 
-test('rejects capabilities that cannot be stored', () => {
+test('rejects node capabilities that cannot be stored', () => {
   const cell = new TestCell();
   const bad = [
     { slots: NaN },

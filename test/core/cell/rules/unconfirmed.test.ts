@@ -51,7 +51,7 @@ class Cached extends Files {
   }
 }
 
-test("a fully cached run finishes once every module's artifacts are confirmed", () => {
+test("a fully cached run finishes once every module's artifacts are confirmed to exist", () => {
   const cell = new Cached('a');
   cell.first();
   const run = cell.again();
@@ -69,7 +69,7 @@ test("a fully cached run finishes once every module's artifacts are confirmed", 
   assert.equal(cell.restored().phase(run), 'succeeded');
 });
 
-test('a run finishes immediately if its result has no files to confirm', () => {
+test('a run finishes immediately if its cached result has no artifacts to verify', () => {
   const cell = new Cached('a');
   const plain = [module('a', [], { cache: true })];
   const run = cell.submit(plain);
@@ -97,7 +97,7 @@ test('rebuilds missing cached artifacts in the same run, even if their consumers
   assert.deepEqual([cell.phases(run), cell.phase(run)], ['succeeded succeeded', 'succeeded']);
 });
 
-test('does not reuse a lost result from a run that is awaiting artifact confirmation', () => {
+test('a result with lost artifacts is not reused while its run is still verifying artifacts', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const [one, other] = [cell.again([work]), cell.again([work])];
@@ -114,7 +114,7 @@ test('does not reuse a lost result from a run that is awaiting artifact confirma
   );
 });
 
-test('a failed or cancelled run does not wait for artifact confirmation', () => {
+test('a failed or cancelled run does not wait for its cached artifacts to be verified', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const broken = cell.again([work, module('bad')]);
@@ -125,7 +125,7 @@ test('a failed or cancelled run does not wait for artifact confirmation', () => 
   assert.equal(cell.restored().phase(unwanted), 'cancelled');
 });
 
-test('a paused run finishes on confirmation, but rebuilds nothing until it is resumed', () => {
+test('a paused run finishes once its cached artifacts are verified, but rebuilds none until it is resumed', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const [one, other] = [cell.again([work]), cell.again([work])];
@@ -140,7 +140,7 @@ test('a paused run finishes on confirmation, but rebuilds nothing until it is re
   assert.equal(cell.phase(other), 'succeeded');
 });
 
-test('a lost artifact reopens its wave in a serial run with a barrier', () => {
+test('in a serial run with `barrier: wave`, losing an artifact reopens the wave that produced it', () => {
   const cell = new Cached('a');
   cell.first();
   const run = cell.again(both, undefined, 'waves', { parallelMax: 1, barrier: 'wave' });
@@ -152,7 +152,7 @@ test('a lost artifact reopens its wave in a serial run with a barrier', () => {
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('confirms the artifacts of each foreach item separately', () => {
+test('the cached artifacts of each foreach item are verified separately', () => {
   const cell = new Cached('a');
   const list = module('a', [], {
     ...makes([], 'o'),
@@ -175,7 +175,7 @@ test('confirms the artifacts of each foreach item separately', () => {
   assert.equal(cell.phase(run), 'succeeded');
 });
 
-test('a rerun waits for confirmation of reused results, except effectful ones', () => {
+test('a rerun waits for reused artifacts to be verified, except those of effectful modules', () => {
   for (const effectful of [false, true]) {
     const cell = new Cached('a');
     const before = cell.submit([module('a', [], { ...makes([], 'o'), effectful }), module('bad')]);

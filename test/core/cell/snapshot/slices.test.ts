@@ -63,7 +63,7 @@ function compare(commands: Iterable<(state: CellState) => Command>, stepsPerSlic
   return sliced;
 }
 
-test('responses, events and state do not depend on the slice size', () => {
+test('applying log entries incrementally gives the same responses, events and state for any step size', () => {
   fc.assert(
     fc.property(steps(60), fc.integer({ min: 1, max: 300 }), (list, stepsPerSlice) => {
       const log = new RandomLog();
@@ -115,7 +115,7 @@ function* inParts(requestKey: string, whole: RunSpec, partBytes: number): Genera
     };
 }
 
-test('slicing handles single-entry and multipart submits, with duplicate or missing parts', () => {
+test('single-entry and multipart submissions can be applied incrementally, even with duplicate or missing parts', () => {
   let taken = 0;
   let runs = 0;
   fc.assert(
@@ -157,7 +157,7 @@ test('slicing handles single-entry and multipart submits, with duplicate or miss
   assert.ok(taken > 1000 && runs > 100, `${taken} slices, ${runs} runs: too little happened`);
 });
 
-test('processes a module with thousands of dependencies in many slices', () => {
+test('the reducer processes a module with thousands of dependencies incrementally', () => {
   const modules = Array.from({ length: 3001 }, (_, i) =>
     module(`m${i}`, i < 3000 ? [] : Array.from({ length: 3000 }, (_need, k) => k)),
   );

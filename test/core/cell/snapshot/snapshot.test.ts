@@ -67,7 +67,7 @@ function reordered<T>(value: T): T {
   ) as T;
 }
 
-test('invariants S16, S18, S19, S21 and S22 hold after every command in random logs [full]', () => {
+test('the cell state invariants (S16, S18, S19, S21, S22) hold after every command in random logs [full]', () => {
   fc.assert(
     fc.property(steps(120), (list) => {
       const state = founded();
@@ -78,7 +78,7 @@ test('invariants S16, S18, S19, S21 and S22 hold after every command in random l
   );
 });
 
-test('S15: the same log produces the same hash and responses regardless of key order [full]', () => {
+test('the same log produces the same state hash and responses regardless of key order (invariant S15) [full]', () => {
   fc.assert(
     fc.property(steps(80), (list) => {
       const level = list.length % (LEVEL + 1);
@@ -94,7 +94,7 @@ test('S15: the same log produces the same hash and responses regardless of key o
   );
 });
 
-test('S15: a restored snapshot has the same hash, even after applying further entries [full]', () => {
+test('a restored snapshot has the same state hash as the original, even after further entries (invariant S15) [full]', () => {
   fc.assert(
     fc.property(steps(120), fc.nat({ max: 100 }), (list, percent) => {
       const state = founded(list.length % (LEVEL + 1));
@@ -129,7 +129,7 @@ test('S15: a restored snapshot has the same hash, even after applying further en
   );
 });
 
-test('a section keeps its revision until its run changes', () => {
+test("a run's snapshot section keeps its revision number until the run changes", () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const first = cell.submit([module('x')]);
@@ -146,7 +146,7 @@ test('a section keeps its revision until its run changes', () => {
   );
 });
 
-test('detects a section that is encoded after its run has changed', () => {
+test('snapshot encoding detects that a run has changed since the snapshot was started', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')]);
   const [section] = toSections(cell.state).runs;
@@ -199,7 +199,7 @@ test('a damaged snapshot either restores to a valid state or fails with LOG_DAMA
   assert.ok(refused > 100, `${refused} were refused`);
 });
 
-test('salvage drops only the inconsistent run, in a small number of passes', () => {
+test('recovering a damaged snapshot drops only the inconsistent run, and takes only a few passes', () => {
   const cell = new TestCell();
   for (let i = 0; i < 500; i++) cell.submit([module('one')]);
   const { header, runs } = toSections(cell.state);

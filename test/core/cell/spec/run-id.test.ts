@@ -16,7 +16,7 @@ const index = fc.oneof(
   fc.constantFrom(2 ** 20 - 1, 2 ** 20, 2 ** 25 - 1, 2 ** 25, 2 ** 40),
 );
 
-test('a short ID decodes to its log index', () => {
+test('a short run ID decodes to its log index', () => {
   fc.assert(
     fc.property(index, fc.stringMatching(/^[0-9a-f]{32}$/), (number, name) => {
       const cell = cellId(name);
@@ -26,7 +26,7 @@ test('a short ID decodes to its log index', () => {
   );
 });
 
-test('short IDs are unique, non-sequential and 4 characters long for the first million entries', () => {
+test('short run IDs are unique, non-sequential and 4 characters long for the first million entries', () => {
   const seen = new Set<string>();
   let alike = 0;
   for (let i = 1; i <= 50_000; i++) {

@@ -30,7 +30,7 @@ function filled(template: string): string {
   return template.replaceAll(/\{(\w+)\}/g, '<$1>');
 }
 
-test('stored templates match existing logs and snapshots byte for byte', () => {
+test('stored message templates match existing logs and snapshots byte for byte', () => {
   // Add new sentences to this file. Never edit or remove a line of it.
   const frozen = readFileSync(new URL('stored-sentences.json', import.meta.url), 'utf8');
   const stored = Object.fromEntries(all.map(([code, row]) => [code, row.stored]));
@@ -38,7 +38,7 @@ test('stored templates match existing logs and snapshots byte for byte', () => {
   assert.equal(Object.keys(stored).length, all.length, 'two kinds use the same code');
 });
 
-test('stored messages defined outside the template file are also frozen', () => {
+test('stored messages defined outside the template file also keep their exact wording', () => {
   const deep = JSON.parse('['.repeat(100) + ']'.repeat(100)) as Json;
   assert.deepEqual(
     [Infinity, '\ud800', { '\ud800': 1 }, new Uint8Array(1), undefined].map((value) =>
@@ -82,7 +82,7 @@ test('every message template round-trips and displays all its values', () => {
   }
 });
 
-test('translates stored messages that are nested in other messages', () => {
+test('stored messages are converted to their current wording even when nested in other messages', () => {
   assert.equal(
     shownNote(
       'the run failed: OUTPUT_LOST: outputs a, b of split[2] (n1, n2 had them) are lost, for the 8th time',
@@ -95,7 +95,7 @@ test('translates stored messages that are nested in other messages', () => {
   );
 });
 
-test('unknown, clipped and user-written text is shown unchanged', () => {
+test('unrecognised, truncated and user-written messages are displayed unchanged', () => {
   for (const text of [
     '',
     'not wanted {run} $&',
@@ -120,7 +120,7 @@ test('the reducer recognises stored messages by the same prefixes as released ve
   assert.ok(beginsAs(shownReason(sentence('duplicate', { run: 'ab3d' })), 'duplicate', 'shown'));
 });
 
-test('long and deeply nested text neither hangs nor overflows the stack', () => {
+test('formatting a long or deeply nested message neither hangs nor overflows the stack', () => {
   const nested = 'its duplicate was cancelled: '.repeat(100_000);
   assert.equal(shownReason(nested), nested);
   const almost = `attempt ${' of  failed ('.repeat(200_000)} ms`;

@@ -14,7 +14,7 @@ test('validates a module even if it differs from the previous one in only one fi
   }
 });
 
-test('a shared template counts towards the size limit once per module', () => {
+test('a definition shared by several modules counts towards the size limit once per module', () => {
   const length = 10_000;
   const large = { ...first, env: { TEXT: 'x'.repeat(length) } };
   const run = (count: number) =>

@@ -56,7 +56,7 @@ test('failure handlers run after a failure, and the run stays failed', () => {
   assert.equal(story.phases, 'failed failed skipped succeeded succeeded');
 });
 
-test('a skipped module names its failed dependency unless its own `if` is false', () => {
+test("a module's skip reason names the failed dependency unless the module's own `if` is false", () => {
   const story = new Story(
     module('build', [], once),
     module('release', [0], when(SUCCESS)),
@@ -70,7 +70,7 @@ test('a skipped module names its failed dependency unless its own `if` is false'
   );
 });
 
-test('a clean-up module in a cancelled run receives the values of successful items', () => {
+test('a clean-up module in a cancelled run receives the output values of successful items', () => {
   const source = { type: 'list', values: ['a', 'b', 'c'] } as const;
   const story = new Story(
     module('start', [], { foreach: { source, failFast: true, parallelMax: 0 } }),
@@ -93,7 +93,7 @@ test('cancelling a paused run resumes it for cleanup and emits an event', () => 
   assert.equal(cell.phase(run), 'queued');
 });
 
-test('a skipped module skips its dependents, and the run succeeds', () => {
+test('the dependents of a skipped module are also skipped, and the run succeeds', () => {
   const story = new Story(
     module('never', [], when(0)),
     module('behind', [0]),
@@ -106,7 +106,7 @@ test('a skipped module skips its dependents, and the run succeeds', () => {
   assert.match(story.cell.module(story.run, 3).note, /in spite of/);
 });
 
-test('a cancelled run runs its clean-up modules unless it is cancelled again', () => {
+test('a cancelled run executes its clean-up modules unless it is cancelled again', () => {
   const modules = [
     module('long'),
     module('next', [0]),
@@ -171,7 +171,7 @@ test('continue-on-error applies only to the items that enable it', () => {
   assert.equal(other.cell.state.runs.get(other.run)!.reason, 'test[2] failed: MODULE_EXIT');
 });
 
-test('the evaluation of a pending condition is valid only for the current inputs', () => {
+test("the result of evaluating an `if` condition is accepted only for the module's current inputs", () => {
   const story = new Story(module('a'), module('b', [0], when(ALL_STATUSES_MASK, true)));
   story.ends(0, succeeded({ version: 7 }));
   assert.equal(story.phases, 'running succeeded waiting');

@@ -18,7 +18,7 @@ import { nodeId } from '../../../../src/core/lib/ids.ts';
 import { failed, module, spec, succeeded, TestCell } from '../support/cells.ts';
 import { chain, Files, left, makes, nodes, takes } from '../support/files-cells.ts';
 
-test('final and effectful artifacts need two replicas, and others need one', () => {
+test('final artifacts and those of effectful modules need two replicas, and all others need one', () => {
   const two = module('t', [], makes([], 'o', 'x'));
   const table: readonly (readonly [readonly ModuleSpec[], readonly number[]])[] = [
     [chain, [1, 1, 2]],
@@ -67,7 +67,7 @@ test('the required replica count depends on the eligible nodes', () => {
   }
 });
 
-test('an under-replicated result keeps its claim, uses no attempt, and is accepted when resent', () => {
+test('an under-replicated result does not end the claim or use an attempt, and is accepted when resent', () => {
   const cell = new Files('ab');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   const fence = cell.claim(run, 0, cell.sessions['a']!);
@@ -82,7 +82,7 @@ test('an under-replicated result keeps its claim, uses no attempt, and is accept
   assert.equal(cell.deliver(run, 0, fence, left('o'), 'a'), 'duplicate', 'the first record stands');
 });
 
-test('when only one node is left, one copy is enough', () => {
+test('one copy of an artifact is enough when only one node is left', () => {
   const cell = new Files('ab');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   const fence = cell.claim(run, 0, cell.sessions['a']!);
@@ -91,7 +91,7 @@ test('when only one node is left, one copy is enough', () => {
   assert.equal(cell.deliver(run, 0, fence, left('o'), 'a'), 'accepted');
 });
 
-test('a producer counts as a replica holder only while it has a session', () => {
+test('the node that produced an artifact counts as a holder only while it has a session', () => {
   const cell = new Files('ab');
   const run = cell.submit(chain);
   const fence = cell.claim(run, 0, cell.sessions['a']!);
@@ -101,7 +101,7 @@ test('a producer counts as a replica holder only while it has a session', () => 
   assert.equal(cell.deliver(run, 0, fence, left('o'), 'a'), 'accepted');
 });
 
-test('a late result under an earlier fence also needs replicas', () => {
+test('the artifacts of a late result with an older fence must also be replicated', () => {
   const cell = new Files('abc');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   const late = cell.claim(run, 0, cell.sessions['a']!);
@@ -114,7 +114,7 @@ test('a late result under an earlier fence also needs replicas', () => {
   assert.equal(cell.deliver(run, 0, late, left('o'), 'ac'), 'accepted');
 });
 
-test('failures and unstorable results need no replicas', () => {
+test('failed results and results that cannot be stored need no replicas', () => {
   const cell = new Files('ab');
   const run = cell.submit([module('a', [], { ...makes([], 'o'), retry: { attempts: 2 } })]);
   assert.equal(
@@ -145,7 +145,7 @@ test('accepts an under-replicated result once too many nodes have failed to copy
   );
 });
 
-test('replica holders are added and removed per generation, up to a limit', () => {
+test('the holders of an artifact are tracked per module generation, up to a limit', () => {
   const cell = new Files('abcdefghij');
   const run = cell.submit(chain);
   cell.done(run, 0, 'a', left('o'));
@@ -269,7 +269,7 @@ test('a module that finishes while its dependency is rebuilt stays finished and 
   assert.equal(cell.restored().phases(run), 'succeeded succeeded ready');
 });
 
-test('a failed rebuild ends its dependents, including running ones', () => {
+test('a failed artifact rebuild ends the dependent modules, including running ones', () => {
   const cell = new Files('abc');
   const run = cell.submit([
     chain[0]!,
@@ -307,7 +307,7 @@ test("a run does not hang if a lost artifact's dependency has since failed", () 
   assert.equal(cell.restored().phases(run), 'failed succeeded cancelled skipped');
 });
 
-test('with a barrier, a rebuild blocks later waves again', () => {
+test('with `barrier: wave`, rebuilding an artifact blocks later waves again', () => {
   const cell = new Files('abc');
   const modules = [
     chain[0]!,
@@ -413,7 +413,7 @@ test('losing artifacts does not change a finished run', () => {
   );
 });
 
-test('a cached result inherits its replica holders, and is unusable without them', () => {
+test("a cached result inherits the original's artifact holders, and cannot be reused if none remain", () => {
   const cell = new Files('ab');
   const work = module('a', [], { ...makes([], 'o'), cache: true });
   const first = cell.submit([work]);
@@ -444,7 +444,7 @@ test('a cached result inherits its replica holders, and is unusable without them
   assert.equal(cell.module(third, 0).phase, 'ready');
 });
 
-test('a rerun inherits the replica holders of reused results, and rebuilds lost ones', () => {
+test('a rerun inherits the holders of reused artifacts, and rebuilds lost artifacts', () => {
   const cell = new Files('ab');
   const before = cell.submit([chain[0]!, module('b', [0], makes([takes(0)]))]);
   cell.done(before, 0, 'a', left('o'), 'a');

@@ -34,7 +34,7 @@ const slow = (outcome: Outcome): Outcome => ({
   beginning: { filesMs: 40, beganMs: 50 },
 });
 
-test('records the times of failed, lost and successful executions', () => {
+test('the execution history records the times of failed, lost and successful executions', () => {
   const cell = cellAt(LEVEL);
   const [a, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -84,7 +84,7 @@ test('an execution is not recorded as lost if its node reconnects', () => {
   assert.deepEqual(told(cell.module(run, 0)), ['a running 0 0 0 -']);
 });
 
-test('a late result from an expired node keeps its execution times', () => {
+test("a late result keeps its execution times even if the node's session has expired", () => {
   const cell = cellAt(LEVEL);
   const a = cell.open('a');
   const run = cell.submit([module('only')]);
@@ -96,7 +96,7 @@ test('a late result from an expired node keeps its execution times', () => {
   assert.deepEqual(told(cell.module(run, 0)), ['a succeeded 0 0 0 1000']);
 });
 
-test('records both concurrent executions, whichever finishes first', () => {
+test('the execution history records both concurrent executions, whichever finishes first', () => {
   for (const winner of [0, 1]) {
     const cell = cellAt(LEVEL);
     const [a, b] = [cell.open('a'), cell.open('b')];
@@ -143,7 +143,7 @@ test('cancelling records running executions as stopped, and records nothing for 
   assert.deepEqual(told(cell.module(run, 1)), []);
 });
 
-test('a repeatedly failing module keeps only its newest executions', () => {
+test('the history of a repeatedly failing module keeps only the newest executions', () => {
   const cell = cellAt(LEVEL);
   const a = cell.open('a');
   const attempts = 3 * PAST_EXECUTIONS_MAX;

@@ -63,7 +63,7 @@ test('keeps the log of an execution that succeeded just as its run was cancelled
   );
 });
 
-test('stores no empty log, and does not duplicate the log of an accepted result', () => {
+test('empty module logs are not stored, and the log of an accepted result is not stored twice', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('x'), module('y')]);
@@ -119,7 +119,7 @@ test("stores a lost execution's log when its node reports it, even after reassig
   }
 });
 
-test('inline logs of finished runs are bounded, and logs stored as blobs are kept', () => {
+test('finished runs keep a limited amount of inline log text, but keep all logs stored as blobs', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 1000 } });
   const count = Math.ceil(SUMMARY_TAILS_LENGTH_MAX / TAIL_LENGTH_MAX) + 2;

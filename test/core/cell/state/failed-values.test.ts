@@ -45,7 +45,7 @@ test("a failed module's output values survive a snapshot but are not cached", ()
   assert.equal(cell.state.cache.size, 0);
 });
 
-test("a clean-up module's inputs hash depends on the values of its failed dependency", () => {
+test("a clean-up module's input hash depends on the output values of its failed dependency", () => {
   const hashes = [{}, { machine: 'vm-7' }, { machine: 'vm-8' }].map((values) => {
     const { cell, run, end } = started(rentAndTidy);
     end(0, failedWith(values));
@@ -60,7 +60,7 @@ test("a failed module's output values are not stored below level 5", () => {
   assert.deepEqual(values(), {});
 });
 
-test('keeps only the output values of the last attempt', () => {
+test('a failed module keeps only the output values of the last attempt', () => {
   for (const last of [failedWith({ b: 2 }), succeeded({ b: 2 }), undefined]) {
     const { cell, run, end, values } = started([
       module('rent', [], { retry: { attempts: 2 } }),
@@ -73,14 +73,14 @@ test('keeps only the output values of the last attempt', () => {
   }
 });
 
-test('drops oversized values and mentions this in the error', () => {
+test("a failed module's oversized output values are dropped, and its error says so", () => {
   const { cell, run, end, values } = started(rentAndTidy);
   end(0, failedWith({ big: 'x'.repeat(VALUE_BYTES_MAX) }));
   assert.deepEqual(values(), {});
   assert.match(cell.module(run, 0).outcome!.error!.message, /^it failed; .*big/);
 });
 
-test('value lists stay aligned when items fail, and a dependent foreach skips missing values', () => {
+test('lists of item outputs stay aligned when items fail, and a dependent foreach skips missing values', () => {
   const { cell, run, end, values } = started([
     module('rent', [], {
       ...once,
@@ -101,7 +101,7 @@ test('value lists stay aligned when items fail, and a dependent foreach skips mi
 
 const awaiting = { condition: { ...always.condition, awaitsStop: true } };
 
-test('a clean-up module waits for a cancelled dependency to stop, and receives its values', () => {
+test('a clean-up module waits for a cancelled dependency to stop, and receives its output values', () => {
   const { cell, run, session, values } = started([module('rent'), module('tidy', [0], awaiting)]);
   const fence = cell.claim(run, 0, session);
   cell.apply({ type: 'cancel', run, reason: '' });
@@ -121,7 +121,7 @@ test('a clean-up module waits for a cancelled dependency to stop, and receives i
   }
 });
 
-test('a cancelled module ignores the values in a resent result of an earlier attempt', () => {
+test('a cancelled module ignores output values that are resent from an earlier attempt', () => {
   const { cell, run, session, values } = started([
     module('rent', [], { retry: { attempts: 2 } }),
     module('tidy', [0], awaiting),
@@ -200,7 +200,7 @@ for (const [title, reader, names, note] of [
     }
   });
 
-test('a run that began at level 5 keeps its lists after an upgrade', () => {
+test('a run started at level 5 passes the same lists of item outputs to dependents after an upgrade', () => {
   const { cell, run, session } = started([check, module('read', [0], eachName)], 5);
   checkAll(cell, run, session);
   assert.deepEqual(read(copyOf(cell), run, session), { names: ALL, note: '' });
@@ -208,7 +208,7 @@ test('a run that began at level 5 keeps its lists after an upgrade', () => {
   assert.deepEqual(read(cell, run, session).names, ALL);
 });
 
-test('items keep their names and values after the run finishes', () => {
+test('foreach items keep their names and values after the run finishes', () => {
   const { cell, run, session } = started([check, module('read', [0], eachName)]);
   const record = cell.state.runs.get(run)!;
   const { spec } = record;
@@ -222,7 +222,7 @@ test('items keep their names and values after the run finishes', () => {
   );
 });
 
-test('a cached result is reused only for the same list', () => {
+test("changing `failedValues` causes a cache miss when it changes a module's input list", () => {
   const keys = (['include', 'omit', 'omit'] as const).map((failedValues) => {
     const reader = module('read', [0], { ...readsNames, cache: true, failedValues });
     const { cell, run, session } = started([check, reader]);
@@ -233,7 +233,7 @@ test('a cached result is reused only for the same list', () => {
   assert.deepEqual([keys[0] === keys[1], keys[1] === keys[2]], [false, true]);
 });
 
-test("passes a failed module's partial values to dependents with a warning, unless `omit` is set", () => {
+test("passes a failed module's partial output values to dependents with a warning, unless `omit` is set", () => {
   const single = module('check', [], { ...once, continueOnError: true });
   const seen = [{}, { failedValues: 'omit' } as const].map((choice) => {
     const { cell, run, session, end } = started([
