@@ -138,7 +138,7 @@ test('options.md lists every option', () => {
   });
 });
 
-test('errors.md lists every code', () => {
+test('errors.md lists every error code', () => {
   const rows = Object.entries(errorCodes).map(([code, meaning]) => {
     const error = new SkeinError(code as ErrorCode, '');
     const { status } = problemOf(error);

@@ -18,7 +18,7 @@ for (const [mode, flags] of Object.entries({
   'separate processes': [],
   'one process': ['--part', 'timeless'],
 }))
-  test(`prints one line per file and every failure, for files in ${mode}`, (t) => {
+  test(`the test reporter prints one line per file and all failures when tests run in ${mode}`, (t) => {
     const cwd = mkdtempSync(path.join(realpathSync(tmpdir()), 'skein-report-'));
     t.after(() => rmSync(cwd, { recursive: true, force: true }));
     for (const [name, text] of Object.entries(FILES))

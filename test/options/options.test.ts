@@ -47,7 +47,7 @@ test('a flag overrides the environment, which overrides the default', () => {
   assert.deepEqual(resolveOptions({}, env).bootstrap, ['/dns/a/tcp/1', '/dns/b/tcp/2']);
 });
 
-test('an explicit port is fixed, and a default port may change', () => {
+test('a node may fall back from a default port, but not from an explicitly set port', () => {
   const { p2pPort, httpPort } = resolveOptions({ 'p2p-port': '9000' }, { SKEIN_HTTP_PORT: '0' });
   assert.deepEqual(
     [p2pPort, httpPort],
@@ -59,7 +59,7 @@ test('an explicit port is fixed, and a default port may change', () => {
   assert.deepEqual(defaultOptions().p2pPort, { port: 9000, fixed: false });
 });
 
-test('parses file retention, quota and upload rate', () => {
+test('parses the options for file retention, storage quota and upload rate', () => {
   const { blobRetentionMs, blobQuota, blobBytesPerSecond } = resolveOptions(
     { 'blob-retention': '30d', 'blob-quota': '12.5 %' },
     { SKEIN_BLOB_BANDWIDTH: '10MB', SKEIN_BLOB_QUOTA: '1GiB' },
@@ -82,7 +82,7 @@ test('parses file retention, quota and upload rate', () => {
   );
 });
 
-test('secrets come from the environment only', () => {
+test('secrets can be set only through environment variables', () => {
   const { key, httpToken } = resolveOptions(
     {},
     { SKEIN_KEY: ' abc\n', SKEIN_HTTP_TOKEN: '0123456789abcdef' },
@@ -98,7 +98,7 @@ test('validates SKEIN_NOTIFY_STALLED without printing its value', () => {
   });
 });
 
-test('an invalid value is reported with its source and the allowed values', () => {
+test('the error for an invalid option shows where it was set and which values are allowed', () => {
   const cases: [FlagValues, Record<string, string>, RegExp][] = [
     [{ slots: '-1' }, {}, /^--slots is "-1", but must be a whole number from 0 to 65536$/],
     [{ slots: '1e3' }, {}, /--slots is "1e3"/],
@@ -300,7 +300,7 @@ test('parses durations', () => {
     );
 });
 
-test('checks the order of durations in every profile, and reports both conflicting values', () => {
+test('timing profiles are checked for conflicting durations, and the error shows both values', () => {
   for (const timing of Object.values(timingProfiles)) checkTiming(timing);
   const { default: timing } = timingProfiles;
   assert.throws(
@@ -327,7 +327,7 @@ test('warns only about environment variables that look mistyped', () => {
   assert.deepEqual(suspectVariables({ SKEIN_ENTIRELY_OTHER_THING: 'x' }), []);
 });
 
-test('validates library options by name and type', () => {
+test('validates the names and types of options passed to the library', () => {
   const given = { ...defaultOptions(), modules: {}, observer: {}, http: true };
   assert.deepEqual(checkLibraryOptions(given), given);
   assert.deepEqual(checkLibraryOptions({ name: undefined, slots: 2 }), { slots: 2 });

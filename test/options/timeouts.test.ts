@@ -4,7 +4,7 @@ import test from 'node:test';
 import { resolveOptions, type FlagValues } from '../../src/options.ts';
 import { checkTiming, timingProfiles } from '../../src/options/timing.ts';
 
-test("timeout options override a profile's timeouts, but not its leases", () => {
+test("timeout options override a timing profile's timeouts, but not its lease durations", () => {
   const { timing } = resolveOptions(
     { profile: 'wifi', 'election-timeout': '4s', 'node-timeout': '1m', 'reconnect-timeout': '20s' },
     { SKEIN_VOTER_TIMEOUT: '90s', SKEIN_QUORUM_TIMEOUT: '2m' },
@@ -21,7 +21,7 @@ test("timeout options override a profile's timeouts, but not its leases", () => 
   checkTiming(timing);
 });
 
-test('accepts the values of each profile as options', () => {
+test('the timeouts of every timing profile are valid option values', () => {
   for (const [profile, timing] of Object.entries(timingProfiles)) {
     const flags = {
       profile,
@@ -35,7 +35,7 @@ test('accepts the values of each profile as options', () => {
   }
 });
 
-test('refuses unsafe timeouts, and names the limit and the reason', () => {
+test('rejects an unsafe timeout with an error that explains the limit', () => {
   const cases: readonly [FlagValues, RegExp][] = [
     [{ 'node-timeout': '4999ms' }, /at least 5s with the default profile, or an exclusive module/],
     [{ 'node-timeout': '5s', profile: 'wifi' }, /at least 10s with the wifi profile/],

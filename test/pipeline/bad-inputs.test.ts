@@ -34,10 +34,10 @@ if (process.argv.includes('--rewrite')) {
 
 const { cases } = readCases();
 
-test('the list of bad inputs is not empty', () => assert.ok(cases.length > 50));
+test('the set of invalid pipeline fixtures is not empty', () => assert.ok(cases.length > 50));
 
 for (const { name, text, said } of cases) {
-  test(`bad input: ${name}`, async () => {
+  test(`rejects an invalid pipeline: ${name}`, async () => {
     const error = await failure(load(text), 'PIPELINE_INVALID');
     assert.equal(error.message, said);
   });
@@ -46,10 +46,11 @@ for (const { name, text, said } of cases) {
 const validate = new Ajv({ strict: false, allErrors: true }).compile(pipelineSchema());
 
 for (const { name, text } of cases.filter((one) => one.name.endsWith('(schema)'))) {
-  test(`the editor's schema refuses: ${name}`, () => assert.equal(validate(parse(text)), false));
+  test(`the JSON schema rejects an invalid pipeline: ${name}`, () =>
+    assert.equal(validate(parse(text)), false));
 }
 
-test('rejects an empty file', async () => {
+test('rejects an empty pipeline file', async () => {
   const error = await failure(load(''), 'PIPELINE_INVALID');
   assert.equal(
     error.message,

@@ -59,13 +59,13 @@ function execute(program: string, args: readonly string[], cwd: string): Promise
   });
 }
 
-test('every example file has a unique name', () => {
+test('every example file in the manual has a unique name', () => {
   for (const { name, text } of files) assert.match(name, /^[\w-]+\.(yaml|ts|py)$/, text);
   assert.equal(new Set(files.map(({ name }) => name)).size, files.length);
   assert.ok(files.length >= 10 && blocks.length - files.length >= 5);
 });
 
-test('each pipeline loads and compiles, or is invalid on purpose [full]', async (t) => {
+test('every pipeline in the manual compiles unless it is intentionally invalid [full]', async (t) => {
   const folder = await folderWith(
     t,
     // The examples also refer to two files that the pages do not show.
@@ -100,7 +100,7 @@ test('each pipeline loads and compiles, or is invalid on purpose [full]', async 
   }
 });
 
-test('each command prints what the page shows [full]', async (t) => {
+test('each example command prints the output shown in the manual [full]', async (t) => {
   const folder = await folderWith(
     t,
     Object.fromEntries(files.map(({ name, text }) => [name, text])),
@@ -125,7 +125,7 @@ test('each command prints what the page shows [full]', async (t) => {
   }
 });
 
-test('the TypeScript on the page type-checks [full]', async (t) => {
+test('the TypeScript examples in the manual pass type checking [full]', async (t) => {
   const scripts = files.filter(({ name }) => name.endsWith('.ts'));
   const folder = await folderWith(
     t,

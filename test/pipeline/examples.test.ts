@@ -52,7 +52,7 @@ async function execute(
   return done;
 }
 
-test('four-modules: the modules are grouped into the expected stages', async () => {
+test('the four-modules example is grouped into the expected stages', async () => {
   const { modules } = await compileFile(path.join(fourModules, 'pipeline.yaml'));
   const waves = planWaves(modules).map((wave) => wave.map((position) => modules[position]?.name));
   assert.deepEqual(waves, [
@@ -62,7 +62,7 @@ test('four-modules: the modules are grouped into the expected stages', async () 
   ]);
 });
 
-test('four-modules: the YAML and TypeScript versions differ only in action type', async () => {
+test('the YAML and TypeScript versions of the four-modules example differ only in action type', async () => {
   const neutral = ({ modules, name, params, env }: RunSpec): unknown => ({
     name,
     params,
@@ -84,7 +84,7 @@ test('four-modules: the YAML and TypeScript versions differ only in action type'
   );
 });
 
-test('four-modules: data is passed from one command to the next', async (t) => {
+test('the four-modules example passes data from one command to the next', async (t) => {
   const folder = await folderWith(t, { 'bin/sleep': '#!/bin/sh\n' });
   await chmod(path.join(folder, 'bin/sleep'), 0o755);
   const results = await execute(
@@ -172,7 +172,7 @@ const packageFiles = {
   'nm/empty/readme.md': 'not a package either',
 };
 
-test('audit: counts each package once', async (t) => {
+test('the audit example counts each package once', async (t) => {
   const folder = await folderWith(t, packageFiles);
   const [report, ledger] = [path.join(folder, 'out/report.md'), path.join(folder, 'ledger')];
   const spec = await compileFile(audit, { folder: path.join(folder, 'nm'), report, ledger });
@@ -205,7 +205,7 @@ test('audit: counts each package once', async (t) => {
   );
 });
 
-test('audit: outputs stay within the size limit with many long package names', async (t) => {
+test('the audit example stays within the output size limit despite many long package names', async (t) => {
   const names = Array.from({ length: 60 }, (_, index) => `${'p'.repeat(100)}${index}`);
   const files = Object.fromEntries(
     names.map((name) => [
@@ -220,7 +220,7 @@ test('audit: outputs stay within the size limit with many long package names', a
   assert.equal((await callBundles(t, spec)).get('report')?.['packages'], 60);
 });
 
-test('audit: audits this repository by default, using 100 to 250 modules', async () => {
+test('the audit example checks this repository by default, using 100 to 250 modules', async () => {
   const spec = await compileFile(audit);
   assert.ok(
     spec.modules.length >= 100 && spec.modules.length <= 250,
@@ -229,7 +229,7 @@ test('audit: audits this repository by default, using 100 to 250 modules', async
   assert.equal(Object.keys(spec.bundles).length, 1);
 });
 
-test('audit: rejects a directory without packages', async (t) => {
+test('the audit example rejects a directory without packages', async (t) => {
   const folder = await folderWith(t, {});
   const error = await failure(compileFile(audit, { folder }), 'PIPELINE_INVALID');
   assert.match(

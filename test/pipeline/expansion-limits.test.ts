@@ -75,7 +75,7 @@ const nestings: Record<string, [Record<string, string>, RegExp]> = {
 };
 
 for (const [name, [files, message]] of Object.entries(nestings))
-  test(`reusable pipelines are refused: ${name}`, async (t) => {
+  test(`rejects reusable pipelines that exceed an expansion limit: ${name}`, async (t) => {
     const file = path.join(await folderWith(t, files), '0.yaml');
     const compiled = loadPipeline(file).then((pipeline) => compileRun(pipeline));
     assert.match((await failure(compiled, 'PIPELINE_INVALID')).message, message);
@@ -123,7 +123,7 @@ const workflows: Record<string, [string, string]> = {
 };
 
 for (const [name, [text, included]] of Object.entries(workflows))
-  test(`an import is refused: ${name}`, async () => {
+  test(`rejects an import that exceeds an expansion limit: ${name}`, async () => {
     const error = await failure(
       () => importPipeline(text, 'ci.yml', () => included),
       'PIPELINE_INVALID',

@@ -114,7 +114,7 @@ const nearlyRight = fc.record(
   { requiredKeys: ['modules'] },
 );
 
-test('the loader handles arbitrary text', () =>
+test('the pipeline loader does not crash on arbitrary text', () =>
   fc.assert(
     fc.asyncProperty(fc.string({ maxLength: 200, unit: 'binary' }), (text) =>
       survives(() => load(text)),
@@ -122,7 +122,7 @@ test('the loader handles arbitrary text', () =>
     options,
   ));
 
-test('the loader handles random YAML-like text', () => {
+test('the pipeline loader does not crash on random YAML-like text', () => {
   const pieces = fc.constantFrom(
     'modules',
     'a',
@@ -165,7 +165,7 @@ test('the loader handles random YAML-like text', () => {
   );
 });
 
-test('the loader handles valid files with one mutation [full]', () => {
+test('the pipeline loader does not crash on a valid file with one random change [full]', () => {
   const change = fc.tuple(
     fc.constantFrom(...Object.values(goodCorpus)),
     fc.nat(),
@@ -181,7 +181,7 @@ test('the loader handles valid files with one mutation [full]', () => {
   );
 });
 
-test('handles any document as YAML, as JSON and through the builder [full]', () =>
+test('arbitrary documents do not crash the YAML loader, JSON loader or pipeline builder [full]', () =>
   fc.assert(
     fc.asyncProperty(fc.oneof(values, nearlyRight), async (value) => {
       await survives(() => load(stringify(value, { aliasDuplicateObjects: false })));
@@ -191,7 +191,7 @@ test('handles any document as YAML, as JSON and through the builder [full]', () 
     { ...options, numRuns: 400 },
   ));
 
-test('nested aliases do not expand exponentially', async () => {
+test('nested YAML aliases do not expand exponentially', async () => {
   const levels = Array.from(
     { length: 30 },
     (_, level) =>
@@ -203,7 +203,7 @@ test('nested aliases do not expand exponentially', async () => {
   assert.match(problem?.message ?? '', /^aliases add more than 100000 values/);
 });
 
-test('handles deep nesting [full]', async () => {
+test('deeply nested input does not crash the pipeline loader [full]', async () => {
   assert.match(
     (await problemsOf(`modules: ${'['.repeat(70)}${']'.repeat(70)}`))[0]?.message ?? '',
     /nested deeper than 64/,
@@ -218,7 +218,7 @@ test('handles deep nesting [full]', async () => {
   );
 });
 
-test('rejects prototype keys as names without polluting the prototype', async () => {
+test('rejects names such as `__proto__` without polluting the prototype', async () => {
   const messages = (
     await problemsOf(
       'env: { __proto__: x }\nparams: { constructor: {} }\nmodules: { __proto__: { run: a }, b: { __proto__: { run: x } } }',
@@ -234,7 +234,7 @@ test('rejects prototype keys as names without polluting the prototype', async ()
   assert.equal(({} as { run?: unknown }).run, undefined);
 });
 
-test('the builder handles circular values, functions and class instances', async () => {
+test('the pipeline builder does not crash on circular references, functions or class instances', async () => {
   const circular: Record<string, unknown> = { run: 'a' };
   circular['env'] = circular;
   for (const module of [circular, () => 1, new Map(), Symbol('x'), 5n, new Date(0)]) {
@@ -242,7 +242,7 @@ test('the builder handles circular values, functions and class instances', async
   }
 });
 
-test('handles a chain of 4,000 modules, and detects a cycle through it [full]', async () => {
+test('loads a chain of 4,000 modules, and detects a dependency cycle of that length [full]', async () => {
   const chain = Array.from(
     { length: 4000 },
     (_, index) => `  m${index}: { run: a, needs: [${index === 0 ? '' : `m${index - 1}`}] }`,

@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 
-test('the source has only one list of interpreters', () => {
+test('the list of interpreters is defined only once in the source code', () => {
   const cwd = path.join(import.meta.dirname, '../../src');
   const lists = globSync('**/*.ts', { cwd }).filter((file) =>
     /\bba\|da\b|'ksh'|\bRscript\b/.test(readFileSync(path.join(cwd, file), 'utf8')),

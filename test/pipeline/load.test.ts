@@ -61,7 +61,7 @@ modules:
   );
 });
 
-test('every default is filled in', async () => {
+test('the pipeline loader applies defaults to all omitted keys', async () => {
   const { name, modules, policy } = await load('modules: { a: { run: make } }', 'ci/build.yaml');
   assert.equal(name, 'build');
   assert.deepEqual(modules, [
@@ -94,7 +94,7 @@ test('every default is filled in', async () => {
   assert.deepEqual(policy, { priority: 5, parallelMax: 0, barrier: 'none' });
 });
 
-test('every key is read', async () => {
+test('the pipeline loader reads every supported key', async () => {
   const pipeline = await load(goodCorpus['everything'] ?? '');
   assert.equal(pipeline.name, 'everything at once');
   assert.deepEqual(pipeline.env, {
@@ -228,13 +228,13 @@ for (const [name, text] of Object.entries(goodCorpus)) {
     assert.deepEqual(model(built), model(pipeline));
   });
 
-  test(`${name}: the editor's schema accepts it`, () => {
+  test(`${name}: the pipeline is valid according to the JSON schema`, () => {
     const ok = validate(parse(text, { merge: true }));
     assert.deepEqual(ok ? [] : validate.errors, []);
   });
 }
 
-test('a directory resolves to the pipeline file in it', async (t) => {
+test('loading a directory loads the pipeline file inside it', async (t) => {
   const folder = await folderWith(t, {
     'ci/pipeline.yml': 'modules: { a: { run: a } }',
     'none/readme.md': '',
@@ -246,7 +246,7 @@ test('a directory resolves to the pipeline file in it', async (t) => {
   assert.match(error.message, /the directory contains none of pipeline\.yaml, /);
 });
 
-test('rejects missing, binary and oversized files', async (t) => {
+test('rejects missing, binary and oversized pipeline files', async (t) => {
   const folder = await folderWith(t, {
     'large.yaml': `# ${'x'.repeat(16 * 1024 * 1024)}`,
     'latin.yaml': '',
@@ -271,7 +271,7 @@ test('rejects missing, binary and oversized files', async (t) => {
   );
 });
 
-test('pipeline text without a directory cannot use files', async () => {
+test('a pipeline loaded from text cannot refer to files without a base directory', async () => {
   const error = await failure(
     loadPipeline({ text: 'modules: { a: { uses: ./a.ts } }', directory: null }),
     'PIPELINE_INVALID',
@@ -279,7 +279,7 @@ test('pipeline text without a directory cannot use files', async () => {
   assert.match(error.message, /submitted as text without its files/);
 });
 
-test('problems include machine-readable data', async () => {
+test('pipeline validation errors include machine-readable data', async () => {
   const error = await failure(load('modules:\n  a: { run: a, retries: 3 }\n'), 'PIPELINE_INVALID');
   const [problem] = error.data['problems'] as object[];
   assert.deepEqual(
@@ -296,7 +296,7 @@ test('problems include machine-readable data', async () => {
   );
 });
 
-test('the list of problems is bounded', async () => {
+test('limits the number of validation errors reported for a pipeline', async () => {
   const lines = Array.from({ length: 500 }, (_, index) => `  m${index}: { runn: a }`);
   const error = await failure(load(`modules:\n${lines.join('\n')}\n`), 'PIPELINE_INVALID');
   assert.equal((error.data['problems'] as object[]).length, 100);

@@ -44,7 +44,7 @@ test('loads a TypeScript pipeline with its own imports and files', async (t) => 
   );
 });
 
-test('loads a JavaScript pipeline, and one exported as a promise', async (t) => {
+test('loads a JavaScript pipeline that is exported directly or as a promise', async (t) => {
   const folder = await folderWith(t, files);
   assert.equal((await loadPipeline(path.join(folder, 'later.js'))).modules.length, 1);
 });
@@ -75,13 +75,13 @@ const faults: readonly (readonly [string, 'PIPELINE_INVALID' | 'BUNDLE_FAILED', 
 ];
 
 for (const [file, code, message] of faults) {
-  test(`reports a faulty script: ${file}`, async (t) => {
+  test(`reports an error in a pipeline script: ${file}`, async (t) => {
     const folder = await folderWith(t, files);
     assert.match((await failure(loadPipeline(path.join(folder, file)), code)).message, message);
   });
 }
 
-test('generates modules from parameters', async () => {
+test('a pipeline script can generate modules from its parameters', async () => {
   const defined = definePipeline({
     name: 'sharded',
     params: { shards: { type: 'integer', default: 2, min: 1 }, tag: { required: false } },

@@ -10,7 +10,7 @@ function sh(script: string, options: Partial<Program> = {}): Promise<ProgramResu
   return runProgram({ argv: ['sh', '-c', script], timeoutMs: Infinity, ...options });
 }
 
-test('reports the output of a program and how it ended', { skip }, async () => {
+test('returns the output and exit status of a child process', { skip }, async () => {
   assert.deepEqual(await sh('cat; echo no >&2; exit 3', { input: 'ä' }), {
     ok: false,
     end: 'exited',
@@ -61,17 +61,21 @@ test(
   },
 );
 
-test('a background program may leave a process running', { skip }, async (t) => {
-  const alive = setInterval(() => undefined, 1000);
-  t.after(() => clearInterval(alive));
-  let pid = 0;
-  const { ok } = await sh('sleep 1000 & echo $!', {
-    mode: 'background',
-    onText: (text) => (pid = Number(text)),
-  });
-  assert.ok(ok && (await until(() => pid > 0)) && lives(pid));
-  process.kill(pid);
-});
+test(
+  'a program run in the background can exit while its child process keeps running',
+  { skip },
+  async (t) => {
+    const alive = setInterval(() => undefined, 1000);
+    t.after(() => clearInterval(alive));
+    let pid = 0;
+    const { ok } = await sh('sleep 1000 & echo $!', {
+      mode: 'background',
+      onText: (text) => (pid = Number(text)),
+    });
+    assert.ok(ok && (await until(() => pid > 0)) && lives(pid));
+    process.kill(pid);
+  },
+);
 
 test(
   'a program failure takes precedence over an error in reading its output',

@@ -28,7 +28,7 @@ test('computes the same CID for a small file as other tools do', () => {
   );
 });
 
-test('a CID parses back to its components', () => {
+test('parsing a CID returns the components that it was built from', () => {
   fc.assert(
     fc.property(
       fc.constantFrom('raw' as const, 'manifest' as const),
@@ -47,7 +47,7 @@ test('cannot build a CID from an invalid digest', () => {
     assert.throws(() => cidOf('raw', new Uint8Array(length)), /cannot build a CID/);
 });
 
-test('rejects non-canonical CIDs and other hashes, versions and codecs', () => {
+test('rejects CIDs that are non-canonical or use an unsupported hash, version or codec', () => {
   const cid = CID.parse(cidOf('raw', digest('x')));
   const others = [
     '',
@@ -117,7 +117,7 @@ test('CID validation agrees with the reference library', () => {
   );
 });
 
-test('a manifest gives the length and hash of every chunk', () => {
+test('a blob manifest lists the length and hash of every chunk', () => {
   fc.assert(
     fc.property(fc.integer({ min: BLOB_CHUNK_BYTES + 1, max: 20 * BLOB_CHUNK_BYTES }), (size) => {
       const count = Math.ceil(size / BLOB_CHUNK_BYTES);
@@ -145,7 +145,7 @@ test('the manifest of a maximum-size blob fits in one message', () => {
   assert.ok(encodeManifest(BLOB_BYTES_MAX, digests).byteLength <= MESSAGE_BYTES_MAX);
 });
 
-test('rejects a malformed manifest with a reason', () => {
+test('rejects a malformed blob manifest and reports why', () => {
   const cid = cidOf('manifest', digest('m'));
   const size = BLOB_CHUNK_BYTES + 1;
   const two = new Uint8Array(64);
@@ -175,7 +175,7 @@ test('rejects a malformed manifest with a reason', () => {
   );
 });
 
-test('raw and manifest CIDs are not interchangeable', () => {
+test('the CID of raw content and the CID of a manifest are not interchangeable', () => {
   assert.throws(
     () => layoutOfRaw(cidOf('manifest', digest('m')), 5),
     (error) => isSkeinError(error, 'BLOB_INVALID'),

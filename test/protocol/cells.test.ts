@@ -77,7 +77,7 @@ if (flag === '--record')
   );
 
 for (const file of readdirSync(folder).filter((name) => name.endsWith('.cells.gz')))
-  test(`the logs in ${file} replay to their recorded state`, () => {
+  test(`replaying the logs in ${file} produces the recorded state`, () => {
     const all = JSON.parse(
       gunzipSync(readFileSync(new URL(file, folder))).toString(),
     ) as Recorded[];

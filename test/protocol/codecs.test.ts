@@ -135,7 +135,7 @@ for (const { name, samples, encode: encodeMessage, decode } of codecs) {
   });
 }
 
-test('keys from a peer cannot pollute a prototype', () => {
+test('object keys sent by a peer cannot cause prototype pollution', () => {
   const hostile = {
     ...spec,
     params: JSON.parse('{"__proto__": {"polluted": 1}, "constructor": 2}') as never,
@@ -146,7 +146,7 @@ test('keys from a peer cannot pollute a prototype', () => {
   assert.equal(({} as Record<string, unknown>)['polluted'], undefined);
 });
 
-test('deduplicates identical modules, so 10,000 take little more space than their names', () => {
+test('10,000 identical modules take little more space to encode than their names alone', () => {
   const template = spec.modules[2]!;
   const modules = Array.from({ length: 10_000 }, (_, index) => ({
     ...template,
@@ -158,7 +158,7 @@ test('deduplicates identical modules, so 10,000 take little more space than thei
   assert.deepEqual(decodeSpec(Uint8Array.from(bytes)).modules[9999], modules[9999]);
 });
 
-test('decodes oversized capabilities so that the leader can reject them', () => {
+test('decodes oversized node capabilities so that the leader can reject them', () => {
   const [open] = workMessages;
   assert.ok(open?.type === 'sessionOpen');
   const capabilities = {
@@ -170,7 +170,7 @@ test('decodes oversized capabilities so that the leader can reject them', () => 
   assert.deepEqual(decodeWork(encodeWork(message, LEVEL)), message);
 });
 
-test('truncates a long error instead of having the receiver reject it', () => {
+test('a long error message is truncated so that the receiver does not reject it', () => {
   const message = 'x'.repeat(10_000);
   const told = decodeWork(
     encodeWork(
@@ -187,7 +187,7 @@ test('truncates a long error instead of having the receiver reject it', () => {
   assert.equal(told.reply.message, message.slice(0, 4096));
 });
 
-test('an encoded command does not retain a larger buffer', () => {
+test('an encoded log command does not keep a larger buffer in memory', () => {
   for (const command of commands) {
     const { buffer, byteLength } = encodeCommand(command);
     assert.equal(buffer.byteLength, byteLength, command.type);

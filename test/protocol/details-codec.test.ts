@@ -47,7 +47,7 @@ const tree: FileTree = {
   ],
 };
 
-test('encodes file attributes, symlinks and directories regardless of input order', () => {
+test('file attributes, symlinks and directories are encoded identically in any input order', () => {
   const { bytes } = encode(tree)!;
   assert.deepEqual(decode(bytes, bare(tree.files)), tree);
   const turned = { files: tree.files.toReversed(), folders: tree.folders.toReversed() };
@@ -55,7 +55,7 @@ test('encodes file attributes, symlinks and directories regardless of input orde
   assert.equal(encode({ files: [file('a')], folders: [] }), undefined, 'nothing is known');
 });
 
-test('the digest ignores timestamps, and is omitted if no file has special attributes', () => {
+test('the file metadata digest ignores timestamps, and is omitted if no file has special attributes', () => {
   const digest = (files: readonly BlobFile[], folders: FileTree['folders'] = []): string =>
     encode({ files, folders })!.digest;
   const usual = [
@@ -75,7 +75,7 @@ test('the digest ignores timestamps, and is omitted if no file has special attri
   assert.equal(digest([file('a', { marks: marks(0o600, 77) })]), special[0]);
 });
 
-test('encodes the maximum number of entries', () => {
+test('encodes file metadata with the maximum number of entries', () => {
   const files = Array.from({ length: FILES_COUNT_MAX }, (_, i) =>
     file(`f/${i}`, { marks: marks(0o664, 1_717_200_000_000_000 + i) }),
   );
@@ -85,7 +85,7 @@ test('encodes the maximum number of entries', () => {
   assert.deepEqual(decode(bytes, bare(sorted)).files, sorted);
 });
 
-test('rejects invalid file details', () => {
+test('rejects invalid file metadata', () => {
   const isInvalid = (error: unknown): boolean => isSkeinError(error, 'BLOB_INVALID');
   const files = [file('a')];
   for (const [known, folders] of [
@@ -115,7 +115,7 @@ test('rejects invalid file details', () => {
   });
 });
 
-test('arbitrary bytes are rejected or decode to safe paths', () => {
+test('decoding arbitrary bytes as file metadata either fails or yields safe paths', () => {
   const sound = encode(tree)!.bytes;
   const damaged = fc
     .tuple(fc.nat({ max: sound.byteLength - 1 }), fc.nat({ max: 255 }))

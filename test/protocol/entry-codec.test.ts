@@ -55,7 +55,7 @@ function refused(bytes: Uint8Array): void {
   );
 }
 
-test('entries round-trip, and entriesLength predicts their encoded size', () => {
+test('log entries round-trip, and their encoded size is predicted correctly', () => {
   fc.assert(
     fc.property(log, (entries) => {
       const bytes = encodeEntries(entries);
@@ -75,7 +75,7 @@ test('a follower writes exactly the bytes it received', () => {
   );
 });
 
-test('an entry encodes identically alone and in a batch', () => {
+test('a log entry is encoded identically on its own and in a batch', () => {
   fc.assert(
     fc.property(log, (entries) => {
       assert.deepEqual(
@@ -90,7 +90,7 @@ test('an entry encodes identically alone and in a batch', () => {
   );
 });
 
-test('arbitrary bytes are either decoded or rejected with FRAME_INVALID', () => {
+test('decoding arbitrary bytes as log entries either succeeds or throws FRAME_INVALID', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
@@ -103,7 +103,7 @@ test('arbitrary bytes are either decoded or rejected with FRAME_INVALID', () => 
   );
 });
 
-test('mutated entries are either rejected or re-encode to the same bytes', () => {
+test('corrupted log entries are either rejected or re-encoded to the same bytes', () => {
   const mutation = fc.record({
     at: fc.nat(),
     byte: fc.nat({ max: 255 }),
@@ -129,7 +129,7 @@ test('mutated entries are either rejected or re-encode to the same bytes', () =>
   );
 });
 
-test('rejects malformed entries from a faulty or hostile peer', () => {
+test('rejects malformed log entries from a faulty or hostile peer', () => {
   const noop = (index: number, term: number): Entry => ({
     index,
     term,
@@ -149,7 +149,7 @@ test('rejects malformed entries from a faulty or hostile peer', () => {
   refused(Uint8Array.of(0xff, 0xff, 0xff, 0x7f)); // more entries than bytes
 });
 
-test('neither encodes nor decodes an oversized entry', () => {
+test('an oversized log entry can be neither encoded nor decoded', () => {
   const data = new Uint8Array(ENTRY_DATA_BYTES_MAX);
   assert.equal(
     decodeEntries(encodeEntries([{ index: 1, term: 1, kind: 'command', data }]))[0]?.data.length,
@@ -169,7 +169,7 @@ test('neither encodes nor decodes an oversized entry', () => {
   refused(bytes.subarray(0, at + data.length + 1));
 });
 
-test('rejects a config that is malformed, too deeply nested or has too many voters', () => {
+test('rejects a Raft configuration that is malformed, is nested too deeply or has too many voters', () => {
   const empty: Config = { voters: [], outgoing: [], standbys: [], removed: [] };
   const many = Array.from(
     { length: CONFIG_MEMBERS_MAX + 1 },

@@ -62,14 +62,14 @@ const again: Record<string, (bytes: Uint8Array, level: number) => Uint8Array> = 
 
 for (const { commit, level, said } of releases) {
   for (const [kind, rewrite] of Object.entries(again)) {
-    test(`${kind}: reads and writes the exact bytes of ${commit}`, () => {
+    test(`${kind}: the encoding is byte-for-byte compatible with commit ${commit}`, () => {
       assert.ok(said[kind]!.length > 0);
       for (const text of said[kind]!)
         assert.equal(Buffer.from(rewrite(bytesOf(text), level)).toString('base64'), text);
     });
   }
 
-  test(`the hello message of ${commit} decodes to level ${level}`, () => {
+  test(`the handshake message from commit ${commit} is decoded as level ${level}`, () => {
     assert.equal(decodeHello(bytesOf(said['hello']![0]!)).level, level);
   });
 
@@ -90,7 +90,7 @@ for (const { commit, level, said } of releases) {
   });
 }
 
-test('level 0 nodes and logs receive only the file fields they support', () => {
+test('level 0 nodes and logs receive only the file metadata that they support', () => {
   const known = /"(?:marks|details)":/;
   const told = workMessages.filter((message) => known.test(JSON.stringify(message)));
   assert.deepEqual([...new Set(told.map(({ type }) => type))].toSorted(), [
@@ -111,7 +111,7 @@ test('level 0 nodes and logs receive only the file fields they support', () => {
   }
 });
 
-test('a log below level 2 omits execution start delays', () => {
+test('a log below level 2 does not record how long an execution took to start', () => {
   const told = commands.filter((command) => JSON.stringify(command).includes('"beginning"'));
   assert.ok(told.length > 0);
   for (const command of told) {
@@ -122,7 +122,7 @@ test('a log below level 2 omits execution start delays', () => {
   }
 });
 
-test('log entries and messages below level 3 omit file item names and remarks', () => {
+test('log entries and messages below level 3 omit the file names of items and diagnostic notes', () => {
   const isTold = (told: unknown): boolean => /harbour\.jpg|a value was/.test(JSON.stringify(told));
   assert.ok(commands.some((command) => isTold(commandAtLevel(command, 3))));
   assert.ok(!commands.some((command) => isTold(commandAtLevel(command, 2))));
@@ -139,7 +139,7 @@ test('claims sent to older nodes omit dependency outcomes', () => {
   assert.deepEqual(decodeWork(encodeWork(told[0]!, LEVEL)), told[0]);
 });
 
-test('memory usage is omitted below level 3', () => {
+test('memory usage is not encoded for nodes below level 3', () => {
   const telling = /memory/i;
   const told = commands.filter(
     (command) => telling.test(JSON.stringify(command)) && command.type === 'results',
@@ -165,7 +165,7 @@ test('memory usage is omitted below level 3', () => {
   }
 });
 
-test('results below level 5 omit the log index, failed step and retained directory', () => {
+test('module results below level 5 omit the log index, failed step and retained directory', () => {
   const details = /"(?:logIndex|index|step|keptDirectory)":/g;
   const results = [...commands, ...workMessages].filter(({ type }) => type === 'results');
   assert.equal(new Set(JSON.stringify(results).match(details)).size, 4);
@@ -175,7 +175,7 @@ test('results below level 5 omit the log index, failed step and retained directo
     assert.doesNotMatch(JSON.stringify(decodeWork(encodeWork(message, 4))), details);
 });
 
-test('from level 3, Raft messages omit node IDs that the connection implies', () => {
+test('at level 3 and above, Raft messages omit node IDs that are known from the connection', () => {
   const [sender, receiver] = [nodeId('s'.repeat(52)), nodeId('r'.repeat(52))];
   for (const message of raftMessages) {
     const whole = { cell, from: memberId(sender, 'a1'), to: memberId(receiver, 'b2'), message };
@@ -187,7 +187,7 @@ test('from level 3, Raft messages omit node IDs that the connection implies', ()
   }
 });
 
-test('skips message fields added by a later version', () => {
+test('the decoder skips message fields added by a later version', () => {
   const fieldsOf = (message: (typeof workMessages)[number]) =>
     decode(encodeWork(message, LEVEL)) as unknown[];
   for (const message of workMessages) {
@@ -219,7 +219,7 @@ function grown(original: RunSpec): Uint8Array {
   return encode([...fields, ...absent, { more: true }]);
 }
 
-test('drops specification fields added by a later version', () => {
+test('the decoder drops run specification fields added by a later version', () => {
   const bytes = grown(spec);
   const read = decodeSpec(bytes);
   assert.deepEqual(read, spec);

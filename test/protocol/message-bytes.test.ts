@@ -5,7 +5,7 @@ import { encode } from 'cborg';
 import fc from 'fast-check';
 import { encodeMessage, encodeWire } from '../../src/protocol/message-bytes.ts';
 
-test('an encoded message matches the CBOR library, and is unaffected by later writes', () => {
+test("an encoded message matches the CBOR library's output, and later encoding does not overwrite it", () => {
   const item = fc.oneof(
     fc.integer(),
     fc.double(),
@@ -31,7 +31,7 @@ test('an encoded message matches the CBOR library, and is unaffected by later wr
   );
 });
 
-test('a long-lived value of any size gets a buffer of its own', () => {
+test('a long-lived value is encoded into a dedicated buffer, whatever its size', () => {
   const values = [10, 100_000, 2_000_000, 10].map((length, at) => [at, 'x'.repeat(length)]);
   for (const [at, bytes] of values.map((value) => encodeWire(value)).entries()) {
     assert.ok(Buffer.from(encode(values[at])).equals(bytes));

@@ -35,7 +35,7 @@ const item = fc.oneof(
 );
 const list = fc.array(item, { maxLength: 40 });
 
-test('decoding matches the CBOR library regardless of earlier reads', () => {
+test('the decoder matches the CBOR library regardless of what it decoded before', () => {
   fc.assert(
     fc.property(list, (items) =>
       assert.deepEqual(withNames(encode(items)), decode(encode(items), wireCbor)),
@@ -44,7 +44,7 @@ test('decoding matches the CBOR library regardless of earlier reads', () => {
   );
 });
 
-test('encoding matches the CBOR library regardless of earlier writes', () => {
+test('the encoder matches the CBOR library regardless of what it encoded before', () => {
   fc.assert(
     fc.property(list, (items) =>
       assert.deepEqual(Uint8Array.from(encode(items, namesOnly)), Uint8Array.from(encode(items))),
@@ -53,7 +53,7 @@ test('encoding matches the CBOR library regardless of earlier writes', () => {
   );
 });
 
-test('decodes a repeated name consistently, and rejects a truncated one', () => {
+test('the CBOR decoder reads repeated strings consistently and rejects truncated strings', () => {
   const [first, second] = withNames(
     encode(['node-7/8899aabbccddeeff', 'node-7/8899aabbccddeeff']),
   ) as [string, string];
@@ -63,7 +63,7 @@ test('decodes a repeated name consistently, and rejects a truncated one', () => 
     assert.throws(() => withNames(bytes.subarray(0, length)));
 });
 
-test('mutated bytes decode as they do in the CBOR library', () => {
+test('the decoder treats corrupted input the same way as the CBOR library', () => {
   fc.assert(
     fc.property(list, fc.nat(), fc.nat(255), (items, where, byte) => {
       const bytes = Uint8Array.from(encode(items));

@@ -15,7 +15,7 @@ const files = fc.array(
 const plain = (pack: readonly PackedFile[]): (number[] | string)[] =>
   pack.map((file) => (typeof file === 'string' ? file : [...file]));
 
-test('files and gaps round-trip in order', () => {
+test('a batch of files round-trips in order, including markers for missing files', () => {
   fc.assert(
     fc.property(files, (given) =>
       assert.deepEqual(plain(decodePack(encodePack(given))), plain(given)),
@@ -23,7 +23,7 @@ test('files and gaps round-trip in order', () => {
   );
 });
 
-test('a truncated or mutated pack is rejected or decodes to a different pack', () => {
+test('a truncated or corrupted batch of files is either rejected or decoded as a different batch', () => {
   fc.assert(
     fc.property(files, fc.nat(), fc.nat(255), fc.boolean(), (given, at, byte, cut) => {
       const pack = encodePack(given);

@@ -35,7 +35,7 @@ const valid: readonly RunSpec[] = [
   ...Array.from({ length: 12 }, (_, seed) => ({ ...wildSpec(seed), env: { B: '', A: '' } })),
 ];
 
-test('key order does not affect the encoding', () => {
+test('key order does not affect the encoding of a run specification', () => {
   for (const each of [spec, ...valid])
     assert.deepEqual(encodeSpec(reversed(each)), encodeSpec({ ...each }));
   assert.equal(
@@ -45,7 +45,7 @@ test('key order does not affect the encoding', () => {
   );
 });
 
-test('a replica restored during a run stores the same finished run', () => {
+test('a replica restored in the middle of a run stores an identical record when the run finishes', () => {
   for (const each of valid) {
     const cell = new TestCell();
     cell.state = { ...cell.state, hooks: cellHooks };

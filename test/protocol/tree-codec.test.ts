@@ -22,7 +22,7 @@ const cid = cidOf('raw', new Uint8Array(32));
 const entry = (path: string): BlobFile => ({ path, cid, size: 1, executable: false });
 const isInvalid = (error: unknown): boolean => isSkeinError(error, 'BLOB_INVALID');
 
-test('encodes the maximum number of files with their paths [full]', () => {
+test('encodes a file list with the maximum number of files [full]', () => {
   const files = Array.from({ length: FILES_COUNT_MAX }, (_, i) =>
     entry(`folder ${i % 100}/\u00fc ${String(i).padStart(6, '0')}\n`),
   );
@@ -34,14 +34,14 @@ test('encodes the maximum number of files with their paths [full]', () => {
   );
 });
 
-test('file order does not affect the encoding', () => {
+test('the order of files does not affect the encoding of a file list', () => {
   assert.deepEqual(
     encodeTree([entry('b'), entry('a/c'), entry('a.c')]),
     encodeTree([entry('a.c'), entry('b'), entry('a/c')]),
   );
 });
 
-test('rejects empty and escaping paths', () => {
+test('rejects file paths that are empty or escape the root directory', () => {
   const bad = [
     '',
     '/',
@@ -68,7 +68,7 @@ test('rejects empty and escaping paths', () => {
     assert.deepEqual(decodeTree(encodeTree([entry(path)])), [entry(path)]);
 });
 
-test('rejects conflicting paths', () => {
+test('rejects a file list with conflicting paths', () => {
   assert.throws(() => decodeTree(encodeTree([entry('a'), entry('a')])), /a path is listed twice/);
   assert.throws(
     () => decodeTree(encodeTree([entry('a/b/c'), entry('a/b'), entry('a/bc')])),
@@ -76,7 +76,7 @@ test('rejects conflicting paths', () => {
   );
 });
 
-test('rejects malformed entries', () => {
+test('rejects a file list with malformed entries', () => {
   for (const fields of [
     ['a', 'no name', 1, false],
     ['a', cid, -1, false],
@@ -93,12 +93,12 @@ test('rejects malformed entries', () => {
     assert.throws(() => decodeTree(encodeWire(whole)), isInvalid);
 });
 
-test('skips file and list fields from later versions', () => {
+test('the file list decoder skips fields added by later versions', () => {
   const grown = encodeWire([1, [['a', cid, 1, false, 1_700_000_000]], 'more']);
   assert.deepEqual(decodeTree(grown), [{ path: 'a', cid, size: 1, executable: false }]);
 });
 
-test('arbitrary bytes are rejected or decode to a list of safe paths', () => {
+test('decoding arbitrary bytes as a file list either fails or yields safe paths', () => {
   const sound = encodeTree([entry('a/b'), entry('c')]);
   const damaged = fc
     .tuple(fc.nat({ max: sound.byteLength - 1 }), fc.nat({ max: 255 }))
@@ -115,7 +115,7 @@ test('arbitrary bytes are rejected or decode to a list of safe paths', () => {
   );
 });
 
-test('detects names that are invalid on Windows', () => {
+test('detects file names that are invalid on Windows', () => {
   const bad = [
     'con',
     'PRN.txt',
@@ -141,7 +141,7 @@ test('detects names that are invalid on Windows', () => {
     assert.equal(windowsProblem(path), '', path);
 });
 
-test('incremental coding gives the same bytes and files, in bounded slices', () => {
+test('a file list can be encoded and decoded incrementally with identical results', () => {
   const files = Array.from({ length: 20_000 }, (_, i) =>
     entry(`folder ${i % 100}/${String(i).padStart(6, '0')}`),
   );

@@ -11,13 +11,13 @@ import { commands, workMessages } from './samples.ts';
 const kindsOf = (list: readonly { readonly type: string }[]): number =>
   new Set(list.map(({ type }) => type)).size;
 
-test('adding a log command or message requires a new level, but not a new wire version', () => {
+test('adding a log command or message requires a new level, but not a new wire protocol version', () => {
   // When this fails: say in level.ts what is new, raise LEVEL if its version was released, then write here what there is.
   assert.deepEqual([LEVEL, kindsOf(commands), kindsOf(workMessages)], [6, 48, 25]);
   assert.equal(WIRE_VERSION, 6);
 });
 
-test("stores a cell's level, except that level 0 keeps the original format", () => {
+test("a cell's level is persisted, and a level 0 cell keeps the original storage format", () => {
   const cell = new TestCell();
   const header = (): readonly unknown[] => toSections(cell.state).header as readonly unknown[];
   assert.deepEqual([header()[0], header().length], [9, 20]);

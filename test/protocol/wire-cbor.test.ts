@@ -41,7 +41,7 @@ function outcome(read: () => unknown, isRefusal: (error: unknown) => boolean): u
   }
 }
 
-test('incremental and one-shot decoding agree on intact and damaged lists', () => {
+test('incremental and one-shot CBOR decoding agree on both valid and corrupted lists', () => {
   let refused = 0;
   fc.assert(
     fc.property(
@@ -73,7 +73,7 @@ test('incremental and one-shot decoding agree on intact and damaged lists', () =
   assert.ok(refused > 100, `${refused} refused`);
 });
 
-test('incremental and one-shot encoding give the same bytes', () => {
+test('incremental and one-shot CBOR encoding produce the same bytes', () => {
   const drainedBytes = (items: readonly unknown[], slice: Slice): Uint8Array => {
     const writer = new SlicedWriter();
     writer.list(3);

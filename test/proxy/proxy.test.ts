@@ -111,7 +111,7 @@ test('notifications, traces, WebSockets and the CLI use the proxy', async (t) =>
   ]);
 });
 
-test('certificates and pins are verified inside a tunnel', async (t) => {
+test('TLS certificates and certificate pins are verified through a proxy tunnel', async (t) => {
   useProxy(t);
   assert.match(await errorOf('https://far.test/'), /not trusted.*through the proxy/);
   await assert.rejects(clientOf(['https://far.test']).request('GET', '/'), /not trusted/);
@@ -126,7 +126,7 @@ test('certificates and pins are verified inside a tunnel', async (t) => {
   assert.match((await trace('https://other.test/'))!.reason, /ALTNAME/);
 });
 
-test('servers on loopback and the LAN are reached directly', async (t) => {
+test('connections to loopback and LAN servers bypass the proxy', async (t) => {
   useProxy(t);
   for (const host of ['127.0.0.1', 'lan.test']) {
     const url = `http://${host}:${portOf(plain)}`;
@@ -158,7 +158,7 @@ test('proxy errors are retryable, and name the proxy without its password', asyn
   assert.match(await errorOf('https://far.test/'), /the proxy in https_proxy is not of the form/);
 });
 
-test('NO_PROXY accepts domains, ports and ranges, and this host is always exempt', (t) => {
+test('NO_PROXY accepts domains, ports and IP ranges, and the local host is never proxied', (t) => {
   useProxy(t);
   process.env['NO_PROXY'] =
     'A.test, .b.test *.c.test,d.test:81,192.0.2.0/25,[2001:db8::1]:80,::/999,';
@@ -175,7 +175,7 @@ test('NO_PROXY accepts domains, ports and ranges, and this host is always exempt
 const noGit = spawnSync('git', ['--version']).status !== 0 && 'needs git';
 
 test(
-  'git uses the same proxy rules, and a redirect suggests the .git suffix',
+  'git follows the proxy settings, and a redirect error suggests adding the .git suffix',
   { skip: noGit },
   async (t) => {
     useProxy(t);

@@ -39,7 +39,7 @@ const recorded = JSON.parse(
   readFileSync(new URL('released-64ead81.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, Recorded>>;
 
-test('specifications encode and decode exactly as in commit 64ead81', () => {
+test('run specifications are encoded and decoded exactly as in commit 64ead81', () => {
   assert.deepEqual(Object.keys(specs), Object.keys(recorded));
   for (const [name, spec] of Object.entries(specs)) {
     const { wire, plain } = recorded[name]!;
@@ -63,7 +63,7 @@ const after = struct({
   loud: added(1, flag),
 });
 
-test('an added field is encoded only when present, and round-trips', () => {
+test('a field added to a record is encoded only when set, and round-trips', () => {
   const [old, present] = [codecOf(before), codecOf(after)];
   const [oldPlain, presentPlain] = [recordCodecOf(before, 'it'), recordCodecOf(after, 'it')];
   const bare = { name: 'a', count: 1 };
@@ -81,7 +81,7 @@ test('an added field is encoded only when present, and round-trips', () => {
   }
 });
 
-test('a field with a default is always present', () => {
+test('a record field with a default value is always present after decoding', () => {
   const told = struct({ name: text(10), wall: added(1, whole(0, 99), 0) });
   const codec = codecOf(told);
   assert.deepEqual(codec.fields({ name: 'a', wall: 0 }), ['a', 0]);
@@ -102,7 +102,7 @@ test('a derived record keeps its field positions when its base record gains fiel
   assert.deepEqual(readEntireList(grown, decodeWire(more)), { ...value, gpus: 3 });
 });
 
-test('encodes only the fields that a version supports, including in nested records', () => {
+test('encodes only the fields that the target version supports, including in nested records', () => {
   const outer = struct({ one: optional(after), all: list(after, 9), late: added(2, flag) });
   const known = { name: 'a', count: 1 };
   const value = { one: { ...known, note: 'x' }, all: [known, { ...known, loud: true }] };
@@ -118,7 +118,7 @@ test('encodes only the fields that a version supports, including in nested recor
     assert.equal(atLevel(outer, level)(told), told);
 });
 
-test('a description is encoded and kept in summaries, but omitted for older versions', () => {
+test('a `description` field is encoded and kept in summaries, but omitted for older versions', () => {
   const [module] = specs['plain']!.modules;
   const described = { ...module!, description: 'Says hello.' };
   const spec = { ...specs['plain']!, modules: [described, module!] };
@@ -153,7 +153,7 @@ test('retry conditions are encoded and stored, but omitted for older versions', 
   assert.deepEqual(specAtLevel(spec, 1).modules, [module]);
 });
 
-test("older versions pass a number item's original text to commands and its value to functions", () => {
+test('for older versions, a numeric item is passed to commands as text and to functions as a number', () => {
   const [module] = specs['plain']!.modules;
   const source = { type: 'list', values: [3.1, 2], written: ['3.10', 2] } as const;
   const foreach = { source, failFast: true, parallelMax: 0 };

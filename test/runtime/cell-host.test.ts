@@ -59,7 +59,7 @@ class Fixture {
   }
 }
 
-test('removes a log completely, and only after its last write finishes', () => {
+test("a cell's log is deleted completely, but only after its last write finishes", () => {
   const fixture = new Fixture();
   const { fake, host, disk } = fixture;
   fixture.fault = ({ type }) => (type === 'write' ? { type: 'delay', delayMs: 500 } : undefined);
@@ -85,7 +85,7 @@ test('removes a log completely, and only after its last write finishes', () => {
   assert.equal(before.split('/')[0], host.member.split('/')[0]);
 });
 
-test('a stalled disk is reported once, and prevents leadership only while it lasts', () => {
+test('a node with a stalled disk reports it once, and cannot be leader until the disk recovers', () => {
   const fixture = new Fixture();
   const { host, fake } = fixture;
   fixture.fault = ({ type }) => (type === 'sync' ? { type: 'delay', delayMs: 3000 } : undefined);

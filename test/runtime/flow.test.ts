@@ -12,7 +12,7 @@ function queue(): { readonly step: (name: string) => Flow<string>; readonly next
   };
 }
 
-test('a flow resumes synchronously inside the callback it waited for', () => {
+test('a coroutine resumes synchronously when the callback it is waiting for is called', () => {
   const { step, next } = queue();
   const log: string[] = [];
   function* work(name: string): Flow<string> {
@@ -28,7 +28,7 @@ test('a flow resumes synchronously inside the callback it waited for', () => {
   assert.equal(log.join(' '), 'a written | b written | a synced a done | b synced b done |');
 });
 
-test("a callback's error is returned as a value, but unexpected exceptions propagate", () => {
+test('a coroutine receives callback errors as values, but unexpected exceptions propagate', () => {
   const failure = new Error('disk');
   const results: unknown[] = [];
   run(
@@ -50,7 +50,7 @@ test("a callback's error is returned as a value, but unexpected exceptions propa
   assert.throws(next, TypeError);
 });
 
-test('synchronous steps do not grow the stack', () => {
+test('synchronous steps in a coroutine do not grow the call stack', () => {
   let count = 0;
   run(
     (function* (): Flow {
@@ -60,7 +60,7 @@ test('synchronous steps do not grow the stack', () => {
   assert.equal(count, 100_000);
 });
 
-test('a cancelled flow stops at its current step', () => {
+test('a cancelled coroutine stops at its current step', () => {
   const { step, next } = queue();
   const log: string[] = [];
   let wanted = true;
@@ -77,7 +77,7 @@ test('a cancelled flow stops at its current step', () => {
   assert.deepEqual(log, ['first']);
 });
 
-test('throws if a step calls back twice', () => {
+test('a coroutine throws if a step invokes its callback twice', () => {
   let again = (): void => undefined;
   run(wait((done) => (again = done)));
   again();

@@ -22,7 +22,7 @@ async function doubted(words: string, p = ''): Promise<string> {
   return doubtsIn(await load(text), { p });
 }
 
-test('warns about an unknown result, a retry without attempts, and a misspelt matrix key', async () => {
+test('warns about likely mistakes in result comparisons, retry settings and matrix keys', async () => {
   assert.match(
     await doubted(`if: "needs.a.result == 'failed'"`),
     /`failed` is not a module result/,
@@ -66,7 +66,7 @@ modules:
   );
 });
 
-test('does not warn about intentional usage', async () => {
+test('does not warn about valid conditions, retry settings or matrix keys', async () => {
   for (const words of [
     `if: "needs.a.result != 'Failure' && needs.a.outputs.result == 'green'"`,
     `if: "join(needs.*.result, ' ') == 'success'"`,
@@ -76,7 +76,7 @@ test('does not warn about intentional usage', async () => {
     assert.equal(await doubted(words), '');
 });
 
-test('warns that a rejected approval in `after` does not stop the module', async () => {
+test('warns that a module still runs if an approval listed in `after` is rejected', async () => {
   const warningsFor = async (key: string): Promise<string[]> => {
     const text = `modules: { ask: { wait: approval }, deploy: { ${key}: ask, run: x } }`;
     return runWarnings(await compileRun(await load(text)));

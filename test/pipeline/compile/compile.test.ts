@@ -66,7 +66,7 @@ test('builds one bundle per file, named by its hash', async (t) => {
   assert.deepEqual(await code.fetchAll({ params: { n: 4 } }), { n: 5 });
 });
 
-test('the same files give the same bundle in another directory', async (t) => {
+test('identical files produce the same bundle in any directory', async (t) => {
   const [one, two] = [
     realpathSync(await folderWith(t, files)),
     realpathSync(await folderWith(t, files)),
@@ -128,7 +128,7 @@ function tableOf(bytes: number): string {
   return `export const data = ${JSON.stringify('x'.repeat(bytes))};\nexport const length = () => ({ length: data.length });\n`;
 }
 
-test('uploads a bundle that is too large for the log once, and refers to it by CID', async (t) => {
+test('a bundle that is too large for the log is uploaded once and referenced by CID', async (t) => {
   const yaml =
     'modules:\n  a: { uses: "./large.ts#length" }\n  b: { uses: "./in/../large.ts#length" }\n  c: { uses: "./small.ts#length" }\n';
   const folder = await folderWith(t, {
@@ -166,7 +166,7 @@ test('uploads a bundle that is too large for the log once, and refers to it by C
   );
 });
 
-test('names the file if a large bundle has no blob store or is rejected by it', async (t) => {
+test('the error names the source file when a large bundle cannot be stored as a blob', async (t) => {
   const folder = await folderWith(t, {
     'large.ts': tableOf(300_000),
     'pipeline.yaml': 'modules: { render: { uses: "./large.ts#length" } }',
@@ -199,7 +199,7 @@ test('the error for an oversized bundle names the module', async (t) => {
   assert.equal(error.data['module'], 'render');
 });
 
-test('drops the source map or whitespace to make a bundle fit', async (t) => {
+test('strips the source map or whitespace to keep a bundle within the size limit', async (t) => {
   const lines = Array.from(
     { length: 600 },
     (_, index) =>
@@ -243,7 +243,7 @@ test('the HTTP API and the reducer accept a module with 256 environment variable
   assert.equal(runSpecSchema.safeParse(spec).success, true);
 });
 
-test('inspecting a pipeline needs no parameters, but validates those that are given', async (t) => {
+test('parameters are optional when inspecting a pipeline, but are validated if provided', async (t) => {
   const folder = await folderWith(t, {
     'pipeline.yaml': `
 params:

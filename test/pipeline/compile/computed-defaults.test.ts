@@ -30,7 +30,7 @@ test('setting a parameter changes the defaults that depend on it', async () => {
   await assert.rejects(valuesOf(REFS, {}), /^SkeinError: 2 problems.*`tag`.*`branch`/s);
 });
 
-test('a default can reference only earlier parameters, and unknown names stay literal', async () => {
+test('a parameter default can reference only earlier parameters, and unknown names are not expanded', async () => {
   const params = (name: string): string =>
     `params: { a: { default: "\${{ params.${name} }}" }, b: { default: x } }\n`;
   await assert.rejects(valuesOf(params('b'), {}), /declared before it/);
@@ -62,7 +62,7 @@ test('a reusable pipeline computes its defaults from the values in `with` [full]
   });
 });
 
-test('warns about an unknown repository only if a module uses the value [full]', async () => {
+test('warns that the repository name is unknown only if a module uses it [full]', async () => {
   const warningsOf = async (run: string): Promise<number> => {
     const text = `env: { REPO: "\${{ git.repository }}" }\nmodules: { a: { run: ${run} } }`;
     const warnings = new Set<string>();

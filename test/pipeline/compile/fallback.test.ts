@@ -23,7 +23,7 @@ async function submit(spec: RunSpec): Promise<RunSpec & { readonly warnings: str
   return { ...sent, warnings: warnings.join('\n') };
 }
 
-test('inlines selected item indexes for an older cluster, and warns about limitations', async () => {
+test('item selection falls back to inlined indexes on an older cluster, with a warning', async () => {
   const only = ['cached[1]', 'remote[1]'];
   const { modules, warnings } = await submit(await compileRun(await load(text), {}, { only }));
   const { action, requires } = modules[0]!;
@@ -35,7 +35,7 @@ test('inlines selected item indexes for an older cluster, and warns about limita
   assert.match(warnings, /^until every node is upgraded, .* of remote .*selected items$/);
 });
 
-test('`--rerun` is accepted with a warning only in a resumed run', async () => {
+test('an older cluster accepts `--rerun` only for a resumed run, with a warning', async () => {
   const spec = await compileRun(await load(text), {}, { rerun: ['cached'] });
   await assert.rejects(submit(spec), { code: 'VERSION_MISMATCH' });
   const resumes = { run: 'earlier', modules: [], checkpoints: [{ module: 0, earlier: 0 }] };

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { listParamsOf } from '../../../src/pipeline/compile/list-params.ts';
 import { load } from '../helpers.ts';
 
-test('finds the parameters that determine a list, directly or through upstream modules', async () => {
+test('finds the parameters that an item list depends on, directly or through upstream modules', async () => {
   const pipeline = await load(`
 params:
   rates: { default: '[1]' }

@@ -49,7 +49,7 @@ async function refusal(name: string): Promise<string> {
   return `${message}; ${JSON.stringify(data)}`;
 }
 
-test('selecting one combination keeps its dependencies, requirements and settings', async () => {
+test('selecting one matrix combination keeps its dependencies, requirements and settings', async () => {
   const spec = await compiled(['test (darwin, 22)']);
   assert.deepEqual(
     spec.modules.map(({ name }) => name),
@@ -95,7 +95,7 @@ test('selected items keep their order and their index in the full list', async (
   );
 });
 
-test('keeps all items if the module itself is selected or needed', async () => {
+test('`--only` keeps all items of a module that is selected as a whole or is a dependency', async () => {
   for (const other of ['test', 'report'])
     assert.deepEqual(await compiled(['test[1]', other]), await compiled([other]));
 });
@@ -115,14 +115,14 @@ test('the error for an unknown item lists the valid names', async () => {
   assert.match(await refusal('left (a)'), /another module's output.*runs rerun/);
 });
 
-test('does not validate a list whose parameter is not given yet', async () => {
+test('item selection is not validated until the list parameter has a value', async () => {
   const pipeline = await load(
     text.replace("{ default: '[20, 22]' }", '{}').replace(/ +requires:.*\n/, ''),
   );
   await compileRun(pipeline, {}, { only: ['test (linux, 22)'], isOnlySeen: true });
 });
 
-test('item selection works in reusable pipelines, and prevents the pipeline from being stored', async (t) => {
+test('items can be selected in a reusable pipeline, but the resulting pipeline cannot be stored', async (t) => {
   assert.equal(pipelineToStore(await load(text), ['test[1]']), undefined);
   assert.equal(pipelineToStore(await load(text), ['test'])?.modules.length, 2);
   const folder = await folderWith(t, {

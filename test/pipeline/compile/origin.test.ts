@@ -65,7 +65,7 @@ test('preserves the original pipeline text and number formatting', async (t) => 
   assert.equal(specAtLevel<RunSpec>(spec, 1).origin, undefined);
 });
 
-test('the stored text reproduces the run without its directory, and accepts new parameters', async (t) => {
+test('a run can be recompiled from its stored pipeline text alone, even with new parameters', async (t) => {
   const { blobs, spec } = await submitted(t, { version: '3.10' });
   const again = compileTextWith(submissionStore(earlier(spec), blobs));
   const text = files['pipeline.yaml'];

@@ -68,7 +68,7 @@ const shownPlaces = [
   `steps: [{ run: 'true' }], output-values: { out: "<X>" }`,
 ];
 
-test('rejects secrets in visible fields, even via `with` or `env` [full]', async (t) => {
+test('rejects secrets in fields that users can see, even when passed through `with` or `env` [full]', async (t) => {
   const including = 'modules: { p: { uses: ./part.yaml, with: { v: "<secrets.S>" } } }';
   for (const place of shownPlaces) {
     const module = (value: string): string => `modules: { a: { ${place.replace('X', value)} } }`;
@@ -82,7 +82,7 @@ test('rejects secrets in visible fields, even via `with` or `env` [full]', async
   await assert.rejects(compile(t, group), /secrets\.S/);
 });
 
-test('the name of a secret must be fixed and valid', async (t) => {
+test('a secret name must be a valid, constant identifier', async (t) => {
   for (const text of ['toJSON(secrets)', 'secrets[run.name]', 'secrets.*', 'secrets.A.b'])
     await assert.rejects(compile(t, `modules: { a: { run: "echo <${text}>" } }`), /one fixed name/);
   await assert.rejects(compile(t, 'modules: { a: { run: "echo <secrets.a-b>" } }'), /not a valid/);

@@ -12,19 +12,19 @@ function warningsOf(source: string, more: Partial<ModuleSpec> = {}): string {
   return withheldWarnings({ ...spec([train]), params: { rate: 2 } }, bundles).join('\n');
 }
 
-test('warns when a strictly cached function may read withheld parameters', () => {
+test('warns when a function may read parameters that strict caching hides from it', () => {
   for (const code of ['{**defaults, **ctx.params}', '{ ...params }', 'ctx.params.items()']) {
     assert.match(warningsOf(code), /`train` may read all parameters, .* withholds rate;/);
     assert.equal(warningsOf(code, { env: { RATE: '${{ params.rate }}' } }), '');
   }
 });
 
-test('does not warn when a function reads a single parameter', () => {
+test('strict caching does not warn when a function reads a single parameter', () => {
   for (const code of ['ctx.params["rate"]', 'ctx.params.get("rate")', 'ctx.params?.rate'])
     assert.equal(warningsOf(code), '');
 });
 
-test('warns when a function enumerates or copies `params` from its context', () => {
+test('strict caching warns when a function enumerates or copies `params` from its context', () => {
   for (const code of [
     'Object.entries(params)',
     'Object.assign({}, defaults, params)',

@@ -41,7 +41,7 @@ modules:
   lint: { needs: build, run: echo REAL }
 `;
 
-test('a todo blocks its module and all dependents', async () => {
+test('a `todo` field blocks its module and all dependent modules', async () => {
   const { modules, real, warnings } = await compiled(await load(RELEASE));
   assert.deepEqual(real, ['build', 'lint']);
   assert.match(warnings.join('\n'), /have a `todo`, and fail instead of running: `sign`$/m);
@@ -62,12 +62,12 @@ test('a todo blocks its module and all dependents', async () => {
   assert.match(scriptOf(approve!.action)!, /because `sign` before it has a `todo`/);
 });
 
-test('a todo on a skipped module blocks nothing', async () => {
+test('a `todo` field on a skipped module does not block other modules', async () => {
   const { real, warnings } = await compiled(await load(RELEASE), { sign: false });
   assert.deepEqual([real, warnings], [['build', 'roll-back', 'report', 'lint'], []]);
 });
 
-test('--only cannot bypass a todo on an `after` dependency', async () => {
+test('`--only` cannot bypass a `todo` field on an `after` dependency', async () => {
   const pipeline = await load(`${RELEASE}  last: { after: report, run: echo REAL }`);
   const { modules, real } = await compiled(pipeline, {}, ['last', 'lint']);
   assert.deepEqual(real, ['build', 'lint']);

@@ -13,7 +13,7 @@ import {
   evaluateCondition,
 } from '../../../src/pipeline/expressions/condition.ts';
 
-test('precomputes a parameter-only condition for every dependency outcome', () => {
+test('a condition that uses only parameters is precomputed for every dependency outcome', () => {
   const params = { go: true, count: 0 };
   for (const [text, under] of [
     ['always()', ALL_STATUSES_MASK],
@@ -30,7 +30,7 @@ test('precomputes a parameter-only condition for every dependency outcome', () =
     assert.deepEqual(compileCondition(text, params), { text, under, open: false });
 });
 
-test('defers a condition that reads `needs`, and evaluates it to the same bit mask', () => {
+test('a condition that reads `needs` is evaluated at run time against the results of dependencies', () => {
   const context = {
     params: {},
     needs: {
@@ -49,7 +49,7 @@ test('defers a condition that reads `needs`, and evaluates it to the same bit ma
   assert.throws(() => under('fromJSON(needs.b.outcome)'), /not JSON/);
 });
 
-test('evaluates a condition that reads the item once per item', () => {
+test('a condition that references `item` is evaluated once per item', () => {
   const items = [1, 2, 3].map((value) => ({ type: 'value', value }) as const);
   const context = { params: {}, needs: {}, run: { id: '', name: '' } };
   const answer = runToCompletion((slice) =>

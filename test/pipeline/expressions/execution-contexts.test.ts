@@ -48,7 +48,7 @@ test('rejects misplaced or invalid expressions and settings at compile time', as
     await assert.rejects(compiled(`modules: { a: { run: a, ${module} } }`), message);
 });
 
-test('new contexts and functions affect compatibility and cache keys only when used', async () => {
+test('expression features such as `module.name` affect compatibility and cache keys only when used', async () => {
   const old = await compiled(`
 params: { node: { default: "\${{ paths.work }}" } }
 modules:
@@ -70,7 +70,7 @@ modules:
   assert.match(unknownAt(4, await compiled(open))!, /equals/);
 });
 
-test('a secret used in an expression has no fallback', async () => {
+test('a secret used in an expression does not fall back to an environment variable', async () => {
   const { modules } = await compiled(
     'modules: { a: { secrets: [A, B], env: { C: "${{ secrets.B }}" }, run: a } }',
   );

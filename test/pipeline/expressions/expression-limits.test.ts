@@ -76,7 +76,7 @@ test('rejects a submission whose expression exceeds a limit, and names the limit
   assert.match((await failure(constant, 'PIPELINE_INVALID')).message, SIZE);
 });
 
-test('expressions that are evaluated at submission share one limit', async () => {
+test('all expressions evaluated at submission count towards one shared limit', async () => {
   const pipeline = await load(`
 params: { v: { default: ${'x'.repeat(32_000)} } }
 modules:
@@ -89,7 +89,7 @@ modules:
   assert.match(message, /limit of 100,000,000 steps while evaluating its expressions/);
 });
 
-test("`format` and `contains` behave like the library's implementations", () => {
+test('`format` and `contains` match the implementations in the expression library', () => {
   const outcome = (evaluate: () => unknown): unknown => {
     try {
       return evaluate();

@@ -77,13 +77,13 @@ const table: readonly (readonly [string, string])[] = [
 ];
 
 for (const [template, expected] of table) {
-  test(`evaluates ${JSON.stringify(template)}`, () => {
+  test(`evaluates the template ${JSON.stringify(template)}`, () => {
     const result = evaluateEnv({ A: 'a', B: '${{ env.A }}b', RESULT: template }, context);
     assert.deepEqual(result, { A: 'a', B: 'ab', RESULT: expected });
   });
 }
 
-test('an evaluation error names the variable', async () => {
+test('an expression error names the environment variable that contains the expression', async () => {
   assert.match(
     (await failure(() => evaluateEnv({ X: "${{ fromJSON('{') }}" }, context), 'MODULE_SPAWN'))
       .message,
@@ -228,14 +228,14 @@ const evil = [
 ];
 
 for (const value of evil) {
-  test(`passes a parameter unchanged: ${JSON.stringify(value)}`, async () => {
+  test(`passes a parameter to a command unchanged: ${JSON.stringify(value)}`, async () => {
     const yaml =
       'params: { x: {}, other: { default: o } }\nmodules:\n  a:\n    run: |\n      printf "%s|" "${{ params.x }}" "${{ format(\'<{0}>\', params.x) }}"\n';
     assert.equal(await shell(yaml, { x: value }), `${value}|<${value}>|`);
   });
 }
 
-test('passes any parameter unchanged [both]', async () => {
+test('passes any parameter value to a command unchanged [both]', async () => {
   const yaml = 'params: { x: {} }\nmodules:\n  a: { run: \'printf "%s" "${{ params.x }}"\' }\n';
   const text = fc
     .string({ unit: 'grapheme', maxLength: 40 })

@@ -31,7 +31,7 @@ function submitted({ modules }: RunSpec) {
   return { cell, run: cell.state.runs.get(number)!, claim };
 }
 
-test('exclude compares nested fields loosely, unless the list has an exact match', () => {
+test('matrix `exclude` matches nested fields loosely unless there is an exact match', () => {
   const cases: readonly (readonly [list: Json[], excluded: Json, left: Json[]])[] = [
     [[gcc, tcc], { name: 'tcc' }, [gcc]],
     [[gcc, tcc], { NAME: 'TCC', version: '1' }, [gcc]],
@@ -56,7 +56,7 @@ test('exclude compares nested fields loosely, unless the list has an exact match
     );
 });
 
-test('include extends partially matching combinations, and keeps their values', () => {
+test('matrix `include` extends partially matching combinations without overwriting their values', () => {
   const include = [
     { cc: { name: 'gcc' }, lto: true },
     { cc: { version: 14 }, new: true },
@@ -69,7 +69,7 @@ test('include extends partially matching combinations, and keeps their values', 
   ]);
 });
 
-test('a matrix from an output uses partial matching, unless the run was submitted below level 5', async () => {
+test('a matrix built from an output uses partial matching, unless the run was submitted below level 5', async () => {
   const spec = await compileRun(
     await load(`
 modules:
@@ -103,7 +103,7 @@ modules:
   assert.match(problem!.message, /cannot read the whole list/);
 });
 
-test('property lookup is case-insensitive, but prefers an exact match', () => {
+test('property lookup in expressions is case-insensitive, but prefers an exact match', () => {
   const outputs = { Machine: 'vm', json: '{"Id": 1, "n": 2, "N": 3}' };
   const json = 'fromJSON(needs.a.outputs.json)';
   const env = {

@@ -82,7 +82,7 @@ test('preserves number formatting in list parameters and parsed JSON', async () 
   assert.deepEqual(told(spec), ['3.10 3.10', '01067 3.10']);
 });
 
-test('preserves number formatting in parameters without affecting numeric evaluation', async () => {
+test('numeric parameters keep their formatting but still evaluate as numbers', async () => {
   const pipeline = await load(`
 params:
   version: { default: 3.10 }
@@ -103,7 +103,7 @@ modules: { a: { run: x } }`);
   assert.equal(problem?.hint, 'add `type: number`, or quote the value');
 });
 
-test('preserves number formatting over HTTP', async () => {
+test('preserves number formatting in a run submitted over HTTP', async () => {
   const pipeline =
     "params: { version: {}, ratio: { type: number }, n: { type: integer } }\nmodules: { a: { run: x, env: { V: '${{ params.version }} ${{ params.ratio }}' } } }";
   const body = `{"pipeline": ${JSON.stringify(pipeline)}, "params": {"version": 3.10, "ratio": 0.50, "n": 7}}`;

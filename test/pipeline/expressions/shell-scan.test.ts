@@ -89,32 +89,40 @@ function canRun(command: string): boolean {
   return process.platform !== 'darwin' || !/^timeout |\$\(case a in a\)|\n\) /.test(command);
 }
 
-test('reports exactly the expressions that bash does not expand', { skip }, () => {
-  const scripts = commands.map(([command]) => withExpression(command));
-  const outputs = printed(scripts, 'value');
-  for (const [at, [command, cause]] of commands.entries()) {
-    assert.equal(unexpandedExpressions(scripts[at]!)[0]?.cause ?? '', cause, command);
-    if (canRun(command)) assert.equal(outputs[at]!.includes('value'), cause === '', command);
-  }
-});
+test(
+  'the shell scanner reports exactly the expressions that bash does not expand',
+  { skip },
+  () => {
+    const scripts = commands.map(([command]) => withExpression(command));
+    const outputs = printed(scripts, 'value');
+    for (const [at, [command, cause]] of commands.entries()) {
+      assert.equal(unexpandedExpressions(scripts[at]!)[0]?.cause ?? '', cause, command);
+      if (canRun(command)) assert.equal(outputs[at]!.includes('value'), cause === '', command);
+    }
+  },
+);
 
-test('an imported command prints the same output as with textual substitution', { skip }, () => {
-  const quoted = commands
-    .filter(([command, cause]) => /quotes|document/.test(cause) && !command.includes('${x'))
-    .map(([command]) => command)
-    .filter(canRun);
-  const scripts = quoted.map((command) => withExpandableExpressions(withExpression(command)));
-  assert.deepEqual(scripts.flatMap(unexpandedExpressions), []);
-  const value = '$(echo a)  "b"';
-  const inserted = printed(
-    quoted.map((command) => command.replace('@', 'value')),
-    '',
-  );
-  assert.deepEqual(
-    printed(scripts, value),
-    inserted.map((output) => output.replace('value', () => value)),
-  );
-});
+test(
+  'an imported command prints the same output as if its expressions were substituted as text',
+  { skip },
+  () => {
+    const quoted = commands
+      .filter(([command, cause]) => /quotes|document/.test(cause) && !command.includes('${x'))
+      .map(([command]) => command)
+      .filter(canRun);
+    const scripts = quoted.map((command) => withExpandableExpressions(withExpression(command)));
+    assert.deepEqual(scripts.flatMap(unexpandedExpressions), []);
+    const value = '$(echo a)  "b"';
+    const inserted = printed(
+      quoted.map((command) => command.replace('@', 'value')),
+      '',
+    );
+    assert.deepEqual(
+      printed(scripts, value),
+      inserted.map((output) => output.replace('value', () => value)),
+    );
+  },
+);
 
 test("reports an expression passed to a shell that lacks the module's environment variables", () => {
   for (const shell of [
@@ -126,13 +134,13 @@ test("reports an expression passed to a shell that lacks the module's environmen
     assert.equal(unexpandedExpressions(withExpression(`${shell} <<'E'\necho @\nE`)).length, 1);
 });
 
-test('envsubst replaces an expression only if it is not given a list of variables', () => {
+test('envsubst expands an expression only when called without a list of variables', () => {
   const count = (command: string): number =>
     unexpandedExpressions(withExpression(`${command} <<'E'\n@\nE`)).length;
   assert.deepEqual([count('envsubst > file'), count("envsubst '$HOME' > file")], [0, 1]);
 });
 
-test('deep nesting is reported instead of overflowing the stack', () => {
+test('the shell scanner reports a deeply nested command instead of overflowing the stack', () => {
   const [found] = unexpandedExpressions(withExpression(`${'"$('.repeat(20_000)}@`));
   assert.equal(found?.cause, 'nesting');
 });
@@ -180,7 +188,7 @@ test('warns about an expression that is left for another shell to expand', { ski
   }
 });
 
-test('reports nothing for a module whose expressions all expand', async () => {
+test('does not warn about a module if all its expressions can be expanded', async () => {
   for (const [run] of commands.filter(([, cause]) => cause === ''))
     for (const more of [
       {},
@@ -192,7 +200,7 @@ test('reports nothing for a module whose expressions all expand', async () => {
     }
 });
 
-test('a service may write a script for the command', async () => {
+test('an expression in a script written by a service causes a warning, not an error', async () => {
   const module = { services: { a: { run: "echo 'echo @' > s" } }, run: 'sh s' };
   assert.equal((await load(pipelineOf(module))).origin.doubts.length, 1);
 });

@@ -59,7 +59,7 @@ modules:
   });
 });
 
-test('env file values are literal text, and `env` overrides them', async (t) => {
+test('values from an env file are taken literally, and `env` overrides them', async (t) => {
   const said = await printed(
     t,
     `
@@ -83,7 +83,7 @@ test('a pipeline received over the network cannot refer to files', async () => {
   assert.match(message, /`env-file` refers to a file, but the pipeline was submitted as text/);
 });
 
-test('selects some modules together with their dependencies', async (t) => {
+test('selecting modules also selects their dependencies', async (t) => {
   const folder = await folderWith(t, {
     'a.yaml': `
 modules:

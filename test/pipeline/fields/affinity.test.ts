@@ -23,14 +23,14 @@ async function affinities(pipeline: Pipeline): Promise<string[]> {
   );
 }
 
-test('`--only` keeps the affinities whose modules still run', async () => {
+test('`--only` keeps affinity rules that refer to selected modules', async () => {
   const pipeline = await load(text);
   assert.deepEqual(await affinities(pipeline), ['test build 10000', 'clean test 120000']);
   assert.deepEqual(await affinities(onlyModules(pipeline, ['test'])), ['test build 10000']);
   assert.deepEqual(await affinities(onlyModules(pipeline, ['clean'])), []);
 });
 
-test('affinities in a reusable pipeline refer to modules of the same copy', async (context) => {
+test('affinity rules in a reusable pipeline refer to modules in the same instance', async (context) => {
   const folder = await folderWith(context, {
     'inner.yaml': text,
     'main.yaml': 'modules: { ci: { uses: ./inner.yaml, foreach: [x, y] } }',

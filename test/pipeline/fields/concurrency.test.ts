@@ -21,7 +21,7 @@ async function of(
   return (await compileRun(await loadPipeline({ text: HEAD + written }), params)).concurrency;
 }
 
-test('a concurrency group is a name or a map, with expressions over parameters', async () => {
+test('`concurrency` accepts a name or a map, and its expressions can use parameters', async () => {
   const plain = { group: 'deploy', cancelInProgress: false, queue: 'single' };
   assert.deepEqual(await of('deploy'), plain);
   assert.deepEqual(await of('{ group: deploy, queue: max }'), { ...plain, queue: 'max' });
@@ -34,13 +34,13 @@ test('a concurrency group is a name or a map, with expressions over parameters',
   assert.deepEqual(await of(written, { target: 'live' }), { ...plain, group: 'site-live-3.10' });
 });
 
-test('a group name that contains the run ID creates no group', async () => {
+test('a concurrency group is ignored if its name contains the run ID', async () => {
   const written = 'ci-${{ params.target || run.id }}';
   assert.equal((await of(written))?.group, 'ci-test');
   assert.equal(await of(written, { target: '' }), undefined);
 });
 
-test('rejects parameters that evaluate to an invalid group', async () => {
+test('rejects parameter values that produce an invalid concurrency group', async () => {
   const refused = { code: 'PARAM_INVALID' };
   await assert.rejects(of('${{ params.target }}', { target: ' ' }), refused);
   await assert.rejects(of('${{ params.target }}', { target: 'x'.repeat(201) }), refused);
@@ -53,7 +53,7 @@ test('rejects parameters that evaluate to an invalid group', async () => {
   assert.equal((await of(both, { target: 'false' }))?.queue, 'max');
 });
 
-test('concurrency settings round-trip through a document', async () => {
+test('concurrency settings are preserved when a pipeline is serialised and reloaded', async () => {
   const pipeline = await loadPipeline({ text: `${HEAD}{ group: "\${{ params.target }}" }` });
   const again = await loadPipeline({ text: JSON.stringify(pipelineToJson(pipeline)) });
   assert.deepEqual(again.concurrency, pipeline.concurrency);

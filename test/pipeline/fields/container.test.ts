@@ -25,7 +25,7 @@ const whole = {
   run: 'true',
 };
 
-test('container settings compile to arguments and an engine requirement, and round-trip when printed', async () => {
+test('container settings compile to engine arguments and requirements, and survive serialisation', async () => {
   const { modules } = await compile(whole);
   const { container, serviceContainers, requires, secrets } = modules[0]!;
   assert.deepEqual(container?.options.slice(0, -1), [
@@ -47,7 +47,7 @@ test('container settings compile to arguments and an engine requirement, and rou
   assert.deepEqual([...expectedDurations(modules)], [3_000]);
 });
 
-test('unusable containers are refused', async () => {
+test('rejects invalid container settings', async () => {
   const options = (text: string) => ({ container: { image: 'a', options: text } });
   const service = (db: object) => ({ env: { S: '${{ secrets.S }}' }, services: { db } });
   const cases: readonly (readonly [object, RegExp])[] = [

@@ -22,7 +22,7 @@ modules:
     run: test
 `;
 
-test('resolves deferred values from parameters and matrix values', async () => {
+test('expressions in module settings are resolved from parameters and matrix values', async () => {
   const pipeline = await load(text);
   for (const each of [pipeline, await load(JSON.stringify(pipelineToJson(pipeline)))]) {
     const usual = await compileRun(each);
@@ -48,7 +48,7 @@ test('resolves deferred values from parameters and matrix values', async () => {
   assert.match(message, /`max-parallel`: `params.jobs` is .*many.*, but must be a number/);
 });
 
-test('rejects values that are unknown at submission', async () => {
+test('rejects module settings whose values are not known at submission', async () => {
   const said = async (words: string): Promise<string | undefined> =>
     (await problemsOf(`modules: { a: { run: x }, b: { needs: a, run: x, ${words} } }`))[0]?.message;
   assert.match(

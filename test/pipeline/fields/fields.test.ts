@@ -31,20 +31,20 @@ function withNested(keys: Keys): [string, Key][] {
   ]);
 }
 
-test('each field ordering contains every field exactly once', () => {
+test('each ordered list of pipeline fields contains every field exactly once', () => {
   for (const [name, order] of Object.entries(orders)) {
     assert.equal(order.length, moduleFields.length, name);
     assert.deepEqual(new Set(order), new Set(moduleFields), name);
   }
 });
 
-test('a field is read after the fields that it depends on', () => {
+test('a pipeline field is parsed after the fields that it depends on', () => {
   for (const [at, { dependsOn = [], keys }] of orders.readOrder.entries())
     for (const other of dependsOn)
       assert.ok(orders.readOrder.slice(0, at).includes(other), Object.keys(keys).join());
 });
 
-test('every key has a description, and required keys have no default', () => {
+test('every pipeline key has a description, and required keys have no default', () => {
   for (const [name, key] of [...withNested(pipelineKeys), ...withNested(moduleKeys)]) {
     assert.match(key.description, /^[A-Z`].*\.$/, name);
     assert.ok(key.required === undefined || key.default === undefined, name);

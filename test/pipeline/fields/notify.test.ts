@@ -10,7 +10,7 @@ function load(notify: string): ReturnType<typeof loadPipeline> {
   return loadPipeline({ text: `modules: { a: { run: a } }\nnotify: ${notify}` });
 }
 
-test('notification receivers have a default format and events, and round-trip when printed', async () => {
+test('notification settings get a default format and default events, and survive serialisation', async () => {
   const pipeline = await load(`
   - url: https://x.test/hook
   - { url: 'ntfy+https://:\${{secrets.T}}@x.test/ops', on: success }
@@ -30,7 +30,7 @@ test('notification receivers have a default format and events, and round-trip wh
   assert.ok(!('notify' in (await compileRun(await load('[]')))));
 });
 
-test('rejects invalid receivers and literal secrets without echoing them', async () => {
+test('rejects invalid notification receivers and hard-coded secrets without printing them', async () => {
   const cases = {
     'https://x.test/hush': /must be a map with `url`/,
     '{ url: "smtp://me:hush@x.test?to=a@x.test" }': /contains a password[^]*skein secret set/,
@@ -54,7 +54,7 @@ test('rejects invalid receivers and literal secrets without echoing them', async
     });
 });
 
-test('warns about an address that looks like a secret', async () => {
+test('warns about a notification address that appears to contain a secret', async () => {
   for (const url of [
     'https://ntfy.sh/mine',
     'https://x.test/?token=1',
@@ -65,7 +65,7 @@ test('warns about an address that looks like a secret', async () => {
     assert.match((await load(`{ url: "${url}" }`)).origin.doubts.join(), /every viewer can read/);
 });
 
-test('derives the format, port and encryption from an address', () => {
+test('derives the format, port and encryption from a notification address', () => {
   const cases = {
     'https://x.test/a@b': 'json https://x.test/a@b',
     'https://x.test:8443/a@b': 'json https://x.test:8443/a@b',

@@ -39,7 +39,7 @@ test('parses the interpreter of a shebang line', () => {
   ]);
 });
 
-test('the interpreter receives the command with its quotes and shell metacharacters', async (t) => {
+test('a shebang interpreter receives the command with quotes and shell metacharacters intact', async (t) => {
   const folder = await folderWith(t, { 'work/in.txt': 'here' });
   const run = `\ufeff
 #!/usr/bin/env node
@@ -143,7 +143,7 @@ test('a shebang for sh or bash adds its options to the default shell', needs('ba
     assert.deepEqual(await execute(t, await compiled({ run: `#!${line}\n${script}` })), expected);
 });
 
-test('a redundant shebang leaves the command, and therefore its cache key, unchanged', async () => {
+test('a redundant shebang does not change the command or its cache key', async () => {
   for (const line of ['/bin/sh', '/usr/bin/env bash', '/bin/bash -e', '/bin/bash -eo pipefail'])
     assert.equal(await compiled({ run: `#!${line}\necho` }), `#!${line}\necho`);
 });

@@ -37,7 +37,7 @@ function assertReads(module: ModuleSpec | undefined, value: string): void {
   for (const template of templates) assert.ok(template.includes(value), template);
 }
 
-test('substitutes matrix values, reusable pipeline parameters and numbers in every key of a step', async (t) => {
+test('matrix values, reusable pipeline parameters and numbers work in every step field', async (t) => {
   const folder = await folderWith(t, {
     'part.yaml': `params: { v: { type: string } }\nmodules:\n  inner:${reading('params.v')}`,
     'main.yaml': `
@@ -57,7 +57,7 @@ modules:
   assertReads(named('each'), 'item');
 });
 
-test('steps round-trip through printing and encoding, and are not sent to older nodes or clusters', async () => {
+test('steps survive serialisation, and are not sent to older nodes or clusters', async () => {
   const pipeline = await load(`
 params: { n: { type: number, default: 1 } }
 defaults: { run: { shell: sh, working-directory: web } }
@@ -79,7 +79,7 @@ modules:
   assert.ok('skein:steps' in spec.modules[0]!.requires.tools);
 });
 
-test('every key of a step is part of the cache key', async () => {
+test('every field of a step affects the cache key', async () => {
   const moduleWith = async (step: object, rest: object = {}): Promise<ModuleSpec> => {
     const a = { foreach: [1], steps: [{ name: 'n', run: 'make', ...step }], ...rest };
     return (await compileRun(await load(JSON.stringify({ modules: { a } })))).modules[0]!;

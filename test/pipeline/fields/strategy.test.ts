@@ -90,7 +90,7 @@ modules:
   );
 });
 
-test("iterates over a module's list output unchanged", async () => {
+test('a matrix can iterate directly over a list that another module outputs', async () => {
   const { modules } = await compileRun(
     await load(`
 modules:
@@ -109,7 +109,7 @@ modules:
   assert.deepEqual(modules[1].env, { SKEIN_EXPR_1: '${{ item }}' });
 });
 
-test("a combination's name keeps the matrix key order after a round trip through the log", async () => {
+test("a matrix combination's name keeps its key order after being stored in the log", async () => {
   const matrix = { python: ['3.10'], database: ['sqlite'], include: [{ x: 'more' }] };
   const pipeline = { modules: { test: { strategy: { matrix }, run: 'echo' } } };
   const { modules } = decodeSpec(

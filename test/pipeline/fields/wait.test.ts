@@ -19,7 +19,7 @@ modules:
   c: { wait: { event: scanned } }
   d: { wait: { duration: 90s } }`;
 
-test('each kind of wait compiles without a default timeout, and round-trips through printing', async () => {
+test('every kind of `wait` module has no default timeout and survives serialisation', async () => {
   const pipeline = await loadPipeline({ text });
   const spec = await compileRun(pipeline);
   assert.deepEqual(

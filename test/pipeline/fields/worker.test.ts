@@ -17,7 +17,7 @@ function evaluated({ action, env }: ModuleSpec, context: Partial<ExpressionConte
   return evaluateJson(JSON.parse(action.with) as Json, env, { params: {}, needs: {}, ...context });
 }
 
-test('a worker module keeps the types of its `with` values, and has no secrets or tools', async () => {
+test('an HTTP worker module keeps the types of its `with` values, and needs no secrets or tools', async () => {
   const pipeline = await loadPipeline({
     text: `
 params: { n: { type: integer, default: 3 } }
@@ -46,14 +46,14 @@ modules:
   assert.deepEqual((await compileRun(printed)).modules, spec.modules);
 });
 
-test('`--only` keeps the index of an item', async () => {
+test('`--only` preserves the item index in an HTTP worker module', async () => {
   const text = "modules: { a: { worker: w, foreach: [x, y, z], with: '${{ item.index }}' } }";
   const { modules } = await compileRun(await loadPipeline({ text }), {}, { only: ['a[2]'] });
   const index = indexOfItem(modules[0]!, 0);
   assert.equal(evaluated(modules[0]!, { item: { index, value: 'z' } }), 2);
 });
 
-test('a reusable pipeline passes outputs to `with`, but no secrets', async (t) => {
+test('an HTTP worker module in a reusable pipeline can receive outputs but not secrets', async (t) => {
   const outer = (value: string): string =>
     `modules: { a: { run: x }, b: { needs: a, uses: ./inner.yaml, with: { p: '\${{ ${value} }}' } } }`;
   const folder = await folderWith(t, {
@@ -67,7 +67,7 @@ test('a reusable pipeline passes outputs to `with`, but no secrets', async (t) =
   await assert.rejects(compile('secret.yaml'), /`with` cannot read `secrets.TOKEN`/);
 });
 
-test('reports one error for each setting that workers do not support', async () => {
+test('reports one error for each setting that HTTP workers do not support', async () => {
   const refused = 'run: x|call: f|effectful: true|mutex: m|hedge: true|cache: true|grace: 1s';
   const more = 'checkpoint: c|container: alpine|sandbox: true|secrets: S|env: { A: b }|shell: sh';
   const cases: [string, RegExp][] = [

@@ -56,7 +56,7 @@ modules:
   assert.ok(spec.modules.every(({ requires }) => 'skein:item-paths' in requires.tools));
 });
 
-test('rejects invalid uses of a file item', async () => {
+test('rejects invalid uses of `item` when iterating over files', async () => {
   const cases: [string, RegExp][] = [
     [`if: "item.ext == 'mov'"`, /starts with a dot/],
     [`if: "endsWith(item.path, 'x')"`, /local path of a file item/],

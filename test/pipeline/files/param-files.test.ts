@@ -146,7 +146,7 @@ for (const [given, paths] of trees) {
   });
 }
 
-test('refers to an uploaded blob by CID, with an optional file name', async (t) => {
+test('a file parameter can refer to an uploaded blob by CID, with an optional file name', async (t) => {
   const { compile, folder, place, tree } = await bed(t);
   const [{ cid, size }] = (await place.putFiles([path.join(folder, 'film.mkv')])) as [
     Awaited<ReturnType<BlobPlace['putFiles']>>[0],
@@ -269,7 +269,7 @@ const bad: readonly (readonly [string, Json, RegExp, ((folder: string) => void)?
   ],
 ];
 for (const [param, given, says, arrange] of bad) {
-  test(`refused: ${param} = ${JSON.stringify(given)} ${says.source.slice(0, 60)}`, async (t) => {
+  test(`rejects the file parameter ${param} = ${JSON.stringify(given)} ${says.source.slice(0, 60)}`, async (t) => {
     if (says.source.includes('not UTF-8') && !allowsAnyBytesInNames())
       return t.skip('this file system allows only UTF-8 names');
     const { compile, folder } = await bed(t);
@@ -280,7 +280,7 @@ for (const [param, given, says, arrange] of bad) {
   });
 }
 
-test('preserves permissions, timestamps, symlinks and empty directories', async (t) => {
+test('file parameters preserve permissions, timestamps, symlinks and empty directories', async (t) => {
   const { compile, folder, tree, all } = await bed(t);
   const at = (where: string): string => path.join(folder, 'src', where);
   mkdirSync(at('uploads'), { mode: 0o700 });
@@ -319,7 +319,7 @@ test('preserves permissions, timestamps, symlinks and empty directories', async 
   );
 });
 
-test('follows a symlink that is named explicitly or points outside its directory', async (t) => {
+test('a file parameter follows a symlink that is named explicitly or points outside its directory', async (t) => {
   const { compile, folder, tree } = await bed(t);
   symlinkSync('film.mkv', path.join(folder, 'link'));
   assert.equal(filesOfParam((await compile({ src: 'link' })).params, 'src')?.name, 'link');
@@ -334,7 +334,7 @@ test('follows a symlink that is named explicitly or points outside its directory
   }
 });
 
-test('recreating the same files changes the timestamp list but not the file list', async (t) => {
+test('recreating identical files changes their recorded timestamps but not the uploaded file list', async (t) => {
   const { compile, folder } = await bed(t);
   const ref = async (): Promise<FilesRef> =>
     filesOfParam((await compile({ all: 'src' })).params, 'all')!;
@@ -348,7 +348,7 @@ test('recreating the same files changes the timestamp list but not the file list
   assert.notEqual((await ref()).details!.digest, first.details!.digest);
 });
 
-test('handles file names with spaces, wildcards, line breaks and Unicode', async (t) => {
+test('file parameters support names with spaces, wildcards, line breaks and Unicode', async (t) => {
   const { compile, folder, tree } = await bed(t);
   mkdirSync(path.join(folder, '[odd] *'));
   const names = ['a b', 'ä€😀', 'new\nline', '*.c', '${{ params.x }}'];
@@ -416,7 +416,7 @@ test('a node never reads its local files for a pipeline submitted as text', asyn
 });
 
 test(
-  'reports an unreadable file',
+  'reports an unreadable file in a file parameter',
   { skip: process.getuid?.() === 0 ? 'root may read everything' : false },
   async (t) => {
     const { compile, folder } = await bed(t);
@@ -457,13 +457,13 @@ export default definePipeline({
   );
 });
 
-test('file parameters round-trip through a document', async () => {
+test('file parameters are preserved when a pipeline is serialised and reloaded', async () => {
   const once = await load(pipeline);
   const again = await load(JSON.stringify(pipelineToJson(once)), 'p.json');
   assert.deepEqual([again.params, again.modules], [once.params, once.modules]);
 });
 
-test('expands ~/ to the home directory unless a directory has that name', async (t) => {
+test('expands ~/ to the home directory unless a directory named ~ exists', async (t) => {
   const { folder, compile, tree } = await bed(t);
   const { HOME } = process.env;
   t.after(() => {

@@ -92,7 +92,7 @@ const project = {
 const upperCase = process.platform === 'darwin' ? [] : ['UPPER.O'];
 const sourceFiles = ['.gitignore', ...upperCase, 'build.sh', 'src/a.c', 'src/deep/.gitignore'];
 
-test('the source excludes ignored files, .git and .env', async (t) => {
+test('the source upload excludes ignored files, .git and .env', async (t) => {
   const { folder, along } = await bed(t, project);
   const all = [...sourceFiles, 'src/deep/b.c', 'src/deep/keep.o', 'sub/y'];
   assert.deepEqual(await along('.'), all);
@@ -186,7 +186,7 @@ test('source files are submitted with the run, and require a node that supports 
   assert.deepEqual(declaredParams(spec.params), {});
 });
 
-test('preserves symlinks, permissions, timestamps and empty directories, but omits external symlinks', async (t) => {
+test('the source upload preserves file metadata, empty directories and internal symlinks', async (t) => {
   const { folder, trees, compile, along } = await bed(t, {
     'in/a': 'a',
     'in/b': 'b',
@@ -218,7 +218,7 @@ test('preserves symlinks, permissions, timestamps and empty directories, but omi
   assert.match(error.message, /add files that no module needs to \.skeinignore/);
 });
 
-test('skips sockets and reports unreadable files', async (t) => {
+test('the source upload skips sockets and reports unreadable files', async (t) => {
   const { folder, along } = await bed(t, { a: 'a', secret: 's' });
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(path.join(folder, 'socket'), resolve));
@@ -230,7 +230,7 @@ test('skips sockets and reports unreadable files', async (t) => {
   assert.match(message, /`source` includes `secret`, which cannot be read: permission denied/);
 });
 
-test('reports missing source paths and identifies the largest directory', async (t) => {
+test('source upload errors name the missing paths or the largest directory', async (t) => {
   const { along, compile } = await bed(t, project);
   for (const [source, says] of [
     ['gone', /`source` refers to `gone`, which does not exist in /],
@@ -257,7 +257,7 @@ test('reports missing source paths and identifies the largest directory', async 
   assert.equal(largestDirectory([...many('a', 1), ...many('c', 1)]), '');
 });
 
-test('rejects a command that starts with an excluded file, and suggests the line to add [full]', async (t) => {
+test('rejects a command that needs a file excluded from the source, and suggests a fix [full]', async (t) => {
   const { compile } = await bed(t, { ...project, 'train.py': '', 'notes.txt': '' });
   const says = async (source: string, module: string): Promise<string> =>
     (await failure(compile(source, `modules: { a: { ${module} } }`), 'PIPELINE_INVALID')).message;

@@ -92,7 +92,7 @@ for (const [title, { file, source = ['.'], ...setup }] of Object.entries(cases))
     assert.deepEqual(await follow(leave!), [false, '']);
   });
 
-test('truncates the list of excluded files, and does not fully scan ignored directories', async (t) => {
+test('the notice about excluded files is truncated, and ignored directories are not fully scanned', async (t) => {
   const parent = await home(t);
   const top = path.join(parent, 'top');
   write(parent, { '.config/git/ignore': '*.log\ndeps', 'top/.gitignore': 'built' });
@@ -108,7 +108,7 @@ test('truncates the list of excluded files, and does not fully scan ignored dire
   await assert.rejects(findSource(['z1.l*'], top), { hint: /leaves out `z1.log`.*To choose/ });
 });
 
-test('downloaded artifacts and their backups are not reported until they change', async (t) => {
+test('downloaded artifacts and their backups are silently excluded from the source unless modified', async (t) => {
   const top = path.join(await home(t), 'top');
   const out = path.join(top, 'results');
   const notices = async (): Promise<string> =>
@@ -137,7 +137,7 @@ test('the hint for inputs in the --out directory never suggests uploading the wh
   assert.equal(await notices('.', 'data/*.txt'), '');
 });
 
-test('system files in a parameter are reported unless SKEIN_SYSTEM_FILES is set', async (t) => {
+test('system files in a file parameter are reported unless SKEIN_SYSTEM_FILES is set', async (t) => {
   const directory = await home(t);
   write(directory, { 'in/a': '', 'in/b/Thumbs.db': '' });
   const text = 'params: { f: { type: files } }\nmodules: { a: { run: date } }';

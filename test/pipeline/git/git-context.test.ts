@@ -26,7 +26,7 @@ async function compiled(
   return compileRun(await loadPipeline({ text, directory }), {}, options);
 }
 
-test('the git context matches what git reports [full]', { skip }, async (t) => {
+test('the `git.*` expression values match the output of git [full]', { skip }, async (t) => {
   const parent = await home(t);
   assert.equal(await readGitFacts(parent), undefined);
   const top = checkout(parent, 'top', { 'ci/a': '' });
@@ -115,7 +115,7 @@ test('a new commit affects only the modules that reference the commit', async ()
   assert.notDeepEqual(request(c!), request(d!));
 });
 
-test('reports missing git metadata, and a rerun keeps the recorded metadata', async (t) => {
+test('missing git metadata is reported, and a rerun uses the original metadata', async (t) => {
   const text = 'modules: { a: { if: "!git.dirty", run: a } }';
   const warnings: string[] = [];
   assert.match(
@@ -133,7 +133,7 @@ test('reports missing git metadata, and a rerun keeps the recorded metadata', as
   assert.match(message, /the earlier run did not record them/);
 });
 
-test('the warning about an unknown branch names the modules that test it', async () => {
+test('the warning about an unknown git branch names the modules that check the branch', async () => {
   const text = `
 modules:
   show: { run: "echo \${{ git.branch }}" }

@@ -32,7 +32,7 @@ test('derives the repository name from the URL path, without credentials', () =>
 });
 
 test(
-  'parameters with git defaults are required unless the checkout provides a value [full]',
+  'a parameter that defaults to a git value is required if the checkout lacks that value [full]',
   { skip },
   async (t) => {
     const parent = await home(t);
@@ -76,22 +76,26 @@ test(
   },
 );
 
-test('each triggered run takes its defaults from the fetched ref [full]', { skip }, async (t) => {
-  const parent = await home(t);
-  const top = checkout(parent, 'top', { a: '' });
-  git(top, 'checkout', '-q', '-b', 'topic');
-  write(top, { a: 'b' });
-  git(top, 'commit', '-qam', 'Change');
-  git(top, 'checkout', '-q', 'main');
-  const text = `source: { git: "${pathToFileURL(top).href}" }\n${PARAMS}${MODULES}`;
-  const pipeline = await loadPipeline({ text, directory: parent });
-  const place = new DryRunUploads();
-  const { spec, placeholders } = await compileRegistration(pipeline, {}, { place });
-  const { params } = await compileRun(pipeline, registeredParams(spec, placeholders), {
-    place,
-    beside: attachedFilesOf(spec),
-    fetch: { ref: 'topic' },
-  });
-  assert.deepEqual([params['branch'], params['main']], ['topic', 'main']);
-  assert.match(params['about'] as string, /\/top: Change$/);
-});
+test(
+  'a triggered run takes its parameter defaults from the fetched git ref [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const top = checkout(parent, 'top', { a: '' });
+    git(top, 'checkout', '-q', '-b', 'topic');
+    write(top, { a: 'b' });
+    git(top, 'commit', '-qam', 'Change');
+    git(top, 'checkout', '-q', 'main');
+    const text = `source: { git: "${pathToFileURL(top).href}" }\n${PARAMS}${MODULES}`;
+    const pipeline = await loadPipeline({ text, directory: parent });
+    const place = new DryRunUploads();
+    const { spec, placeholders } = await compileRegistration(pipeline, {}, { place });
+    const { params } = await compileRun(pipeline, registeredParams(spec, placeholders), {
+      place,
+      beside: attachedFilesOf(spec),
+      fetch: { ref: 'topic' },
+    });
+    assert.deepEqual([params['branch'], params['main']], ['topic', 'main']);
+    assert.match(params['about'] as string, /\/top: Change$/);
+  },
+);

@@ -34,7 +34,7 @@ function assertAgree(work: string, original: string, ...commands: string[]): voi
 }
 
 test(
-  'git commands give the same output as in the original worktree [full]',
+  'git commands give the same output in an uploaded repository as in the original [full]',
   { skip },
   async (t) => {
     const parent = await home(t);
@@ -58,7 +58,7 @@ test(
 );
 
 test(
-  'a subdirectory becomes the repository root, and keeps the original commit IDs [full]',
+  'an uploaded subdirectory becomes the repository root without changing commit IDs [full]',
   { skip },
   async (t) => {
     const top = project(await home(t));
@@ -74,43 +74,54 @@ test(
   },
 );
 
-test('truncates history in the same way as `git clone --depth` [full]', { skip }, async (t) => {
-  const parent = await home(t);
-  const top = project(parent);
-  git(top, 'checkout', '-qb', 'side', 'v1');
-  commit(top, { side: '' });
-  git(top, 'merge', '-qm', 'Merge', 'main');
-  git(parent, 'clone', '-q', '--depth=2', `file://${top}`, 'shallow');
-  const shallow = path.join(parent, 'shallow');
-  git(top, 'checkout', '-q', '--detach');
-  for (const work of [await received(top, 2), await received(shallow)]) {
-    assertAgree(work, shallow, 'log --format=%H', 'status -s', 'tag');
-    assert.equal(git(work, 'fsck'), '');
-  }
-});
-
-test('the same checkout gives the same source tree [full]', { skip }, async (t) => {
-  const parent = await home(t);
-  const top = project(parent);
-  const params = async (source: string, directory = top): Promise<unknown> => {
-    const text = `source: ${source}\nmodules: { a: { run: a } }`;
-    const pipeline = await loadPipeline({ text, directory });
-    return (await compileRun(pipeline, {}, { place: new DryRunUploads() })).params;
-  };
-  const first = await params('{ git: true }');
-  assert.deepEqual(await params('{ paths: [.], git: true, depth: 0 }'), first);
-  assert.notDeepEqual(await params('{ paths: . }'), first);
-  write(parent, { 'plain/a': '' });
-  for (const [source, directory, expected] of [
-    ['{ git: true }', path.join(parent, 'plain'), /is not in a git checkout/],
-    ['{ depth: 1 }', top, /`depth` needs `git: true`/],
-    ['{ paths: [., .git], git: true }', top, /also includes `.git`/],
-  ] as const)
-    assert.match((await failure(params(source, directory), 'PIPELINE_INVALID')).message, expected);
-});
+test(
+  'truncates uploaded git history in the same way as `git clone --depth` [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const top = project(parent);
+    git(top, 'checkout', '-qb', 'side', 'v1');
+    commit(top, { side: '' });
+    git(top, 'merge', '-qm', 'Merge', 'main');
+    git(parent, 'clone', '-q', '--depth=2', `file://${top}`, 'shallow');
+    const shallow = path.join(parent, 'shallow');
+    git(top, 'checkout', '-q', '--detach');
+    for (const work of [await received(top, 2), await received(shallow)]) {
+      assertAgree(work, shallow, 'log --format=%H', 'status -s', 'tag');
+      assert.equal(git(work, 'fsck'), '');
+    }
+  },
+);
 
 test(
-  'nothing is written to the checkout, which may be on another disk [full]',
+  'packaging the same checkout twice produces the same source tree [full]',
+  { skip },
+  async (t) => {
+    const parent = await home(t);
+    const top = project(parent);
+    const params = async (source: string, directory = top): Promise<unknown> => {
+      const text = `source: ${source}\nmodules: { a: { run: a } }`;
+      const pipeline = await loadPipeline({ text, directory });
+      return (await compileRun(pipeline, {}, { place: new DryRunUploads() })).params;
+    };
+    const first = await params('{ git: true }');
+    assert.deepEqual(await params('{ paths: [.], git: true, depth: 0 }'), first);
+    assert.notDeepEqual(await params('{ paths: . }'), first);
+    write(parent, { 'plain/a': '' });
+    for (const [source, directory, expected] of [
+      ['{ git: true }', path.join(parent, 'plain'), /is not in a git checkout/],
+      ['{ depth: 1 }', top, /`depth` needs `git: true`/],
+      ['{ paths: [., .git], git: true }', top, /also includes `.git`/],
+    ] as const)
+      assert.match(
+        (await failure(params(source, directory), 'PIPELINE_INVALID')).message,
+        expected,
+      );
+  },
+);
+
+test(
+  'packaging a repository does not write to the checkout, and works across disks [full]',
   { skip },
   async (t) => {
     const top = project(await home(t));

@@ -21,7 +21,7 @@ async function compiled(source: object, directory: string, options: CompileOptio
 }
 
 test(
-  '`ref` accepts a branch, tag or commit, and a push uses the pushed commit [full]',
+  '`ref` accepts a branch, tag or commit, and a push-triggered run uses the pushed commit [full]',
   { skip },
   async (t) => {
     const folder = await home(t);
@@ -46,22 +46,26 @@ test(
   },
 );
 
-test('a preview fetches nothing', async (t) => {
+test('previewing a pipeline does not fetch its remote git source', async (t) => {
   const folder = await home(t);
   const spec = await compiled({ git: path.join(folder, 'none') }, folder, { isOnlySeen: true });
   assert.equal(spec.modules.length, 1);
 });
 
-test('a symlink in the repository cannot select other files [full]', { skip }, async (t) => {
-  const folder = await home(t);
-  write(folder, { 'private/src/key': 'key' });
-  const url = checkout(folder, 'remote', { a: '1' });
-  symlinkSync(path.join(folder, 'private'), path.join(url, 'app'));
-  git(url, 'add', 'app');
-  git(url, 'commit', '-qm', 'Link');
-  for (const paths of ['.', 'app/src', 'app/src/key'])
-    await assert.rejects(compiled({ git: url, paths }, folder), /outside/, paths);
-});
+test(
+  'a symlink in a remote repository cannot expose files outside that repository [full]',
+  { skip },
+  async (t) => {
+    const folder = await home(t);
+    write(folder, { 'private/src/key': 'key' });
+    const url = checkout(folder, 'remote', { a: '1' });
+    symlinkSync(path.join(folder, 'private'), path.join(url, 'app'));
+    git(url, 'add', 'app');
+    git(url, 'commit', '-qm', 'Link');
+    for (const paths of ['.', 'app/src', 'app/src/key'])
+      await assert.rejects(compiled({ git: url, paths }, folder), /outside/, paths);
+  },
+);
 
 /** Serves the repositories in a directory with git's own CGI program, to clients with a password. */
 async function serve(t: TestContext, root: string, login: string): Promise<string> {
@@ -94,7 +98,7 @@ async function serve(t: TestContext, root: string, login: string): Promise<strin
 }
 
 test(
-  'credentials reach the server without leaking into arguments, files or messages [full]',
+  'git credentials reach the server without leaking into arguments, files or messages [full]',
   { skip },
   async (t) => {
     const folder = await home(t);

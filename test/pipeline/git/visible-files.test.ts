@@ -86,7 +86,7 @@ test('file selection matches `git ls-files` for random checkouts [both]', { skip
 });
 
 test(
-  'submodules follow their own rules, and empty ones are reported [full]',
+  'git submodules use their own ignore rules, and empty submodules are reported [full]',
   { skip },
   async (t) => {
     const parent = await home(t);
@@ -138,7 +138,7 @@ test(
 );
 
 test(
-  'falls back to the ignore files with a warning if git fails or is missing [full]',
+  'file selection falls back to the ignore files with a warning if git fails or is missing [full]',
   { skip },
   async (t) => {
     const parent = await home(t);
@@ -172,7 +172,7 @@ test("exclusion patterns also apply to the pipeline's parent directories", async
 });
 
 test(
-  'excludes the `--out` directory, and warns if it overlaps the source files [full]',
+  'the `--out` directory is not uploaded, and causes a warning if it overlaps the source [full]',
   { skip },
   async (t) => {
     const parent = await home(t);

@@ -40,7 +40,7 @@ const good: readonly (readonly [Record<string, Json>, Record<string, Json>])[] =
 ];
 
 for (const [given, changed] of good) {
-  test(`accepts ${JSON.stringify(given)}`, () => {
+  test(`accepts the parameters ${JSON.stringify(given)}`, () => {
     const values = resolveParams(pipeline, { src: 's', ...given });
     assert.deepEqual(values, { ...defaults, ...changed });
     assert.deepEqual(resolveParams(pipeline, values), values, 'resolving again changes nothing');
@@ -78,7 +78,7 @@ const bad: readonly (readonly [Record<string, Json>, string])[] = [
 ];
 
 for (const [given, message] of bad) {
-  test(`refuses ${JSON.stringify(given)}`, async () => {
+  test(`rejects the parameters ${JSON.stringify(given)}`, async () => {
     const error = await failure(
       () => resolveParams(pipeline, { src: 's', ...given }),
       'PARAM_INVALID',
@@ -87,7 +87,7 @@ for (const [given, message] of bad) {
   });
 }
 
-test('reports all parameter problems at once', async () => {
+test('reports all invalid parameters at once', async () => {
   const error = await failure(
     () => resolveParams(pipeline, { crf: 'x', nope: 1 }),
     'PARAM_INVALID',
@@ -96,7 +96,7 @@ test('reports all parameter problems at once', async () => {
   assert.equal((error.data['problems'] as object[]).length, 3);
 });
 
-test('Object.prototype properties are not parameters', async () => {
+test('properties of Object.prototype are not treated as parameters', async () => {
   for (const name of ['__proto__', 'constructor', 'toString']) {
     const given = JSON.parse(`{"src":"s","${name}":"x"}`) as Record<string, Json>;
     assert.match(
@@ -111,7 +111,7 @@ for (const text of [
   'export version=3.10\r\nid=7\r\n',
   'version:3.10',
 ])
-  test(`suggests the correct line for a parameter file that is not YAML: ${JSON.stringify(text)}`, () =>
+  test(`suggests the correct syntax for a parameter file that is not YAML: ${JSON.stringify(text)}`, () =>
     assert.throws(() => readParamsText(text, 'p.env'), {
       code: 'PARAM_INVALID',
       message: /\n {2}write `version: 3\.10`, with a colon and a space$/,

@@ -19,7 +19,7 @@ const spec = await compileRun(
   ),
 );
 
-test('prints a plan', () => {
+test('prints the execution plan of a pipeline', () => {
   assert.equal(
     formatPlan(spec, { workers: { workers: 2, slots: 1 } }),
     [
@@ -77,7 +77,7 @@ test('a plan shows the modules that no worker can run', () => {
   );
 });
 
-test('a plan shows a barrier, max-parallel and concurrency keys', async () => {
+test('a printed plan shows the barrier, max-parallel and concurrency settings', async () => {
   const plan = formatPlan(
     await compileRun(
       await load(
@@ -134,28 +134,28 @@ test('returns a plan as structured data', () => {
   assert.equal(planData(spec)['schedule'], null);
 });
 
-test('prints a graph as Mermaid', () => {
+test('prints the dependency graph in Mermaid format', () => {
   assert.equal(
     formatGraph(spec, 'mermaid'),
     'flowchart TD\n  m0["lint"]\n  m1["#64;app/test"]\n  m2["build"]\n  m3{{"ship"}}\n  m0 --> m2\n  m1 --> m3\n  m2 --> m3',
   );
 });
 
-test('prints a graph as Graphviz', () => {
+test('prints the dependency graph in Graphviz format', () => {
   assert.equal(
     formatGraph(spec, 'dot'),
     'digraph "web \\"shop\\"" {\n  rankdir=TB;\n  node [shape=box];\n  "lint";\n  "@app/test";\n  "build";\n  "ship" [shape=hexagon];\n  "lint" -> "build";\n  "@app/test" -> "ship";\n  "build" -> "ship";\n}',
   );
 });
 
-test('prints a graph as text', () => {
+test('prints the dependency graph as text', () => {
   assert.equal(
     formatGraph(spec, 'text'),
     'web "shop"\n  lint\n  @app/test\n    build  ← lint\n      ship  ← @app/test, build',
   );
 });
 
-test('prints a graph as JSON', () => {
+test('prints the dependency graph as JSON', () => {
   const { name, modules } = JSON.parse(formatGraph(spec, 'json')) as {
     name: string;
     modules: object[];
@@ -211,7 +211,7 @@ test('parses durations and sizes', () => {
   ]);
 });
 
-test('suggests similar names', () => {
+test('suggests similar names for a misspelt name', () => {
   const names = ['needs', 'name', 'timeout', 'dependsOn', 'run'];
   for (const [found, expected] of Object.entries({
     neds: 'needs',
@@ -227,7 +227,7 @@ test('suggests similar names', () => {
   }
 });
 
-test('edit distance agrees with its definition', () => {
+test('the edit distance function matches a reference implementation', () => {
   const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 6 });
   const slow = (a: string, b: string): number => {
     if (a === '' || b === '') return a.length + b.length;

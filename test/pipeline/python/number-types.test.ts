@@ -96,7 +96,7 @@ test('numbers in items and parameters are typed according to the YAML core schem
   assert.deepEqual(received(await compile(fromParam, { x: `[${list.join()}]` })), list);
 });
 
-test('typed numbers require a newer node, and cause a warning in an older cell', async (t) => {
+test('preserving number types requires an up-to-date node, and an older cell causes a warning', async (t) => {
   const compile = await compiler(t);
   const needsTool = ({ modules }: RunSpec): boolean =>
     NUMBER_TYPES_TOOL in modules[0]!.requires.tools;
@@ -199,7 +199,7 @@ modules:
   }
 });
 
-test("a function's matrix distinguishes 1.0 from 1, whether literal or computed [full]", async (t) => {
+test('a matrix passes 1.0 and 1 to a function as distinct values, whether literal or computed [full]', async (t) => {
   const compile = await compiler(t);
   const module = (matrix: string, keys = USES): string =>
     `m: { ${keys}, strategy: { matrix: ${matrix} } }`;
@@ -228,7 +228,7 @@ test("a function's matrix distinguishes 1.0 from 1, whether literal or computed 
   await assert.rejects(compile(`modules: { ${command} }`), /has no combinations/);
 });
 
-test('warns on every reuse of an integer stored by an older version', async (t) => {
+test('warns whenever a run reuses an integer that an older version stored', async (t) => {
   const compile = await compiler(t);
   const spec = await compile(`modules: { m: { ${USES} } }`);
   for (const [level, x, warns] of [

@@ -43,7 +43,7 @@ const project = {
 };
 const wholePackage = 'pkg/__init__.py pkg/sub/__init__.py pkg/sub/z.py pkg/x.py pkg/y.py';
 
-test('a bundle contains exactly the local modules that the file imports', async () => {
+test('a Python bundle contains exactly the local modules that its entry file imports', async () => {
   const cases: readonly (readonly [code: string, bundled: string])[] = [
     ['import os, numpy as np', ''],
     ['import os, a as c', 'a.py b.py'],
@@ -65,7 +65,7 @@ test('a bundle contains exactly the local modules that the file imports', async 
   }
 });
 
-test('a file that imports from its own package is bundled as part of that package', async () => {
+test('a Python file that imports from its own package is bundled as part of that package', async () => {
   for (const code of ['from . import y', 'from pkg import y', 'from . import z\nimport y']) {
     const { entry, files } = await bundle({ 'pkg/steps.py': code, ...project });
     assert.equal(entry, 'pkg/steps.py');
@@ -98,7 +98,7 @@ test('rejects Python files that cannot be bundled unchanged', async () => {
   await failure(bundle({ 'steps.py': 'from p import *', ...many }), 'REQUEST_TOO_LARGE');
 });
 
-test('a function may be defined, assigned or imported, but only at the top level', () => {
+test('a Python function must be defined, assigned or imported at the top level of its file', () => {
   const defining = [
     'def train(ctx): pass',
     '@cached\nasync def train(ctx):\n  pass',
@@ -125,7 +125,7 @@ test('a function may be defined, assigned or imported, but only at the top level
     assert.equal(outlineOf(code).names, undefined, code);
 });
 
-test('the cache key covers every context field that the code may read', () => {
+test('the cache key covers every context field that a Python function may read', () => {
   const reads = (code: string, hasSource = false): string =>
     pythonReads(JSON.stringify({ files: { 'a.py': '', 'b.py': code } }), 'clips', hasSource).join();
   assert.equal(reads('model.eval(ctx.item)'), '');
@@ -135,7 +135,7 @@ test('the cache key covers every context field that the code may read', () => {
   assert.equal(reads('', true), 'params,index,name,list');
 });
 
-test('`uses` requires a function name, and round-trips through printing', async () => {
+test('a Python `uses` reference requires a function name and survives serialisation', async () => {
   for (const uses of ['./steps.py', './steps.py:train', './steps.py#a$']) {
     const [problem] = await problemsOf(`modules: { a: { uses: "${uses}" } }`);
     assert.match(problem!.message, /does not name a function/);

@@ -10,14 +10,14 @@ import { folderWith } from '../helpers.ts';
 
 const BLOCK = '# /// script\n# dependencies = ["rich"]\n#\n# ///\n';
 
-test('ignores metadata blocks that are incomplete or not of type `script`', () => {
+test('ignores inline Python metadata blocks that are incomplete or not of type `script`', () => {
   for (const source of [BLOCK, `\uFEFF${BLOCK}`, `#!/bin/x\n${BLOCK}`.replaceAll('\n', '\r\n')])
     assert.equal(hasScriptBlock(source), true, source);
   for (const source of ['', '# /// script\nx = 1\n# ///\n', BLOCK.replace('script', 'other')])
     assert.equal(hasScriptBlock(source), false, source);
 });
 
-test('a script block makes its modules require uv, including in a rerun', async (t) => {
+test('a Python module with inline script metadata requires uv, even in a rerun', async (t) => {
   const folder = await folderWith(t, {
     'pipeline.yaml': 'modules: { a: { uses: ./a.py#f }, b: { uses: ./b.py#f } }',
     'a.py': `${BLOCK}def f(ctx): pass\n`,

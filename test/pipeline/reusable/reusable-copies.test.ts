@@ -43,7 +43,7 @@ const needsOf = ({ modules }: RunSpec): string[] =>
 const called = ({ modules }: RunSpec, name: string): RunSpec['modules'][number] =>
   modules.find((module) => module.name === name)!;
 
-test('each matrix combination gets its own modules, limited by max-parallel', async (t) => {
+test('a reusable pipeline is instantiated for each matrix combination, and respects max-parallel', async (t) => {
   const spec = await compiled(
     t,
     `  ship:
@@ -85,7 +85,7 @@ test('each matrix combination gets its own modules, limited by max-parallel', as
   );
 });
 
-test('expands the supplied list parameter, even in a nested reusable pipeline', async (t) => {
+test('a reusable pipeline is instantiated for each value of a list parameter, even when nested', async (t) => {
   const modules = `  all: { uses: ./all.yaml, with: { zones: "\${{ params.where }}" } }\n`;
   const files = {
     'all.yaml': `
@@ -112,7 +112,7 @@ modules: { ship: { uses: ./ship.yaml, foreach: "\${{ fromJSON(params.zones) }}",
   assert.match((await failure(wrong, 'PIPELINE_INVALID')).message, /not JSON: eu/);
 });
 
-test('an empty list leaves a placeholder module that preserves dependency order', async (t) => {
+test('a reusable pipeline with an empty item list becomes a placeholder that preserves dependency order', async (t) => {
   const modules = `  build: { run: make }
   lint: { run: lint }
   check: { needs: build, after: lint, uses: ./ship.yaml, foreach: "\${{ fromJSON(params.zones) }}", with: { zone: "\${{ item }}" }, if: "item != 'us'" }
@@ -151,7 +151,7 @@ test('an empty list leaves a placeholder module that preserves dependency order'
   ]);
 });
 
-test('selects one or all copies of a reusable pipeline', async (t) => {
+test('instances of a reusable pipeline can be selected individually or all together', async (t) => {
   const modules = `  ship: { uses: ./ship.yaml, foreach: [eu, us], with: { zone: "\${{ item }}" } }\n  other: { run: x }\n`;
   const all = await compiled(t, modules, { only: ['ship'] });
   assert.equal(all.modules.length, 4);
@@ -159,7 +159,7 @@ test('selects one or all copies of a reusable pipeline', async (t) => {
   assert.deepEqual(needsOf(one), ['ship (us)/push < ', 'ship (us)/undo < ship (us)/push']);
 });
 
-test('expanded copies can be printed as a pipeline file', async (t) => {
+test('expanded instances of a reusable pipeline can be printed as a pipeline file', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': `modules:
   ship: { uses: ./ship.yaml, foreach: [eu, us], max-parallel: 1, with: { zone: "\${{ item }}" } }
@@ -172,7 +172,7 @@ test('expanded copies can be printed as a pipeline file', async (t) => {
   assert.deepEqual(pipelineToJson(again), JSON.parse(text));
 });
 
-test('generates a unique, parseable name for each copy of a reusable pipeline', async (t) => {
+test('generates a unique, parseable name for each instance of a reusable pipeline', async (t) => {
   const items = [
     '../web',
     '../api',
@@ -219,7 +219,7 @@ modules:
   assert.deepEqual(pipelineToJson(again), JSON.parse(text));
 });
 
-test('rejects lists that are invalid or unknown at submission, with a hint', async (t) => {
+test("rejects a reusable pipeline's item list if it is invalid or not known at submission", async (t) => {
   const said = async (modules: string): Promise<string> => {
     const error = await failure(compiled(t, modules), 'PIPELINE_INVALID');
     const problems = error.data['problems'] as { message: string; hint: string }[];
@@ -244,7 +244,7 @@ test('rejects lists that are invalid or unknown at submission, with a hint', asy
   );
 });
 
-test('hundreds of reusable pipeline copies expose one combined result', async (t) => {
+test('the results of hundreds of reusable pipeline instances are combined into one', async (t) => {
   const zones = JSON.stringify(Array.from({ length: 300 }, (_, at) => `zone-${at}`));
   const spec = await compiled(
     t,

@@ -63,7 +63,7 @@ modules:
     inputs: { F: "\${{ needs.build.outputs.packed }}" }
 `;
 
-test("a reusable pipeline's modules replace the calling module, with its parameters applied", async (t) => {
+test("a module that calls a reusable pipeline expands to that pipeline's modules, with parameters applied", async (t) => {
   const pipeline = await loaded(t, main);
   assert.deepEqual(
     pipeline.modules.map(({ name, needs }) => `${name} < ${needs.join(' ')}`),
@@ -97,7 +97,7 @@ test("a reusable pipeline's modules replace the calling module, with its paramet
   assert.deepEqual(called(pipeline, 'use').env, { TOP: '1' });
 });
 
-test('skipping a reusable pipeline also skips its clean-up', async (t) => {
+test('skipping a reusable pipeline also skips its cleanup modules', async (t) => {
   const { modules } = await loaded(
     t,
     `modules:
@@ -161,7 +161,7 @@ modules: { count: { uses: ./count.ts } }`,
   });
 });
 
-test('an expanded pipeline can be printed as a pipeline file', async (t) => {
+test('a pipeline can be printed as a single file after its reusable pipelines are expanded', async (t) => {
   const { pipelineToJson } = await import('../../../src/pipeline/print/to-json.ts');
   const pipeline = await loaded(t, main);
   const again = await loadPipeline({
@@ -171,7 +171,7 @@ test('an expanded pipeline can be printed as a pipeline file', async (t) => {
   assert.deepEqual(pipelineToJson(again), pipelineToJson(pipeline));
 });
 
-test('reports the location of errors in the use of reusable pipelines', async (t) => {
+test('reports the location of an invalid call to a reusable pipeline', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': `modules:
   a: { uses: ./part.yaml, with: { levle: 1, count: 20 }, retry: 3 }
@@ -219,7 +219,7 @@ modules:
   );
 });
 
-test('suggests the existing file for a misspelt reusable pipeline', async (t) => {
+test('suggests the correct file name when the path of a reusable pipeline is misspelt', async (t) => {
   const folder = await folderWith(t, {
     'main.yaml': 'modules: { a: { uses: ./ci/build.yml } }',
     'ci/build.yaml': 'modules: { a: { run: x } }',

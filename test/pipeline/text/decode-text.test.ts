@@ -47,7 +47,7 @@ test('the error for a legacy code page shows the line, byte and likely character
   assert.match(JSON.stringify(decodeText(Buffer.from([0xff, 0xfe, 97]))), /not valid UTF-16/);
 });
 
-test('rejects code in a legacy code page, and reads a UTF-16 pipeline', async (t) => {
+test('rejects source code in a legacy encoding, but accepts a UTF-16 pipeline file', async (t) => {
   const code = 'export default () => "café";\n';
   const script =
     'import { definePipeline } from "skein";\nexport default definePipeline({ modules: { a: { run: "echo café" } } });\n';
@@ -89,7 +89,7 @@ test('strips JSON comments instead of parsing them as YAML', async () => {
   assert.deepEqual(flow.modules[0]?.foreach?.source, { type: 'list', values: ['//host/a', 'b'] });
 });
 
-test('CRLF line endings in JSON reach the shell only from inside strings', async () => {
+test('CRLF in a JSON pipeline is passed to the shell only if it is inside a string', async () => {
   const command = async (run: string): Promise<unknown> =>
     (await load(JSON.stringify({ modules: { a: { run } } }), 'p.json')).modules[0]?.action;
   assert.deepEqual(await command("set -e\r\necho 'a\r\nb'\r\n"), {

@@ -86,7 +86,7 @@ test('never serves data that was overwritten during verification [full]', () => 
   }
 });
 
-test('a repeatedly modified file is unavailable, but does not block readers [full]', () => {
+test('a file that keeps changing is reported as unavailable instead of blocking readers [full]', () => {
   const lab = new Lab('again and again', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const one = file(6 * MIB);
@@ -108,7 +108,7 @@ test('a repeatedly modified file is unavailable, but does not block readers [ful
   assert.match(fetch.error?.message ?? '', /keeps changing during verification/);
 });
 
-test('never returns a corrupt list when its file changes during the read', () => {
+test('reading a whole blob never returns corrupt data, even if its file changes during the read', () => {
   const lab = new Lab('list', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const one = file(6 * MIB);

@@ -24,7 +24,7 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES - 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYT
   });
 }
 
-test('four concurrent fetchers share chunks, so the origin sends the file less than twice [full]', () => {
+test('four nodes fetching one file share chunks, so the source uploads less than twice its size [full]', () => {
   const lab = new Lab('swarm', 5);
   const [origin, ...others] = lab.cluster.nodes as [SimNode, ...SimNode[]];
   const one = file(64 * MIB);
@@ -59,7 +59,7 @@ test('a restarted receiver fetches only the missing chunks [full]', () => {
   );
 });
 
-test('a fetch fails over when its source dies', () => {
+test('a blob download switches to another node when its source dies', () => {
   const lab = new Lab('holder', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(32 * MIB);
@@ -73,7 +73,7 @@ test('a fetch fails over when its source dies', () => {
   lab.assertWhole(c, one);
 });
 
-test('a fetch resumes after a partition heals', () => {
+test('a blob download resumes after a partition heals', () => {
   const lab = new Lab('cut', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(32 * MIB);
@@ -92,7 +92,7 @@ test('a fetch resumes after a partition heals', () => {
   );
 });
 
-test('fetches a corrupt chunk from another node, and the source discards its copy', () => {
+test('a corrupt chunk is refetched from another node, and the first node discards its copy', () => {
   const lab = new Lab('rot', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(12 * MIB);
@@ -108,7 +108,7 @@ test('fetches a corrupt chunk from another node, and the source discards its cop
   assert.ok(b.blobs.whole.has(one.cid));
 });
 
-test('a fetch fails and reports its progress if no node has an intact copy', () => {
+test('a blob download fails and reports its progress if no node has an intact copy', () => {
   const lab = new Lab('only rot', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(12 * MIB);
@@ -179,7 +179,7 @@ test('fetched content is correct under random faults [full]', () => {
   }
 });
 
-test('a node that reports a wrong size does not block fetching from others', () => {
+test('a node that reports the wrong blob size does not prevent downloads from other nodes', () => {
   const lab = new Lab('wrong size', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(5000);
@@ -227,7 +227,7 @@ test('a replication request for an invalid file list is harmless', () => {
   assert.ok(b.runtime !== undefined);
 });
 
-test('does not fully read a blob that is not a file list', () => {
+test('stops reading early if a blob that should be a file list has another format', () => {
   const lab = new Lab('large list', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const cid = cidOf('manifest', sha256(new Uint8Array(1)));
@@ -241,7 +241,7 @@ test('does not fully read a blob that is not a file list', () => {
   assert.ok(isSkeinError(error, 'BLOB_INVALID'), String(error));
 });
 
-test('a new fetch does not reuse data that is being removed', () => {
+test('a new blob download does not reuse data that is being removed', () => {
   const lab = new Lab('removed', 3);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(12 * MIB);
@@ -260,7 +260,7 @@ test('a new fetch does not reuse data that is being removed', () => {
   lab.assertWhole(b, one);
 });
 
-test('stops sending an abandoned response', () => {
+test('a node stops sending a blob when the requester abandons the download', () => {
   const lab = new Lab('stop', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const one = file(4 * MIB);
@@ -272,7 +272,7 @@ test('stops sending an abandoned response', () => {
   assert.ok(lab.sent(a) < 3 * MIB, `${lab.sent(a)} bytes were sent`);
 });
 
-test('a background fetch yields bandwidth to an urgent one, then resumes [full]', () => {
+test('a background download gives way to an urgent download, then resumes [full]', () => {
   const lab = new Lab('urgent', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   // Use different sizes, or the files would be the same blob.
@@ -302,7 +302,7 @@ test('a background fetch yields bandwidth to an urgent one, then resumes [full]'
   lab.until('the copies', () => kept.every((one) => b.blobs.whole.has(one.cid)), 60_000, 10);
 });
 
-test('an urgent blob does not queue behind a thousand background fetches', () => {
+test('an urgent download does not wait behind a thousand background downloads', () => {
   const lab = new Lab('queue', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   // No node has these blobs, so each occupies a fetch slot until it times out.
@@ -323,7 +323,7 @@ test('an urgent blob does not queue behind a thousand background fetches', () =>
   assert.equal(fetch.error, undefined);
 });
 
-test('a power failure invalidates unsynced small blobs but not acknowledged ones', () => {
+test('small blobs survive a power failure if acknowledged, and are discarded if not yet synced', () => {
   for (const durable of [false, true]) {
     const lab = new Lab(`power ${durable}`, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

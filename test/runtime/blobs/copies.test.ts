@@ -117,7 +117,7 @@ const leaves = (...inputs: ModuleFiles['inputs']): { readonly files: ModuleFiles
 });
 const SHORT = { kind: 'ok', durationMs: 50 } as const;
 
-test('a node fetches and confirms a requested replica, even on a repeated request', () => {
+test('a node fetches a file and confirms its replica, even if the request is repeated', () => {
   const lab = new Lab('keep', 3);
   const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file('one');
@@ -128,7 +128,7 @@ test('a node fetches and confirms a requested replica, even on a repeated reques
   assert.equal(lab.end(lab.ask(c, c, one)), 'whole', 'also of itself');
 });
 
-test('a file list is not replicated until all its files are copied', () => {
+test('a file list counts as replicated only after all its files are copied', () => {
   const lab = new Lab('tree', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const files = Array.from({ length: 50 }, (_, at) => file(`file ${at}`));
@@ -187,7 +187,7 @@ test('verification detects corruption despite a concurrent request for the same 
   }
 });
 
-test('fetches from a named holder without querying other nodes', () => {
+test('a node fetches a replica from the specified holder without querying other nodes', () => {
   const lab = new Lab('hint', 5);
   const [a, b, ...others] = lab.cluster.nodes as [SimNode, SimNode, ...SimNode[]];
   const one = file('one');
@@ -225,7 +225,7 @@ test('final artifacts have two recorded replicas when their module succeeds', ()
   assert.equal(lab.cluster.checkers.copies.sentBack, 0, 'the worker knows how many it needs');
 });
 
-test('a node runs the next module while files replicate, and reports the replication', async () => {
+test('a node starts the next module while it reports that artifact replication is in progress', async () => {
   const lab = new Lab('next', 3, 1);
   const { leader } = lab;
   const [one, other] = lab.others(leader);
@@ -272,7 +272,7 @@ test('a node runs the next module while files replicate, and reports the replica
   );
 });
 
-test('a run succeeds with one replica if no other node can store a second', () => {
+test('a run succeeds with one replica of its artifacts if no other node can store them', () => {
   const alone = new Lab('alone', 1);
   alone.submit(modulesOf(2, SHORT, leaves()));
   alone.until('the end', () => alone.lastRun?.phase === 'succeeded', 10_000);
@@ -288,7 +288,7 @@ test('a run succeeds with one replica if no other node can store a second', () =
   assert.deepEqual(full.lastRun.modules[0]!.holders, [full.leader.id]);
 });
 
-test('intermediate artifacts replicate in the background, and again after a node is lost', () => {
+test('intermediate artifacts are replicated in the background, and again after a node is lost', () => {
   const lab = new Lab('second', 4);
   const [a, b, c] = modulesOf(3, SHORT);
   lab.submit([

@@ -67,7 +67,7 @@ class Bench {
 
 const keep = { type: 'keep', cid, tree: false, check: false, urgent: false, holders: [] } as const;
 
-test('prioritises a background replication once a caller waits for it', () => {
+test('background replication of a file is prioritised once a caller waits for it', () => {
   const bench = new Bench();
   bench.keeper.receive(leader, keep);
   bench.keeper.receive(worker, { ...keep, urgent: true, holders: [worker] });
@@ -98,7 +98,7 @@ test('a replication request waits for verification only if verification was requ
   assert.deepEqual(bench.answers(), [`${leader} whole, read`]);
 });
 
-test('a request for a list and its files is confirmed only after the files arrive', () => {
+test('replication of a file list is confirmed only after all its files arrive', () => {
   const bench = new Bench();
   const file = cidOf('raw', new Uint8Array(32).fill(1));
   bench.list = [file];
@@ -114,7 +114,7 @@ test('a request for a list and its files is confirmed only after the files arriv
   assert.deepEqual(bench.answers(), [`${worker} whole, list`]);
 });
 
-test('prioritising a long list does not raise its fetch concurrency', () => {
+test('prioritising a long file list does not increase the number of concurrent downloads', () => {
   const bench = new Bench();
   bench.list = Array.from({ length: 3 * FETCHES_QUEUED_AT_ONCE }, (_, i) =>
     cidOf('raw', createHash('sha256').update(String(i)).digest()),
@@ -139,7 +139,7 @@ test('prioritising a long list does not raise its fetch concurrency', () => {
   assert.deepEqual(bench.answers().slice(-2), [`${leader} whole, list`, `${worker} whole, list`]);
 });
 
-test('a new replica is protected until the log can record it', () => {
+test('a new replica is protected from eviction until it can be recorded in the log', () => {
   const bench = new Bench();
   const unrecorded = (): readonly unknown[] => [...bench.keeper.unrecorded()];
   bench.keeper.receive(leader, keep);

@@ -124,7 +124,7 @@ test('keeps a recently used blob even if the retention period is very short', ()
   );
 });
 
-test('artifacts of a removed run are collected before the retention period ends', () => {
+test('artifacts of a removed run are garbage-collected before the retention period ends', () => {
   const left = (agoMs: number, removed: boolean): BlobUsage => ({
     blob: { cid: `${agoMs} ${removed}` as Cid, size: 1, usedAt: NOW - agoMs, pinned: false },
     need: { live: false, finishedAt: 0, tree: false, ...(removed ? { removed } : {}) },
@@ -139,7 +139,7 @@ test('artifacts of a removed run are collected before the retention period ends'
   );
 });
 
-test('a fast clock does not expire blobs early, but they can still be evicted for space', () => {
+test('a clock that runs fast does not expire blobs early or prevent eviction to free space', () => {
   const week = 7 * 86_400_000;
   const standing: BlobUsage = {
     blob: { cid: 'one' as Cid, size: 5, usedAt: NOW - 8 * 86_400_000, pinned: false },

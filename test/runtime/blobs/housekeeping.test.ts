@@ -60,7 +60,7 @@ test('rejects a blob that cannot fit before transferring or evicting anything [f
 });
 
 for (const how of ['deleted', 'expired'] as const)
-  test(`result packs fill the quota until their run is ${how} [full]`, (t) => {
+  test(`blobs that store module results count against the quota until their run is ${how} [full]`, (t) => {
     const lab = new Lab('packs', 1, { storage: { blobSweepMs: 500, blobRecentMs: 1000 } });
     const node = lab.leader;
     const { process, runtime } = node.incarnation!;
@@ -116,7 +116,7 @@ test('a partitioned node evicts nothing, because it cannot check which blobs are
   assert.ok(b.blobs.whole.has(old.cid));
 });
 
-test('deletes expired blobs and abandoned partial blobs, even on a node without a log [full]', () => {
+test('deletes expired blobs and abandoned downloads, even on a node that stores no log [full]', () => {
   const lab = new Lab('expired', 3, { blobRetentionMs: SWEEP_EVERY_MS / 2 });
   const [a] = lab.cluster.nodes as [SimNode];
   const [worker] = lab.cluster.nodes.filter((node) => node.runtime?.replica === undefined);
@@ -134,7 +134,7 @@ test('deletes expired blobs and abandoned partial blobs, even on a node without 
   assert.equal(holder.blobs.parts.size, 0);
 });
 
-test("keeps files when a node's clock is a month ahead [full]", () => {
+test("files do not expire early when a node's clock is a month ahead [full]", () => {
   const lab = new Lab('ahead', 3);
   const nodes = lab.cluster.nodes as [SimNode, SimNode, SimNode];
   const one = file(5000);

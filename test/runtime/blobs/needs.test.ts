@@ -134,7 +134,7 @@ function slowNeeds(state: CellState): Map<Cid, Need> {
   return needs;
 }
 
-test('the reference index always matches a full scan for random command sequences', () => {
+test('the blob reference index matches a full scan after any sequence of log commands', () => {
   let needed = 0;
   fc.assert(
     fc.property(steps(60), (list) => {
@@ -160,7 +160,7 @@ test('the reference index always matches a full scan for random command sequence
   assert.ok(needed > 100);
 });
 
-test('a query rescans only the runs that changed', () => {
+test('a blob reference query rescans only the runs that changed', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const looked: number[] = [];
@@ -200,7 +200,7 @@ test("file retention uses a run's actual age, not its log timestamp", () => {
   assert.deepEqual(read.needs, [[file, { live: false, finishedAt: now - 5000, tree: false }]]);
 });
 
-test('rejects a malformed query', () => {
+test('rejects a malformed blob reference query', () => {
   const { state } = new TestCell();
   for (const argument of [
     null,

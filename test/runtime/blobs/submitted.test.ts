@@ -77,7 +77,7 @@ const fileRef = (cid: Cid): FilesRef => ({
   count: 1,
 });
 
-test('a node fetches a missing submitted file before accepting the run, and all modules can read it', () => {
+test('a node fetches missing input files before accepting a run, so all modules can read them', () => {
   const lab = new Lab('elsewhere', 4);
   const [origin, other] = lab.others(lab.leader) as [SimNode, SimNode];
   const cid = lab.put(origin, bytes);
@@ -88,7 +88,7 @@ test('a node fetches a missing submitted file before accepting the run, and all 
   lab.until('the run to end', () => lab.succeeded(), 20_000);
 });
 
-test('submitted files replicate to other nodes, and survive the loss of the uploading node', () => {
+test('submitted files are replicated to other nodes, and survive the loss of the uploading node', () => {
   const lab = new Lab('copies', 5);
   const [origin] = lab.others(lab.leader) as [SimNode];
   const inside = lab.put(origin, bytes);
@@ -116,7 +116,7 @@ test('submitted files replicate to other nodes, and survive the loss of the uplo
   );
 });
 
-test('rejects a missing blob or a wrong size, and names the parameter', () => {
+test('rejects a file parameter whose blob is missing or has the wrong size', () => {
   const lab = new Lab('nobody');
   const node = lab.leader;
   const gone = lab.ask(node, {
@@ -142,7 +142,7 @@ test('rejects a missing blob or a wrong size, and names the parameter', () => {
   assert.ok(isSkeinError(noTree.error, 'BLOB_INVALID'));
 });
 
-test('the inputs hash depends on file content', () => {
+test("the hash of a module's inputs depends on the content of its files", () => {
   const lab = new Lab('hash');
   const node = lab.leader;
   const asked = lab.ask(node, { ...fileRef(lab.put(node, bytes)) });
@@ -193,7 +193,7 @@ test('functions still run if the node that uploaded their bundle is lost before 
   lab.until('the run to end', () => lab.succeeded(), 30_000);
 });
 
-test('rejects a missing or wrong-sized bundle, and names its file', () => {
+test('rejects a bundle that is missing or has the wrong size, and names its source file', () => {
   const lab = new Lab('bundle-nobody');
   const gone = lab.submitAt(
     lab.leader,
@@ -209,7 +209,7 @@ test('rejects a missing or wrong-sized bundle, and names its file', () => {
   assert.match(wrong.error.message, /^the bundle of steps\.ts: the declared size is 5 bytes/);
 });
 
-test('a module waits if all replicas are lost, and continues after a new upload', () => {
+test('a module whose input file is lost waits until the file is uploaded again', () => {
   const lab = new Lab('bundle-lost');
   const cid = lab.put(lab.leader, bytes);
   const spec = calling(cid);

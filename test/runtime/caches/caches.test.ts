@@ -36,14 +36,14 @@ for (const [what, keys, there, found] of choices)
     assert.equal(chosen === undefined ? '' : chosen.cache.key + (chosen.hit ? '!' : ''), found);
   });
 
-test('prefers the local copy of a cache, and lists all its holders', () => {
+test('a cache lookup prefers the local copy and lists all holders', () => {
   const all = [seen('k', 5), seen('k', 5, { node: self })];
   const chosen = chooseCache(['k'], all, self);
   assert.equal(chosen?.cache.node, self);
   assert.deepEqual(chosen?.holders, ['b', self]);
 });
 
-test('a removed key stays absent until it is saved again', () => {
+test('a deleted cache key is not found until it is saved again', () => {
   const all = [seen('old', 9), seen('new', 2), seen('other', 9)];
   const removed = ['old', 'new'].map((key) => ({ key, ageMs: 5 }));
   assert.deepEqual(
@@ -161,7 +161,7 @@ test('a removed cache stays removed when an offline node returns with a copy', (
   assert.equal(lab.find(b, 'k'), `k on ${c.name}`);
 });
 
-test('waits at most a second for a hung node, and treats a missing file as a miss', () => {
+test('a cache lookup waits at most a second for a hung node, and treats a missing file as a miss', () => {
   const {
     lab,
     nodes: [a, b, c],
@@ -185,7 +185,7 @@ class Finding extends Caches {
   }
 }
 
-test('uses a cache larger than the quota without keeping it or evicting others', () => {
+test('a cache larger than the quota can be used, but is not kept and evicts no other caches', () => {
   const {
     lab,
     nodes: [node],
@@ -241,7 +241,7 @@ test('uses a cache larger than the quota without keeping it or evicting others',
   assert.deepEqual([...caches.blobs()], [third.cid]);
 });
 
-test('each node keeps its own replacement for an unusable cache until the next save', () => {
+test('each node keeps a local replacement for an unusable cache until the cache is saved again', () => {
   const { lab, nodes } = caching('substitutes');
   const archives = [file(1000), file(1001), file(1002)];
   for (const [at, node] of nodes.entries()) lab.save(node, archives[at]!, at > 0);
@@ -253,7 +253,7 @@ test('each node keeps its own replacement for an unusable cache until the next s
   assert.deepEqual(restored(), [newer.cid, newer.cid, newer.cid]);
 });
 
-test('a cache that was saved with musl is restored only with musl', () => {
+test('a cache saved on a musl system is restored only on musl systems', () => {
   const { lab, nodes } = caching('musl');
   for (const node of nodes.slice(0, 2)) {
     const { context } = node.runtime!;

@@ -17,12 +17,12 @@ function filesWith(glob: string, pattern: RegExp): string[] {
   return files.filter((file) => pattern.test(readFileSync(file, 'utf8')));
 }
 
-test('log commands are declared in level order', () => {
+test('log commands are declared in order of the level that introduced them', () => {
   const levels = [...rows.map(({ since }) => since), LEVEL];
   assert.deepEqual(levels, levels.toSorted(ascending));
 });
 
-test('request numbers are consecutive and unique', () => {
+test('the numeric IDs of client request types are consecutive and unique', () => {
   const positions = rows.flatMap(({ request }) => request?.position ?? []);
   assert.deepEqual(positions.toSorted(ascending), [...positions.keys()]);
 });
@@ -42,7 +42,7 @@ test('rejects unknown queries, malformed arguments and queries that need a highe
   }
 });
 
-test('feature levels are not declared as separate constants', () => {
+test('the source code does not define a separate level constant for each feature', () => {
   assert.deepEqual(filesWith('src/{core,io,protocol,runtime}/**/*.ts', /const \w+_LEVEL = \d/), []);
 });
 

@@ -149,7 +149,7 @@ test('a write is redirected to the new leader and completes only once', () => {
   assert.deepEqual(fixture.done, [answerOk]);
 });
 
-test('resends an unanswered write, and reports an unknown outcome on timeout', () => {
+test('an unanswered write request is resent, and its outcome is reported as unknown on timeout', () => {
   const fixture = new Fixture();
   fixture.submit();
   fixture.fake.pass(2200);
@@ -175,7 +175,7 @@ test('a large write is not resent when its transfer outlasts the timeout', () =>
   assert.deepEqual(fixture.done, [answerOk]);
 });
 
-test('a large write handles reconnection, rejection and a stalled transfer', () => {
+test('a large write request copes with a reconnection, a rejection or a stalled transfer', () => {
   const fixture = new Fixture();
   fixture.submitLarge(100);
   fixture.take('forward');
@@ -193,7 +193,7 @@ test('a large write handles reconnection, rejection and a stalled transfer', () 
   assert.deepEqual(fixture.done, ['REQUEST_KEY_USED', 'NO_LEADER']);
 });
 
-test('a large merge chunk survives a re-election of its receiver, and is imported once', () => {
+test('a large merge message is imported once, even if its receiver is re-elected during the transfer', () => {
   const fixture = new Fixture();
   const appended: ((reply: Reply | undefined) => void)[] = [];
   const leader = {
@@ -234,7 +234,7 @@ test('a large merge chunk survives a re-election of its receiver, and is importe
   assert.deepEqual(replies(), [null], 'another node leads');
 });
 
-test('sends at most four large writes at a time, and a small write does not wait for them', () => {
+test('at most four large writes are sent at a time, and they do not block small writes', () => {
   const fixture = new Fixture();
   for (let count = 0; count < 6; count += 1) fixture.submitLarge(100);
   fixture.submit();
@@ -243,7 +243,7 @@ test('sends at most four large writes at a time, and a small write does not wait
   assert.equal(new Set(sent.map(({ id }) => id)).size, 5);
 });
 
-test('a slow multipart reply completes despite the read timeout and newer reads', () => {
+test('a slow multipart reply is not interrupted by the read timeout or by later read requests', () => {
   const fixture = new Fixture();
   fixture.read();
   const { id } = fixture.take('read')[0]!.message;
@@ -256,7 +256,7 @@ test('a slow multipart reply completes despite the read timeout and newer reads'
   assert.deepEqual(fixture.done, [Number('1'.repeat(20))]);
 });
 
-test('waits for a disconnected leader instead of assuming an old version', () => {
+test('a request waits for a disconnected leader instead of assuming that it runs an old version', () => {
   const fixture = new Fixture();
   fixture.fake.connected.delete(one);
   const condition = { text: 'always()', under: 15, open: false };
@@ -308,7 +308,7 @@ const sixLarge = Array.from({ length: 6 }, (_, index) =>
   module(`m${index}`, [], { action: { type: 'run', command: String(index).repeat(60_000) } }),
 );
 
-test('splits a submission that exceeds the entry size limit', () => {
+test('splits a submission that exceeds the log entry size limit', () => {
   const fixture = new Fixture();
   const large = spec(sixLarge);
   const commands: Command[] = [];
@@ -455,7 +455,7 @@ test('rejects an undecodable request without throwing', () => {
   );
 });
 
-test('a read never mixes slices from two nodes, and discards invalid JSON', () => {
+test('a read request never combines partial replies from two nodes, and discards invalid JSON', () => {
   const fixture = new Fixture();
   fixture.read();
   const [asked] = fixture.take('read');
@@ -502,7 +502,7 @@ test('retries a local or remote read that returns older data than a previous rea
   assert.deepEqual(fixture.done, [[1], [2]]);
 });
 
-test('read monotonicity is tracked per cell', () => {
+test('monotonic reads are enforced separately for each cell', () => {
   const floor = new ReadFloor();
   const other = 'other' as CellId;
   floor.raise(cellName, 10);
@@ -512,7 +512,7 @@ test('read monotonicity is tracked per cell', () => {
   assert.deepEqual([floor.of(cellName), floor.of(other)], [0, 3]);
 });
 
-test('a node answers a read in slices, or replies that it is not the leader', () => {
+test('a node answers a read request in several parts, or replies that it is not the leader', () => {
   const fixture = new Fixture();
   fixture.answer = 'x'.repeat(1.5 * SLICE_BYTES);
   fixture.gateway.desk.asked(one, {
@@ -546,7 +546,7 @@ test('a node answers a read in slices, or replies that it is not the leader', ()
   );
 });
 
-test('a slow read is resent and answered once', () => {
+test('a slow read request is resent, but is answered only once', () => {
   const fixture = new Fixture();
   fixture.fake.holdsMessages = true;
   fixture.answer = 'x'.repeat(2.5 * SLICE_BYTES);
@@ -569,7 +569,7 @@ test('a slow read is resent and answered once', () => {
   assert.equal(fixture.take('readReply').length, 2, 'the first answer may be lost');
 });
 
-test('a stopping node fails pending and later requests', () => {
+test('a node that is shutting down rejects both pending and new requests', () => {
   const fixture = new Fixture();
   fixture.submit();
   fixture.gateway.stop();

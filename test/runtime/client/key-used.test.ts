@@ -25,7 +25,7 @@ function isSame(asked: RunSpec, made: RunSpec): boolean {
   return runToCompletion((slice) => matchesRequest(request, encodeSpec(asked), run, slice));
 }
 
-test('request identity ignores the pipeline file, which early versions do not store', async () => {
+test('duplicate request detection ignores the pipeline file, which early versions do not store', async () => {
   const text = 'modules: { a: { run: make } }';
   const kept = await specOf(text);
   assert.notEqual(kept.origin, undefined);
@@ -33,13 +33,13 @@ test('request identity ignores the pipeline file, which early versions do not st
   assert.ok(!isSame(kept, await specOf('modules: { a: { run: make all } }')));
 });
 
-test('request identity distinguishes runs with conditions', async () => {
+test('duplicate request detection distinguishes runs with different conditions', async () => {
   const text = 'modules: { a: { run: make, if: true } }';
   assert.ok(isSame(await specOf(text), await specOf(text)));
   assert.ok(!isSame(await specOf(text), await specOf(text.replace('make', 'test'))));
 });
 
-test('request identity distinguishes runs that differ only in newer features', async () => {
+test('duplicate request detection compares settings such as `if`, `retry`, `grace` and `concurrency`', async () => {
   const plain = 'modules: { a: { run: make, retry: 3 } }';
   const others = [
     plain.replace('retry: 3', 'retry: 3, if: always()'),
@@ -57,7 +57,7 @@ test('request identity distinguishes runs that differ only in newer features', a
       assert.equal(isSame(structuredClone(one), two), at === other, `${at} and ${other}`);
 });
 
-test('request identity ignores fields that older clusters omitted', async () => {
+test('duplicate request detection ignores fields that older clusters omitted', async () => {
   const text = 'modules: { a: { run: make, if: always() } }';
   const spec = await specOf(text);
   const described = { ...spec.modules[0]!, description: 'builds it', outputsOnFailure: true };

@@ -7,7 +7,7 @@ import { decodeSpec, encodeSpec } from '../../../src/protocol/spec-codec.ts';
 import { specBytesAt } from '../../../src/runtime/client/spec-bytes.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
 
-test('rejects conditions and selective retries until all members support them', () => {
+test('rejects `if` conditions and retry filters until all members support them', () => {
   const condition = { text: 'always()', under: 15, open: false };
   const bytesAt = (level: number, more: object): Uint8Array | SkeinError =>
     runToCompletion((slice) =>
@@ -36,7 +36,7 @@ test('rejects conditions and selective retries until all members support them', 
   assert.ok(bytesAt(1, {}) instanceof Uint8Array);
 });
 
-test('rejects reusable pipeline copies and multi-module inputs until all members support them', () => {
+test('rejects repeated reusable pipelines and inputs from several modules until all members support them', () => {
   const files = {
     inputs: [0, 1].map((from) => ({ variable: 'LOGS', module: from, output: 'log' })),
     outputs: [],

@@ -82,7 +82,7 @@ test('the error for a write with an unknown outcome includes the request key for
   );
 });
 
-test('both sides of a partition warn until they merge, and manual fencing is idempotent', async () => {
+test('both sides of a partition show a warning until they merge, and manual fencing is idempotent', async () => {
   const { stage, leader, other } = twoNodes('warning');
   const done = <T>(work: Promise<T>) => within(stage.cluster, work);
   await done(apiOf(leader).drain(other.name, true));
@@ -107,7 +107,7 @@ test('both sides of a partition warn until they merge, and manual fencing is ide
   for (const node of [leader, other]) assert.equal(apiOf(node).partitionWarning(), undefined);
 });
 
-test('a second request to leave succeeds, and causes no warning afterwards', async () => {
+test('a repeated request to leave the cluster succeeds without causing a warning', async () => {
   const { stage, leader, other } = twoNodes('left');
   const api = apiOf(other);
   await within(stage.cluster, Promise.all([api.leave(), api.leave()]));
@@ -116,7 +116,7 @@ test('a second request to leave succeeds, and causes no warning afterwards', asy
   assert.equal(apiOf(leader).partitionWarning(), undefined);
 });
 
-test('a recovery can be repeated through any node', async () => {
+test('a cluster recovery request can be retried on any node with the same request key', async () => {
   const stage = new Stage({ seed: 'recover', mutants: new Set() }, { nodes: 5 });
   stage.form();
   const [a, b, ...lost] = stage.cluster.nodes as [SimNode, SimNode, ...SimNode[]];

@@ -52,7 +52,7 @@ class Fixture {
   }
 }
 
-test('a discovered cell is announced immediately in small clusters, and with staggered delays in large ones', () => {
+test('a discovered cell is announced immediately in a small cluster, but after a delay in a large cluster', () => {
   const few = new Fixture(100);
   few.cell = cell;
   few.discovery.publishIfChanged();
@@ -66,7 +66,7 @@ test('a discovered cell is announced immediately in small clusters, and with sta
   assert.equal(many.said(4000), 1);
 });
 
-test('announces leadership and departures immediately in a cluster of any size', () => {
+test('leader changes and node departures are announced immediately in a cluster of any size', () => {
   const many = new Fixture(1000);
   many.cell = { ...cell, leader: nodeId('self') };
   many.discovery.publishIfChanged();
@@ -83,7 +83,7 @@ test('nodes send discovery beacons less often in a 1,000-node cluster', () => {
   assert.equal(many.said(10_000), 1 + 2);
 });
 
-test('peers that connect at the same time share one greeting, and later peers get a new one', () => {
+test('peers that connect at the same time receive the same beacon, and later peers receive a new beacon', () => {
   const { fake, discovery } = new Fixture(0);
   const peers = ['one', 'two', 'three'].map(nodeId);
   for (const peer of peers) fake.connected.add(peer);

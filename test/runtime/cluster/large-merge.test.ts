@@ -28,7 +28,7 @@ const target: CellSighting = {
   leaderAddresses: [],
 };
 
-test('appends each merge payload in batches, with its last part in a separate batch', () => {
+test('merge data is appended to the log in batches, with the final part in its own batch', () => {
   const pending: { name: string; done: (reply: Reply | undefined) => void }[] = [];
   const leader = {
     command: ([command]: readonly Command[], done: (reply: Reply | undefined) => void): void => {
@@ -63,7 +63,7 @@ test('appends each merge payload in batches, with its last part in a separate ba
   assert.deepEqual(replies, [ok, undefined]);
 });
 
-test('rejects an unacceptable multipart request as soon as the first part arrives', () => {
+test('rejects an invalid multipart merge request as soon as its first part arrives', () => {
   const { context } = new FakeContext();
   const intake = new RequestIntake(context);
   const first = (
@@ -147,7 +147,7 @@ test('retries a rejected merge with backoff, and logs the rejection only once', 
   assert.deepEqual(fake.context.merges.list(), [], 'the merge target is out of sight');
 });
 
-test('reports a stalled merge until it advances', () => {
+test('a merge is reported as stalled until it makes progress', () => {
   const fake = new FakeContext();
   const attempts = new MergeAttempts(fake.context);
   attempts.isDue(source, target);

@@ -11,7 +11,7 @@ for (const [obstacle, isConnected] of [
   ['refuses every chunk', true],
   ['is known only from gossip', false],
 ] as const)
-  test(`aborts an inherited merge when the target ${obstacle}`, () => {
+  test(`a new leader aborts an unfinished merge when the target ${obstacle}`, () => {
     let now = 0;
     const queue: (() => void)[] = [];
     const { state } = new TestCell();

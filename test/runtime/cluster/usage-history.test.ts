@@ -7,7 +7,7 @@ import { UsageHistory } from '../../../src/runtime/cluster/usage-history.ts';
 const node = nodeId('a');
 const room = { memoryUsed: 7, diskFree: 8, diskTotal: 9 };
 
-test('stores samples by arrival time, with null for gaps and unreported values', () => {
+test('the usage history stores samples by arrival time, with null for missing values', () => {
   const history = new UsageHistory();
   for (const [seconds, load] of [
     [0, 1],
@@ -24,7 +24,7 @@ test('stores samples by arrival time, with null for gaps and unreported values',
   assert.ok(history.of(nodeId('b'), 0).load.every((value) => value === null));
 });
 
-test('drops samples older than ten minutes, however long the node was silent', () => {
+test('the usage history drops samples older than ten minutes, even after a long gap in reporting', () => {
   const history = new UsageHistory();
   for (let at = 0; at < 3_600_000; at += 2000) history.note(node, at, { load: at, slotsUsed: 0 });
   assert.ok(

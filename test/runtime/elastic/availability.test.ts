@@ -31,7 +31,7 @@ class Office extends Scene {
   }
 }
 
-test('a node on battery is assigned nothing, even before its first keepalive [full]', () => {
+test('a node on battery power is assigned no modules, even before its first keepalive [full]', () => {
   const office = new Office();
   const { laptop } = office;
   const conditions = (): string[] =>
@@ -58,7 +58,7 @@ test('a node on battery is assigned nothing, even before its first keepalive [fu
 });
 
 for (const obstacle of ['drained', 'on battery'])
-  test(`a module is unplaceable if its only node is offline and ${obstacle} [full]`, () => {
+  test(`a module cannot be scheduled if its only eligible node is offline and ${obstacle} [full]`, () => {
     const office = new Office();
     const { laptop, leader } = office;
     if (obstacle === 'on battery') office.power = 'battery';

@@ -60,11 +60,11 @@ test('nodes take turns running the --on-backlog command', () => {
   assert.ok(scans > 0);
 });
 
-test('--hours and --not-on-battery do not trigger backlog scans', () => {
+test('--hours and --not-on-battery do not trigger scans of the queue for waiting modules', () => {
   assert.equal(lead({ hours: { from: 0, to: 60, timezone: 'UTC' }, onBattery: true }).scans, 0);
 });
 
-test('counts backlogged modules that are queued behind large runs [full]', () => {
+test('the backlog count includes modules that are queued behind large runs [full]', () => {
   const cell = new TestCell();
   const large = Array.from({ length: MODULES_PER_RUN_MAX }, (_, at) =>
     module(`m${at}`, at === 0 ? [] : [0]),

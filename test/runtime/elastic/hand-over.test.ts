@@ -73,7 +73,7 @@ class Bench {
 }
 
 for (const node of [runner, desk]) {
-  test(`the ${node} may not leave until it has responded to a replica audit`, () => {
+  test(`the ${node} cannot leave until it has confirmed which replicas it holds`, () => {
     const bench = new Bench(node);
     bench.silent.add(node);
     assert.ok(!bench.comes(() => bench.mayGo(node)));
@@ -98,7 +98,7 @@ test('a temporary node cannot leave while no other node can store its log', () =
   assert.ok(!bench.comes(() => bench.mayGo(runner)));
 });
 
-test('two nodes that leave together do not rely on each other', () => {
+test('two nodes that leave at the same time copy their files to a remaining node', () => {
   const bench = new Bench(runner, desk);
   bench.comes(() => false);
   const released = (): number => [runner, desk].filter((node) => bench.mayGo(node)).length;
@@ -106,7 +106,7 @@ test('two nodes that leave together do not rely on each other', () => {
   assert.ok(bench.holders.has(server));
 });
 
-test('an idle node may sleep while other nodes keep producing logs', () => {
+test('an idle node may sleep while other nodes keep producing module logs', () => {
   const bench = new Bench(server, desk);
   const maySleep = (): boolean => {
     bench.repair.changed(bench.run, 0);

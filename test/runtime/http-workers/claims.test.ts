@@ -77,7 +77,7 @@ function setUp(seed: string, nodes = 1) {
   };
 }
 
-test('a worker receives only modules whose requirements it meets, in priority order', async () => {
+test('an HTTP worker receives only modules whose requirements it meets, in priority order', async () => {
   const { submit, register, poll, why, api, complete } = setUp('fit');
   const urgent = { policy: { priority: 9, limits: [], hedgeFactor: 0 } };
   const gpu = { requires: { ...job('').requires, labels: ['gpu'] } };
@@ -119,7 +119,7 @@ test('reporting a result is idempotent, and a conflicting result is rejected', a
   await assert.rejects(complete({ ...second, id: 'x' }), { code: 'CLAIM_NOT_FOUND' });
 });
 
-test("a token cannot access another token's workers", async () => {
+test('an API token cannot access HTTP workers that were registered with another token', async () => {
   const { submit, poll, workers, call } = setUp('owner');
   await submit(job('a'));
   await call((end) => workers().as('one').register({ id: 'w' }, end));
@@ -136,7 +136,7 @@ test("a token cannot access another token's workers", async () => {
   assert.deepEqual(await call((end) => other.list(end)), []);
 });
 
-test('requeues an undelivered claim without counting it as lost [full]', async () => {
+test('a module that never reached its HTTP worker is requeued without being counted as lost [full]', async () => {
   const { submit, register, poll, pass, workers, record, call, via } = setUp('closed');
   await register('w');
   const closed = workers().poll({ worker: 'w', waitMs: 20_000 }, () => assert.fail('answered'));
@@ -185,7 +185,7 @@ test('an unresponsive worker loses its claim, and can regain it unless it was re
   assert.deepEqual(await complete(next), { recorded: 'succeeded' });
 });
 
-test('a worker that sends no fencing tokens is not reassigned a module that it lost [full]', async () => {
+test('an HTTP worker that sends no fencing tokens is never given a module that it previously lost [full]', async () => {
   const { submit, register, poll, pass, why } = setUp('fenceless');
   const run = await submit(job('a'), job('b'));
   await register('w', { sendsNoFence: true });
@@ -199,7 +199,7 @@ test('a worker that sends no fencing tokens is not reassigned a module that it l
   assert.equal((await poll('v'))!.module, 'a');
 });
 
-test('a dropped or timed-out claim ends even though its worker is alive [full]', async () => {
+test('an abandoned or timed-out claim is released even if its HTTP worker is still alive [full]', async () => {
   const { submit, register, poll, progress, pass, record, log } = setUp('dropped');
   const run = await submit(job('a', { timeoutMs: 15_000 }));
   await register('w');
@@ -212,7 +212,7 @@ test('a dropped or timed-out claim ends even though its worker is alive [full]',
   assert.match(await log(run, 'a'), /^(?:busy\n){4}$/);
 });
 
-test('a worker learns of a cancellation when it reports progress, and its log is kept', async () => {
+test('an HTTP worker is notified of cancellation when it reports progress, and the module log is kept', async () => {
   const { submit, register, poll, progress, complete, api, done, log } = setUp('cancel');
   const run = await submit(job('a'));
   await register('w');
@@ -226,7 +226,7 @@ test('a worker learns of a cancellation when it reports progress, and its log is
   assert.equal(await log(run, 'a'), 'één\n');
 });
 
-test('a claim, its poll key and its log tail survive a leader crash [full]', async () => {
+test("an HTTP worker's claim, request key and recent log output survive a leader crash [full]", async () => {
   const { cluster, submit, register, poll, progress, complete, log, record } = setUp('leader', 3);
   const run = await submit(job('a'));
   await register('w');
@@ -244,7 +244,7 @@ test('a claim, its poll key and its log tail survive a leader crash [full]', asy
   assert.equal(record().losses, 0);
 });
 
-test("requeues a claim that the worker's poll no longer lists, even if the worker has free slots [full]", async () => {
+test('a module is requeued when its HTTP worker stops reporting it, even if the worker has free slots [full]', async () => {
   const { submit, register, poll, pass, call, workers, record } = setUp('holding');
   await submit(job('a'), job('b'));
   await register('w', { slots: 4, silenceMs: 90_000 });

@@ -53,7 +53,7 @@ test('rejects an HTTP worker module with unsupported settings', () => {
   }
 });
 
-test('limits the number of workers per token [full]', () => {
+test('limits the number of HTTP workers per API token [full]', () => {
   const { state } = cellWith(Array.from({ length: WORKERS_PER_TOKEN_MAX }, (_, at) => `w${at}`));
   assert.match(fullProblem(state, 'ann')!.message, /skein worker remove/);
   assert.equal(fullProblem(state, 'bob'), undefined);

@@ -54,7 +54,7 @@ function assertFails(result: ResolvedImage | LocalImage, type: string, reason: R
   assert.match('reason' in result ? result.reason : '', reason);
 }
 
-test('retries an image load with all layers if the engine rejects a partial archive', () => {
+test('retries loading an image with all its layers if the container engine rejects a partial archive', () => {
   const lab = new Engines();
   lab.build(lab.b, ['base', 'old']);
   lab.b.images.needsAllLayers = true;
@@ -71,7 +71,7 @@ test('distinguishes a missing image from an unavailable container engine', () =>
   assertFails(lab.ensure(lab.b, image), 'unavailable', /the engine is down/);
 });
 
-test('resolves a tag to the newest image even while its container engine is down [full]', () => {
+test('a tag resolves to the newest image even if the container engine that holds it is down [full]', () => {
   const lab = new Engines();
   lab.build(lab.b, ['old']);
   lab.resolve(lab.b);
@@ -96,7 +96,7 @@ test("ignores a peer's image that was built for another architecture", () => {
   assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id });
 });
 
-test('a node that cannot reach the registry gets the image from one that can', () => {
+test('a node that cannot reach the registry fetches the container image from a peer', () => {
   for (const online of [0, 1]) {
     const lab = new Engines();
     const [puller, other] = online === 0 ? [lab.a, lab.b] : [lab.b, lab.a];
@@ -108,7 +108,7 @@ test('a node that cannot reach the registry gets the image from one that can', (
   }
 });
 
-test('pulls a lost image again, but never substitutes a different image [full]', () => {
+test('a lost container image is pulled again, and is never replaced by a different image [full]', () => {
   const lab = new Engines();
   const [pinned, gone] = [buildImage(['pinned'], 0), buildImage(['gone'], 0)];
   for (const node of [lab.a, lab.b]) node.images.registry = new Map([[APP, pinned]]);
@@ -117,7 +117,7 @@ test('pulls a lost image again, but never substitutes a different image [full]',
   assert.equal(lab.a.images.calls.pull + lab.b.images.calls.pull, 1);
 });
 
-test("a lookup after an image rebuild does not reuse an earlier lookup's result", () => {
+test('looking up a container image after it is rebuilt does not return a stale result', () => {
   const lab = new Engines();
   lab.build(lab.a, ['old']);
   lab.b.incarnation!.process.run(() => lab.b.runtime!.images.resolve(APP, () => undefined));
@@ -127,7 +127,7 @@ test("a lookup after an image rebuild does not reuse an earlier lookup's result"
   assert.deepEqual(lab.resolve(lab.b), { type: 'resolved', id: image.id });
 });
 
-test('a layer that was damaged on disk is fetched again [full]', () => {
+test('an image layer that was damaged on disk is fetched again [full]', () => {
   const lab = new Engines();
   const image = lab.build(lab.a, ['base']);
   lab.ensure(lab.b, image);
@@ -136,7 +136,7 @@ test('a layer that was damaged on disk is fetched again [full]', () => {
   assert.equal(lab.ensure(lab.b, image).type, 'ready');
 });
 
-test('evicts the least recently used images over the limit after a grace period [full]', () => {
+test('when over the limit, the least recently used container images are evicted after a grace period [full]', () => {
   const lab = new Engines();
   const images = Array.from({ length: IMAGE_COPIES_MAX + 2 }, (_, at) => {
     const image = lab.build(lab.a, [`layer ${at}`]);
@@ -195,7 +195,7 @@ test('an image that exceeds the available space fails only the module that uses 
   lab.demandSuccess(lab.submit([onB(chain(100)[0]!)]), 1000);
 });
 
-test('modules wait for a busy node if their image does not fit on a free one [full]', () => {
+test('modules wait for a busy node if the idle node has no space for their container image [full]', () => {
   const lab = new Engines();
   lab.build(lab.a, ['large']);
   lab.b.images.isFull = true;
@@ -238,7 +238,7 @@ function warningOfRun(lab: Engines): string {
   return warningIn(noteOfRun(lab)) ?? '';
 }
 
-test('a run reports the selected image if nodes have different versions or are offline [full]', () => {
+test('a run reports which container image it uses if nodes have different images or are offline [full]', () => {
   const lab = new Engines(3);
   const builder = lab.cluster.nodes[2]!;
   lab.build(lab.b, ['old']);
@@ -261,7 +261,7 @@ test('warns if a tag may have been moved back to an older image [full]', () => {
   assert.equal(warningOfRun(lab), '');
 });
 
-test('a run warns while the node with a newer image is offline [full]', () => {
+test('a run shows a warning while the node that has a newer container image is offline [full]', () => {
   const lab = new Engines(3);
   const builder = lab.cluster.nodes[2]!;
   lab.build(lab.b, ['old']);

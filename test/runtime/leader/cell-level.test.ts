@@ -48,7 +48,7 @@ class Fixture {
   }
 }
 
-test('raises the level once all members have been upgraded and online for a while', () => {
+test("the leader raises the cell's level once all members are upgraded and have been online for a while", () => {
   const fixture = new Fixture();
   fixture.fake.levels.set(two, 0);
   assert.equal(fixture.pass(60_000), false);

@@ -79,7 +79,7 @@ class Bench {
   }
 }
 
-test('records a checkpoint once it is replicated, then continues with the newest one', () => {
+test('the leader records a checkpoint once it is replicated, then replicates the newest checkpoint', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   for (const n of [1, 2, 3]) bench.came(claim!, n);
@@ -90,7 +90,7 @@ test('records a checkpoint once it is replicated, then continues with the newest
   assert.deepEqual([bench.asked.length, bench.kept], [0, [files(1), files(3)]]);
 });
 
-test('keeps the previous checkpoint if the node dies before replication', () => {
+test('the previous checkpoint is kept if a node dies before its new checkpoint is replicated', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   bench.came(claim!, 1);
@@ -100,7 +100,7 @@ test('keeps the previous checkpoint if the node dies before replication', () => 
   assert.deepEqual([bench.asked.length, bench.kept], [0, []]);
 });
 
-test('accepts a single replica if no other node is available or has space', () => {
+test('a checkpoint is accepted with one replica if no other node can store it', () => {
   const bench = new Bench();
   const [first, second] = bench.begin(2);
   bench.came(first!, 1);
@@ -112,7 +112,7 @@ test('accepts a single replica if no other node is available or has space', () =
   assert.deepEqual([bench.asked.length, bench.kept], [0, [files(1), files(2)]]);
 });
 
-test('records the newest checkpoint before an execution ends, and stops replicating', () => {
+test('when an execution ends, its newest checkpoint is recorded first and replication stops', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   bench.came(claim!, 1);
@@ -133,7 +133,7 @@ test('limits concurrent checkpoint replication, and ignores checkpoints of unkno
   assert.deepEqual([bench.asked.length, bench.recorded.length], [0, claims.length]);
 });
 
-test("uses a departing node's unreplicated checkpoint only if no replicated one exists", () => {
+test("uses a departing node's unreplicated checkpoint only if no replicated checkpoint exists", () => {
   const bench = new Bench();
   const [first, second] = bench.begin(2);
   bench.came(first!, 1);

@@ -6,7 +6,7 @@ import { module, TestCell } from '../../core/cell/support/cells.ts';
 
 const MARGIN_MS = 15_000;
 
-test('reports each overdue claim once, and ignores claims without a timeout', () => {
+test('a claim that exceeds its timeout is reported once, and claims without a timeout are ignored', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([
@@ -44,7 +44,7 @@ test('a cancelled claim is never reported as overdue', () => {
   assert.deepEqual(deadlines.due(cell.state, Number.MAX_SAFE_INTEGER), []);
 });
 
-test('a new leader restarts the full timeout of each claim', () => {
+test('a new leader resets the timeout of every claim', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const run = cell.submit([module('a', [], { timeoutMs: 60_000 })]);
@@ -59,7 +59,7 @@ test('a new leader restarts the full timeout of each claim', () => {
   ]);
 });
 
-test('the deadlines of ended claims are dropped long before they are due', () => {
+test('the deadlines of finished claims are removed from memory long before they expire', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const modules = [module('a', [], { timeoutMs: 1_000 })];

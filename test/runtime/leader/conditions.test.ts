@@ -55,7 +55,7 @@ const overItems: ModuleSketch = {
   foreach: { source: { type: 'list', values }, failFast: true, parallelMax: 0 },
 };
 
-test('evaluation of a per-item condition is spread over many event loop turns', () => {
+test('evaluation of a per-item condition is spread over many event loop iterations', () => {
   const { decisions, submit, finish } = leading();
   submit(1, '!cancelled() && item < 2', overItems);
   assert.equal(decisions.length, 0);
@@ -75,14 +75,14 @@ test("a small run's condition does not wait behind thousands of conditions from 
   assert.equal(decisions.length, 3001);
 });
 
-test('a condition that exceeds a limit fails its module and yields to the event loop', () => {
+test('a condition that exceeds an evaluation limit fails its module without blocking the event loop', () => {
   const { decisions, submit } = leading();
   submit(5, `${'toJSON('.repeat(26)}run.name${')'.repeat(26)}`);
   assert.equal(decisions.length, 1);
   assert.match(decisions[0]!.problem, /size limit/);
 });
 
-test('an evaluation ends when its run is cancelled or the node stops leading', () => {
+test('condition evaluation stops when the run is cancelled or the node loses leadership', () => {
   const { cell, conditions, decisions, submit, finish } = leading();
   cell.apply({ type: 'cancel', run: submit(1, 'item < 2', overItems), reason: '' });
   finish();

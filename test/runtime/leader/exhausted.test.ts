@@ -47,7 +47,7 @@ test('fails a module after it runs out of resources on several nodes', () => {
   );
 });
 
-test('does not alter the results of unrelated failures or executions that never started', () => {
+test('resource exhaustion handling ignores unrelated failures and executions that never started', () => {
   for (const result of [item('MODULE_EXIT', 1, 'x'), item('NODE_EXHAUSTED', null, '')])
     assert.equal(attributeExhaustion(after(EXHAUSTED_MAX), result), result);
 });

@@ -87,7 +87,7 @@ class Bench {
   }
 }
 
-test('stops requesting files that were lost with a departed node', () => {
+test('the leader stops requesting files that were lost when a node left', () => {
   const bench = new Bench('a', 'b', 'c');
   const over = bench.cell.submit([module('m', [], leaves)]);
   bench.made(over, 'x', 'a');
@@ -122,7 +122,7 @@ test('when a node leaves, only files without another replica are copied urgently
   assert.deepEqual(Object.fromEntries(urgent), { x: true, y: false });
 });
 
-test("replicates a single node's artifacts when a second node joins", () => {
+test('the artifacts of a single-node cluster are replicated when a second node joins', () => {
   const bench = new Bench('a');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -163,7 +163,7 @@ test('ignores a stale replica confirmation after the files are rebuilt', () => {
   );
 });
 
-test('pauses replication while a confirmation commits, and retries if the proposal is lost', () => {
+test('replication pauses while a replica is being recorded in the log, and retries if the entry is lost', () => {
   const bench = new Bench('a', 'b', 'c', 'd');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -205,7 +205,7 @@ function told(bench: Bench): string[] {
   );
 }
 
-test('confirms reused artifacts in batches without rereading them, then finishes the runs', () => {
+test('the leader confirms in batches that reused artifacts exist, without rereading them', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const runs = Array.from({ length: CONFIRMATION_REQUESTS_MAX + 10 }, () => reuse(bench));
@@ -229,7 +229,7 @@ test('confirms reused artifacts in batches without rereading them, then finishes
   assert.deepEqual(bench.askedNodes(10 * COPY_BACKOFF_MS), []);
 });
 
-test('requests confirmation again after a leader change or a failed commit', () => {
+test('the leader asks holders to confirm their replicas again after an election or a failed commit', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);
@@ -262,7 +262,7 @@ test('rebuilds an artifact as soon as the loss of its only replica is committed'
   );
 });
 
-test('rebuilds an artifact after a minute if no node can complete a replica', () => {
+test('rebuilds an artifact after a minute if no node can finish copying it', () => {
   const bench = new Bench('a', 'b', 'c');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);
@@ -307,7 +307,7 @@ test('discards an unconfirmed replica only if its node is connected', () => {
   assert.equal(bench.cell.phase(run), 'succeeded');
 });
 
-test('a deposed leader sends no more replication requests', () => {
+test('a node stops sending replication requests after losing leadership', () => {
   const bench = new Bench('a', 'b');
   const run = bench.cell.submit([module('m', [], leaves), module('n', [0], takes)]);
   bench.made(run, 'x', 'a');
@@ -332,7 +332,7 @@ for (const [how, takeOver] of [
   ],
   ['cached', reuse],
 ] as const) {
-  test(`the wait for an offline holder matches the artifact's build time: ${how}`, () => {
+  test(`the leader waits for an offline holder for as long as the artifact took to build: ${how}`, () => {
     const bench = new Bench('a', 'b');
     const before = bench.cell.submit([...cached, module('bad')]);
     bench.made(before, 'x', 'a', 1, 4 * COPY_WAIT_MS);

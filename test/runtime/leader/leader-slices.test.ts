@@ -16,7 +16,7 @@ import { noPacks } from '../no-packs.ts';
 
 const MODULES = 30_000;
 
-test('claims a small run before an earlier large run is fully scanned [full]', () => {
+test('the leader schedules a small run before it finishes scanning an earlier large run [full]', () => {
   const fake = new FakeContext();
   const cell = new TestCell();
   const claims: ClaimItem[][] = [];

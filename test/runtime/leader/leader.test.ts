@@ -130,7 +130,7 @@ function claimed(sketch: ModuleSketch = {}): { fixture: Fixture; claim: RunningC
   return { fixture, claim: { run, module: 0, fence: item!.fence } };
 }
 
-test("sends a module's specification before assigning its committed claim", () => {
+test("the leader sends a module's specification to a worker before sending the assignment", () => {
   const fixture = new Fixture();
   fixture.submit({}, {});
   fixture.fake.pass();
@@ -159,7 +159,7 @@ test('an older worker receives only action types that it can decode', () => {
   assert.deepEqual(kindsSent(5), ['run', 'python']);
 });
 
-test('sends a large specification only once over a slow link, despite repeated requests', () => {
+test('sends a large run specification only once over a slow link, despite repeated requests', () => {
   const fixture = new Fixture();
   const [session, other] = fixture.sessions;
   fixture.leader.sessions.get(other)!.slots = 0;
@@ -186,7 +186,7 @@ test('sends a large specification only once over a slow link, despite repeated r
   );
 });
 
-test('a claim that ends while it waits for a slow link is not assigned', () => {
+test('an assignment queued on a slow link is not sent if its claim has already ended', () => {
   const fixture = new Fixture();
   fixture.leader.sessions.get(fixture.sessions[1])!.slots = 0;
   fixture.fake.holdsMessages = true;
@@ -208,7 +208,7 @@ test('a claim that ends while it waits for a slow link is not assigned', () => {
   );
 });
 
-test('a rejected claim is immediately rescheduled on another node', () => {
+test('a module that one node rejects is immediately rescheduled on another node', () => {
   const fixture = new Fixture();
   fixture.leader.sessions.get(fixture.sessions[1])!.load = 1;
   const held: { command: Command; done: ProposalDone | undefined }[] = [];
@@ -228,7 +228,7 @@ test('a rejected claim is immediately rescheduled on another node', () => {
   );
 });
 
-test('resends an Assign only if a later keepalive does not list its claim', () => {
+test('the leader resends an assignment only if a later keepalive does not list its claim', () => {
   const { fixture, claim } = claimed();
   fixture.keepalive(fixture.sessions[0]);
   assert.equal(fixture.take('assign').length, 0, 'it may still be on its way');
@@ -240,7 +240,7 @@ test('resends an Assign only if a later keepalive does not list its claim', () =
   assert.equal(fixture.take('assign').length, 0);
 });
 
-test("accepts a keepalive only from the session's own node, and only while holding the planner lease", () => {
+test("the leader accepts a keepalive only from the session's node, and only while its own lease is valid", () => {
   const { fixture } = claimed();
   fixture.keepalive(fixture.sessions[0], [], two);
   assert.deepEqual(
@@ -275,7 +275,7 @@ test('a module keeps running after losing its claim unless it has side effects',
   }
 });
 
-test('stops a worker that requests the specification of a claim it no longer holds', () => {
+test('the leader tells a worker to stop if it requests the specification for a claim that it has lost', () => {
   const { fixture, claim } = claimed();
   fixture.fake.process.run(() =>
     fixture.leader.receive(one, {
@@ -305,7 +305,7 @@ test('stops a worker that requests the specification of a claim it no longer hol
   );
 });
 
-test('accepts a result from the node that holds the claim', () => {
+test('the leader accepts a result from the node that holds the claim', () => {
   const { fixture, claim } = claimed();
   const item: ResultItem = {
     ...claim,
@@ -332,7 +332,7 @@ test('accepts a result from the node that holds the claim', () => {
   );
 });
 
-test('a silent session expires after its TTL, excluding time when the leader was suspended', () => {
+test('a session without keepalives expires after its TTL, excluding time when the leader was suspended', () => {
   const fixture = new Fixture();
   const { sessionTtlMs } = fixture.fake.context.timing;
   fixture.fake.pass(1000);
@@ -345,7 +345,7 @@ test('a silent session expires after its TTL, excluding time when the leader was
   assert.equal(fixture.commands('sessionExpire').length, 2);
 });
 
-test('a disconnect releases repeatable claims after the grace period, unless the node responds', () => {
+test("a disconnected node's non-exclusive modules are requeued unless it responds within the grace period", () => {
   const { fixture, claim } = claimed();
   const { socketGraceMs } = fixture.fake.context.timing;
   fixture.leader.peerDown(one);
@@ -361,7 +361,7 @@ test('a disconnect releases repeatable claims after the grace period, unless the
   );
 });
 
-test('a live node blocked by a function keeps its session and modules, but gets no new work', () => {
+test('a node whose event loop is blocked keeps its session and modules, but gets no new work', () => {
   const { fixture, claim } = claimed({ action: { type: 'registered', function: 'compute' } });
   const { fake } = fixture;
   const { sessionTtlMs } = fake.context.timing;
@@ -384,7 +384,7 @@ test('a live node blocked by a function keeps its session and modules, but gets 
   assert.equal(lost(), 1);
 });
 
-test('a node blocked indefinitely by a function loses its session', () => {
+test('a node loses its session if a function blocks its event loop indefinitely', () => {
   const { fixture } = claimed({ action: { type: 'registered', function: 'compute' } });
   fixture.fake.listening.add(one);
   fixture.fake.pass(610_000);
@@ -424,7 +424,7 @@ test('a module whose inputs exceed the message size limit fails with LIMIT_EXCEE
   assert.equal(last.outcome?.error?.code, 'LIMIT_EXCEEDED');
 });
 
-test('resends Stop for a concurrency-limited claim, and holds its permit until the node replies', () => {
+test('a stop request is resent, and the module counts against its concurrency limit until the node replies', () => {
   const nas: ModuleSketch = { policy: { limits: [{ key: 'nas', max: 1 }] } };
   const { fixture, claim } = claimed(nas);
   fixture.cell.apply({ type: 'cancel', run: claim.run, reason: '' });
@@ -463,7 +463,7 @@ test('resends Stop for a concurrency-limited claim, and holds its permit until t
   );
 });
 
-test('a claim awaiting replication frees its slots with a single log entry', () => {
+test('a single log entry frees the slots of a module that is waiting for artifact replication', () => {
   const fixture = new Fixture();
   const [session, other] = fixture.sessions;
   fixture.commit({ type: 'nodeDrain', now: fixture.cell.now, node: two, on: true });
@@ -498,7 +498,7 @@ test('a claim awaiting replication frees its slots with a single log entry', () 
   );
 });
 
-test('does not stop a module awaiting replication when its node reconnects and its limit is full', () => {
+test('a module awaiting replication is not stopped on reconnection, even if its concurrency limit is reached', () => {
   const { fixture, claim } = claimed({
     effectful: true,
     policy: { limits: [{ key: 'nas', max: 1 }] },
@@ -562,7 +562,7 @@ test('a disconnected node keeps its concurrency-limited claims until its session
   }
 });
 
-test('hedges a slow module on an idle node, and the first result stops the other execution', () => {
+test('a slow module is hedged on an idle node, and the slower execution is stopped', () => {
   const { fixture, claim } = claimed({ durationMs: 1_000, policy: { hedgeFactor: 2 } });
   fixture.leader.sessions.get(fixture.sessions[1])!.slots = 4;
   fixture.cell.now += 1_900;
@@ -603,7 +603,7 @@ test('hedges a slow module on an idle node, and the first result stops the other
   assert.equal(fixture.cell.module(claim.run, 0).phase, 'succeeded');
 });
 
-test('requeues a claim instead of reassigning it while its dependency is rebuilt', () => {
+test('a module is requeued instead of reassigned while its dependency is being rebuilt', () => {
   const fixture = new Fixture();
   const { cell, leader, sessions } = fixture;
   const takes: ModuleSketch = {

@@ -27,19 +27,19 @@ function first(loads: Readonly<Record<string, number>>, self: string, busy = '')
   return cell.state.sessions.get(claim!.session)!.nodeId;
 }
 
-test("prefers the leader's own node in a tie", () => {
+test("the planner prefers the leader's node when nodes are otherwise equal", () => {
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'b'), 'b');
   assert.equal(first({ a: 0.8, b: 1, c: 1.2 }, 'b'), 'b', 'noise of the averages');
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'nobody'), 'a', 'the oldest session');
 });
 
-test('prefers other nodes that have more free capacity or much lower load', () => {
+test('the planner prefers another node to the leader if it has more free capacity or much lower load', () => {
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'b', 'b'), 'a');
   assert.equal(first({ a: 2, b: 2, c: 0.3 }, 'b'), 'c');
   assert.equal(first({ a: 1.5, b: 2, c: 1.4 }, 'b'), 'c');
 });
 
-test('excludes stopping, offline and released nodes', () => {
+test('the planner skips nodes that are stopping, are offline or have had their claims released', () => {
   const cell = new TestCell();
   const sessions = new LeaderSessions();
   const ids = ['a', 'b', 'c', 'd'].map((name) => sessions.open(cell.state, cell.open(name), 0)!);
@@ -52,7 +52,7 @@ test('excludes stopping, offline and released nodes', () => {
   );
 });
 
-test('a new leader stops assigning work to unconfirmed sessions once an inherited session ends', () => {
+test('after a session from an earlier term ends, a new leader assigns work only to nodes that have responded', () => {
   const cell = new TestCell();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => cell.open(name));
   const sessions = new LeaderSessions();

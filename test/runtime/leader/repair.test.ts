@@ -52,7 +52,7 @@ class Lab extends Scene {
   }
 }
 
-test("replicates a single node's files to a joining node, and only then reports them as safe", () => {
+test('files in a single-node cluster are reported as safe only after they are copied to a new node', () => {
   const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first, second, cluster } = lab;
   lab.produce();
@@ -98,7 +98,7 @@ test('a node restart does not trigger re-replication', () => {
   assert.deepEqual(counts(), before);
 });
 
-test('restores a deleted replica, including a single file of a list', () => {
+test('a deleted replica is restored, even if it is one file of a multi-file artifact', () => {
   const lab = new Lab({ nodes: 2 });
   lab.produce(8);
   const { second } = lab;
@@ -115,7 +115,7 @@ test('restores a deleted replica, including a single file of a list', () => {
   }
 });
 
-test('a repair reports a full disk and waits for space instead of evicting files', () => {
+test('re-replication reports a full disk and waits for space instead of evicting files', () => {
   const lab = new Lab({ nodes: 2, absent: 1, storage: { blobRecentMs: 1000 } });
   const { second } = lab;
   lab.produce();
@@ -135,7 +135,7 @@ test('a repair reports a full disk and waits for space instead of evicting files
   lab.untilRepaired(cids);
 });
 
-test('a repair preserves the last-used time of files', () => {
+test('re-replication preserves the last-used time of files', () => {
   const lab = new Lab({ nodes: 2, absent: 1, storage: { blobRecentMs: 1000 } });
   const { first, second } = lab;
   lab.produce();
@@ -149,7 +149,7 @@ test('a repair preserves the last-used time of files', () => {
   for (const [at, usedAt] of times(second).entries()) assert.ok(usedAt - before[at]! < 3000);
 });
 
-test('files past their retention are not copied', () => {
+test('files whose retention period has expired are not re-replicated', () => {
   const lab = new Lab({ nodes: 2, absent: 1, blobRetentionMs: 2000 });
   lab.produce();
   lab.boot(lab.second);
@@ -159,7 +159,7 @@ test('files past their retention are not copied', () => {
   assert.equal(lab.status().replication?.singleCopyFiles, 0);
 });
 
-test('a repair respects its rate limit', () => {
+test('re-replication respects its rate limit', () => {
   const lab = new Lab({ nodes: 2, absent: 1, slots: 8 });
   const { second, cluster } = lab;
   lab.produce(6, LARGE_OUTPUT);
@@ -172,7 +172,7 @@ test('a repair respects its rate limit', () => {
   assert.ok(cluster.kernel.now - startedAt >= leastMs, `${cluster.kernel.now - startedAt} ms`);
 });
 
-test('a departing node transfers its logs to a node that has just joined', () => {
+test('a departing node transfers its module logs to a node that has just joined', () => {
   const lab = new Lab();
   const { first, second } = lab;
   lab.produce();
@@ -203,7 +203,7 @@ test('the cluster stays healthy when an offline roaming node has the only copy o
   assert.ok(replication!.awayFiles! >= 8);
 });
 
-test('files on an offline node are counted, and a failed download names that node', () => {
+test('files held only by an offline node are reported, and the download error names that node', () => {
   const lab = new Lab({ nodes: 2, absent: 1, takeover: 'two' });
   const { first, second } = lab;
   lab.produce();

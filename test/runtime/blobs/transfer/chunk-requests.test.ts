@@ -53,7 +53,7 @@ class Fixture {
   }
 }
 
-test('a request does not time out while it waits behind another response', () => {
+test('a chunk request does not time out while it is queued behind another response', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('second');
@@ -66,7 +66,7 @@ test('a request does not time out while it waits behind another response', () =>
   assert.deepEqual(one.ends, ['first stalled', 'second stalled']);
 });
 
-test('retries a lost request even if the source is busy', () => {
+test('retries a lost chunk request even if the source node is busy', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('lost');
@@ -77,7 +77,7 @@ test('retries a lost request even if the source is busy', () => {
   assert.deepEqual(one.ends, ['lost stalled']);
 });
 
-test('rejects a response that is too long or makes no progress', () => {
+test('rejects a chunk response that is too long or makes no progress', () => {
   const one = new Fixture();
   one.ask('long');
   one.piece(0, 0, 50, 101);

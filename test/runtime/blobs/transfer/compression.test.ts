@@ -88,7 +88,7 @@ test('incompressible data adds no overhead on a slow link', () => {
   assert.ok(ms < 1.01 * plain.ms, `${ms} ms instead of ${plain.ms}`);
 });
 
-test('stops trying to compress a large incompressible file [full]', (t) => {
+test('the sender stops trying to compress a large incompressible file [full]', (t) => {
   const tries = t.mock.method(SimCompressor.prototype, 'compress').mock;
   way('in vain for long', fileOf(randomBytes(96 * MIB)), [true, true], {
     network: { bytesPerMs: 50_000 },
@@ -97,7 +97,7 @@ test('stops trying to compress a large incompressible file [full]', (t) => {
   assert.ok(tries.callCount() >= 8 && tries.callCount() <= 16, `${tries.callCount()} tries`);
 });
 
-test('compresses the compressible part of a mixed file', () => {
+test('compresses the compressible sections of a partly incompressible file', () => {
   const bytes = new Uint8Array(16 * MIB);
   for (let at = 0; at < bytes.byteLength; at += 2 * BLOB_CHUNK_BYTES)
     bytes.set(randomBytes(BLOB_CHUNK_BYTES), at);
@@ -105,7 +105,7 @@ test('compresses the compressible part of a mixed file', () => {
   assert.ok(sent > 8 * MIB && sent < 10 * MIB, `${sent} bytes`);
 });
 
-test('never stalls the link when compression is slower than sending [full]', () => {
+test('a transfer does not stall when compression is slower than the network [full]', () => {
   const one = file(12 * MIB);
   const plain = way('plain', one, [false, true]);
   for (const slowness of [10, 30, 100, 1000]) {
@@ -122,14 +122,14 @@ test('never stalls the link when compression is slower than sending [full]', () 
   }
 });
 
-test('does not compress on a fast link', () => {
+test('sends files uncompressed over a fast link', () => {
   const { compressed } = way('fast', file(12 * MIB), [true, true], {
     network: { bytesPerMs: 1_000_000 },
   });
   assert.equal(compressed, 0);
 });
 
-test('sends files uncompressed if either node lacks compression [full]', () => {
+test('sends files uncompressed if either node does not support compression [full]', () => {
   const one = file(9 * MIB);
   for (const can of [
     [false, true],
@@ -156,7 +156,7 @@ const hostile: Readonly<Record<string, (piece: Piece & { rawBytes: number }) => 
 };
 
 for (const [what, change] of Object.entries(hostile)) {
-  test(`stops using a node that sends ${what}, and still fetches the right content`, () => {
+  test(`a download avoids a node that sends ${what}, and still gets the correct content`, () => {
     const lab = new Lab(`hostile ${what}`, 3, SLOW);
     const [a, b, c] = lab.cluster.nodes as [SimNode, SimNode, SimNode];
     const one = file(9 * MIB);
@@ -238,7 +238,7 @@ test('the rate limit applies to compressed bytes', () => {
   assert.ok(ms < 100, `${ms} ms`);
 });
 
-test('sends pieces intact and in order, however long each takes to compress [full]', () => {
+test('blob data is sent intact and in order even if compression times vary [full]', () => {
   fc.assert(
     fc.property(
       fc.nat(),
@@ -300,7 +300,7 @@ test('sends pieces intact and in order, however long each takes to compress [ful
   );
 });
 
-test('the simulated compressor round-trips runs of bytes', () => {
+test('the simulated compressor round-trips sequences of repeated bytes', () => {
   const compressor = new SimCompressor(new FakeContext().process);
   fc.assert(
     fc.property(

@@ -45,7 +45,7 @@ class Wanted implements Pick<Blobs, 'fetch'> {
   }
 }
 
-test('fetches every blob once with bounded concurrency', () => {
+test('a bulk download fetches each blob once, with limited concurrency', () => {
   const wanted = new Wanted();
   const ended: unknown[] = [];
   let bytes = 0;
@@ -64,7 +64,7 @@ test('fetches every blob once with bounded concurrency', () => {
   );
 });
 
-test('skips 100,000 local blobs without overflowing the stack', () => {
+test('a bulk download skips 100,000 local blobs without overflowing the stack', () => {
   const wanted = new Wanted();
   for (const cid of names(100_000)) wanted.here.add(cid);
   let ended = 0;
@@ -72,13 +72,13 @@ test('skips 100,000 local blobs without overflowing the stack', () => {
   assert.deepEqual([ended, wanted.asked], [1, 100_000]);
 });
 
-test('handles an empty list', () => {
+test('a bulk download of an empty list succeeds', () => {
   let ended = 0;
   fetchAll(new Wanted(), [], {}, () => ended++);
   assert.equal(ended, 1);
 });
 
-test('reports the first failed blob and cancels the others, newest first', () => {
+test('a bulk download reports its first failure and cancels the remaining requests, newest first', () => {
   const wanted = new Wanted();
   const ended: unknown[] = [];
   fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, (error, cid) =>
@@ -96,7 +96,7 @@ test('reports the first failed blob and cancels the others, newest first', () =>
   assert.equal(wanted.asked, FETCHES_QUEUED_AT_ONCE, 'nothing is wished for after it');
 });
 
-test('cancellation drops all requests without invoking the callback', () => {
+test('cancelling a bulk download drops all requests without invoking the callback', () => {
   const wanted = new Wanted();
   const giveUp = fetchAll(wanted, names(2 * FETCHES_QUEUED_AT_ONCE), {}, () =>
     assert.fail('nobody wants to hear'),

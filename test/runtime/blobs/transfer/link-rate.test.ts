@@ -23,7 +23,7 @@ function carried(kibPerMs: number, aheadKib: number, lookEveryMs: number): LinkR
   return line;
 }
 
-test('measures the link rate while the queue stays non-empty between samples', () => {
+test('link throughput is measured while the send queue stays non-empty', () => {
   for (const kibPerMs of [1, 10, 100]) {
     const bytesPerMs = carried(kibPerMs, 1024, 5).bytesPerMs(1000);
     assert.ok(
@@ -33,12 +33,12 @@ test('measures the link rate while the queue stays non-empty between samples', (
   }
 });
 
-test('does not consider a link slow if its queue empties between samples', () => {
+test('a link is not considered slow if its send queue empties between samples', () => {
   assert.equal(carried(1000, 1024, 5).bytesPerMs(1000), Infinity);
   assert.equal(carried(10, 256, 100).bytesPerMs(1000), Infinity);
 });
 
-test('occasional requests give no rate estimate, even if they overlap', () => {
+test('occasional requests do not produce a throughput estimate, even if they overlap', () => {
   const line = new LinkRate();
   for (let now = 0; now < 10_000; now += 200) {
     line.look(0, now);
@@ -48,7 +48,7 @@ test('occasional requests give no rate estimate, even if they overlap', () => {
   assert.equal(line.bytesPerMs(10_000), Infinity);
 });
 
-test('an estimate expires without new samples', () => {
+test('a link throughput estimate expires if there are no new samples', () => {
   const line = carried(1, 1024, 5);
   assert.ok(line.bytesPerMs(1000 + LINK_RATE_TTL_MS / 2) < Infinity);
   assert.equal(line.bytesPerMs(1000 + LINK_RATE_TTL_MS), Infinity);

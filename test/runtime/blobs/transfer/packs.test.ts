@@ -66,7 +66,7 @@ class PackLab extends Lab {
   }
 }
 
-test('fetches small files in packs to reduce the number of requests', () => {
+test('fetches small files in batches to reduce the number of requests', () => {
   const lab = new PackLab('packs');
   lab.assertAll(lab.fetchAll(), 20_000);
   // The first blobs are fetched individually, until a source is known.
@@ -74,7 +74,7 @@ test('fetches small files in packs to reduce the number of requests', () => {
   assert.ok((lab.said.get('want') ?? 0) < COUNT / 4, JSON.stringify([...lab.said]));
 });
 
-test('fetches missing, oversized or damaged pack entries individually or from other nodes', () => {
+test('missing, oversized or corrupt files in a batch are fetched individually or from other nodes', () => {
   const lab = new PackLab('gaps', [0, 1], (i) => (i % 50 === 7 ? 200_000 + i : 1000 + i));
   const [a] = lab.cluster.nodes as [SimNode];
   for (const [i, { cid }] of lab.files.entries()) {
@@ -90,7 +90,7 @@ test('fetches missing, oversized or damaged pack entries individually or from ot
   );
 });
 
-test('a pack fetch fails over when its source dies', () => {
+test('a batch download switches to another node when its source dies', () => {
   const lab = new PackLab('dies', [0, 1]);
   const [a] = lab.cluster.nodes as [SimNode];
   const fetches = lab.fetchAll();
@@ -99,7 +99,7 @@ test('a pack fetch fails over when its source dies', () => {
   lab.assertAll(fetches, 60_000);
 });
 
-test('falls back to single files if a node sends no pack, and retries packs later', () => {
+test('downloads files individually if a batch request fails, and tries batching again later', () => {
   const lab = new PackLab('silent', [0]);
   const { blobs } = lab.cluster.nodes[0]!.runtime!;
   const receive = blobs.receive.bind(blobs);
@@ -118,7 +118,7 @@ test('falls back to single files if a node sends no pack, and retries packs late
   assert.ok(lab.said.get('wantPack')! > asked);
 });
 
-test('stops requesting packs from a node that lacks the files', () => {
+test('stops sending batch requests to a node that does not have the files', () => {
   const lab = new PackLab('hearsay', [0], undefined, 3000);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   let came = 0;
@@ -131,7 +131,7 @@ test('stops requesting packs from a node that lacks the files', () => {
   assert.ok(lab.said.get('want')! < lab.files.length / 3, JSON.stringify([...lab.said]));
 });
 
-test('an urgent fetch does not wait for background packs', () => {
+test('an urgent download does not wait for background batch downloads', () => {
   const lab = new PackLab('urgent');
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   const { blobs } = a.runtime!;
@@ -162,7 +162,7 @@ test('an urgent fetch does not wait for background packs', () => {
   lab.until('what is waited for', () => came === waited.length, RESPONSE_STALL_MS / 2);
 });
 
-test('holds only one pack or manifest in memory per requester', () => {
+test('a node holds only one file batch or manifest in memory per requester', () => {
   const asker = nodeId('asker');
   const sent: Extract<BlobMessage, { type: 'piece' }>[] = [];
   const fake = new FakeContext();
@@ -204,7 +204,7 @@ test('holds only one pack or manifest in memory per requester', () => {
   assert.ok(loaded <= 2, `${loaded} manifests`);
 });
 
-test('does not store a cancelled blob, and fetches it if it is requested again', () => {
+test('a blob is not stored if its download is cancelled, but can be fetched again later', () => {
   const lab = new PackLab('back');
   const { blobs } = lab.wanter.runtime!;
   const takeBack = new Map<Cid, () => void>();

@@ -20,7 +20,7 @@ function pieceOf(id: number, rawBytes: number | null, bytes = Uint8Array.of(id &
   return { type: 'piece', id, offset: 0, total: BLOB_PIECE_BYTES, bytes, rawBytes };
 }
 
-test('delivers all pieces intact and in order, at most one per turn', () => {
+test('compressed blob messages are delivered intact and in order, at most one per event loop iteration', () => {
   const raw = fc.oneof(
     fc.constant(null),
     fc.integer({ min: 2, max: BLOB_PIECE_BYTES }),
@@ -60,7 +60,7 @@ test('delivers all pieces intact and in order, at most one per turn', () => {
   );
 });
 
-test('an uncompressed piece waits only behind compressed ones', () => {
+test('an uncompressed blob message is delivered immediately unless compressed messages are ahead of it', () => {
   const fake = new FakeContext();
   const taken: number[] = [];
   const queue = new PieceQueue(fake.context, (_from, { id }) => taken.push(id));
@@ -75,7 +75,7 @@ test('an uncompressed piece waits only behind compressed ones', () => {
   assert.deepEqual(taken, [0, 1, 2, 3, 4, 5, 6, 7, 8]);
 });
 
-test('excess pieces from a peer do not accumulate in memory', () => {
+test('excess blob data from a peer does not accumulate in memory', () => {
   const fake = new FakeContext();
   const queue = new PieceQueue(fake.context, () => undefined);
   const bytes = new Uint8Array(1000);

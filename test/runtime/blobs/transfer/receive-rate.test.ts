@@ -51,7 +51,7 @@ class Fixture {
   }
 }
 
-test('has no estimate before a full sample, and ignores idle time between responses', () => {
+test('throughput measurement needs a complete sample, and ignores idle time between responses', () => {
   const one = new Fixture();
   one.answer(one.ask(half), half, 100);
   assert.equal(one.rate, 0);
@@ -60,7 +60,7 @@ test('has no estimate before a full sample, and ignores idle time between respon
   assert.equal(one.rate, RATE_SAMPLE_BYTES / 0.4);
 });
 
-test('counts the time of overlapping responses once', () => {
+test('throughput measurement does not double-count the time when responses overlap', () => {
   const one = new Fixture();
   const [first, second] = [one.ask(half), one.ask(half)];
   one.answer(first, half, 200);
@@ -68,14 +68,14 @@ test('counts the time of overlapping responses once', () => {
   assert.equal(one.rate, RATE_SAMPLE_BYTES / 0.4);
 });
 
-test('later samples adjust the estimate gradually', () => {
+test('new samples adjust the throughput estimate gradually', () => {
   const one = new Fixture();
   one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 1_000);
   one.answer(one.ask(RATE_SAMPLE_BYTES), RATE_SAMPLE_BYTES, 500);
   assert.equal(one.rate, Math.round(RATE_SAMPLE_BYTES * 1.3));
 });
 
-test('ignores short responses, and stops timing abandoned ones', () => {
+test('throughput measurement ignores short responses and stops timing abandoned responses', () => {
   const one = new Fixture();
   for (let n = 0; n < 100; n++)
     one.answer(one.ask(RATE_RESPONSE_BYTES_MIN - 1), RATE_RESPONSE_BYTES_MIN - 1, 1_000);

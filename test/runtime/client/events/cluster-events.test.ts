@@ -16,7 +16,7 @@ const words = (event: Told): string =>
     ? [event.type, event.change, ...event.nodes, event.note].join(' ').trim()
     : `${event.type} ${event.phase}`;
 
-test('delivers events in a consistent order, and filters them for run subscribers', () => {
+test('cluster events are delivered in a consistent order, and can be filtered by run', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const push = (): void => feed.push(cell.index, cell.events, cell.state);

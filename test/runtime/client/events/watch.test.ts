@@ -50,7 +50,7 @@ const phases = (events: readonly RunEvent[]): string[] =>
 const rising = (events: readonly RunEvent[]): boolean =>
   events.every(({ sequence }, at) => at === 0 || sequence >= events[at - 1]!.sequence);
 
-test('feed: reports pause and resume, both live and as current state', () => {
+test('the event feed reports pausing and resuming both as events and in the current state', () => {
   const followed = new Followed();
   const run = followed.submit();
   const pause = (on: boolean, reason = ''): void => {
@@ -76,7 +76,7 @@ test('feed: reports pause and resume, both live and as current state', () => {
   assert.deepEqual(phases(late).slice(3), ['run running', 'module succeeded', 'run succeeded']);
 });
 
-test('feed: subscribing to the end of a run delivers only its final event', () => {
+test('a subscriber waiting for a run to finish receives only the final event', () => {
   const followed = new Followed();
   const [run, other] = [followed.submit(), followed.submit()];
   const watch = (): RunEvent[] => {
@@ -94,7 +94,7 @@ test('feed: subscribing to the end of a run delivers only its final event', () =
   assert.deepEqual(phases(watch()), ['run succeeded']);
 });
 
-test('feed: reports when a module is hedged and when one of its executions ends', () => {
+test('the event feed reports when a module is hedged and when one of its executions ends', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const [a, b] = [cell.open('a'), cell.open('b')];
@@ -138,7 +138,7 @@ test('feed: reports when a module is hedged and when one of its executions ends'
   );
 });
 
-test('feed: replays history from any point, then streams live events for that run only', () => {
+test("the event feed replays a run's history from any point, then streams its new events", () => {
   const followed = new Followed();
   const run = followed.submit();
   const other = followed.submit();
@@ -164,7 +164,7 @@ test('feed: replays history from any point, then streams live events for that ru
   assert.equal(heard.length, 4);
 });
 
-test('feed: sends the current run state in place of compacted events', () => {
+test('the event feed sends the current run state if earlier events have been compacted', () => {
   const followed = new Followed();
   const run = followed.submit();
   const heard: RunEvent[] = [];
@@ -185,7 +185,7 @@ test('feed: sends the current run state in place of compacted events', () => {
   assert.equal(heard.length, known, 'told once');
 });
 
-test('feed: a lagging node does not repeat events that another node delivered', () => {
+test('a lagging node does not repeat events that another node delivered', () => {
   const followed = new Followed();
   const run = followed.submit();
   const heard: RunEvent[] = [];
@@ -264,7 +264,7 @@ function passBoth(made: Pair, ms: number): void {
   }
 }
 
-test('a node without a log delivers all events in order', () => {
+test('a node that stores no log still delivers all events in order', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -315,7 +315,7 @@ test('resends events that were lost when a connection closed', () => {
   assert.deepEqual(phases(heard).slice(-2), ['module succeeded', 'run succeeded']);
 });
 
-test('resends silently lost events on a later renewal', () => {
+test('events that were silently dropped are resent when the subscription is renewed', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -330,7 +330,7 @@ test('resends silently lost events on a later renewal', () => {
   ]);
 });
 
-test('resubscribes when a node reports that it lost its log', () => {
+test('an event subscriber resubscribes when the serving node reports that it lost its log', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard = follow(made, run);
@@ -342,7 +342,7 @@ test('resubscribes when a node reports that it lost its log', () => {
   assert.deepEqual(phases(heard).slice(-2), ['module succeeded', 'run succeeded']);
 });
 
-test('ignores events from the wrong node or after the subscription has ended', () => {
+test('a subscriber ignores events from the wrong node or after the subscription has ended', () => {
   const made = pair();
   const run = made.followed.submit();
   const heard: RunEvent[] = [];
@@ -373,7 +373,7 @@ test('a subscription expires on the server unless it is renewed', () => {
   assert.deepEqual(made.server.takeWork(), []);
 });
 
-test('feed: delivers thousands of completions in batches shared by all subscribers', () => {
+test('the event feed delivers thousands of completion events in batches shared by all subscribers', () => {
   const turns: (() => void)[] = [];
   const feed = new EventFeed({ later: (turn) => turns.push(turn), stepsPerTurn: 20_000 });
   const cell = new TestCell();

@@ -91,7 +91,7 @@ test('a module of a cancelled run reports its remaining grace period', async () 
   assert.equal((await within(cluster, api.explain(runId, 'a'))).summary, 'the run was cancelled');
 });
 
-test('a queue pause blocks new work, survives a leader change and appears in every view', async () => {
+test('pausing the queue blocks new work, survives a leader change and is shown in every status view', async () => {
   const cluster = steadyCluster({ seed: 'pause-queue', nodes: 3 });
   const [node] = cluster.nodes.filter((other) => other !== leaderOf(cluster));
   const api = apiOf(node!);
@@ -188,7 +188,7 @@ test('every node reports when a mutex or an unavailable node is blocking a modul
   await assert.rejects(within(cluster, apis[0]!.explain(runId, '')), code('MODULE_NOT_FOUND'));
 });
 
-test('without a quorum, a node reports its local state and no leader', async () => {
+test('without a quorum, a node returns its local state and reports that there is no leader', async () => {
   const cluster = steadyCluster({ seed: 'leaderless', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   const api = apiOf(node!);
@@ -207,7 +207,7 @@ test('without a quorum, a node reports its local state and no leader', async () 
   );
 });
 
-test('a fully cached run explains why it is waiting', () => {
+test('reports why a run is waiting even though all its results are cached', () => {
   const cell = new Files('a');
   const cached = [module('m', [], { ...makes([], 'o'), cache: true })];
   cell.done(cell.submit(cached), 0, 'a', left('o'));
@@ -225,7 +225,7 @@ test('a fully cached run explains why it is waiting', () => {
   );
 });
 
-test('the explanation for a pending `wait` module lists no nodes', async () => {
+test('no nodes are listed in the explanation of why a `wait` module is pending', async () => {
   const cluster = steadyCluster({ seed: 'closed-wait', nodes: 1 });
   const api = apiOf(cluster.nodes[0]!);
   const wait = { kind: 'event', event: 'go', message: '', durationMs: 0 } as const;

@@ -23,7 +23,7 @@ const holds = (...limits: { key: string; max: number }[]): ModuleSketch => ({
   policy: { priority: 0, limits, hedgeFactor: 0 },
 });
 
-test('reports an empty queue', () => {
+test('the queue status reports an empty queue when there are no runs', () => {
   assert.deepEqual(queueView(new TestCell().state, start), {
     paused: null,
     runs: 0,
@@ -40,7 +40,7 @@ test('reports an empty queue', () => {
   });
 });
 
-test('lists runs waiting in a concurrency group, and the runs that block them', () => {
+test('the queue status lists runs waiting in a concurrency group, and the runs that block them', () => {
   const cell = new TestCell();
   const session = cell.open('x');
   const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'max' } as const;
@@ -72,7 +72,7 @@ test('lists runs waiting in a concurrency group, and the runs that block them', 
   assert.deepEqual(waits(), []);
 });
 
-test('counts unfinished modules by effective priority', () => {
+test('the queue status counts unfinished modules by effective priority', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const plain = cell.submit([module('a'), module('b', [0])]);
@@ -112,7 +112,7 @@ test('a module awaiting a retry counts as delayed, not failed', () => {
   assert.deepEqual(counts(), [0, 0, 1]);
 });
 
-test("determines the oldest queued module by its waiting time, not its run's age", () => {
+test('the oldest queued module is determined by its waiting time, not by the age of its run', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const first = cell.submit([module('a'), module('b', [0])]);
@@ -126,7 +126,7 @@ test("determines the oldest queued module by its waiting time, not its run's age
   );
 });
 
-test('a drained node contributes only its busy slots', () => {
+test('only the busy slots of a drained node count towards cluster capacity', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   cell.open('y');
@@ -137,7 +137,7 @@ test('a drained node contributes only its busy slots', () => {
   assert.deepEqual(queueView(cell.state, cell.now).slots, { total: 1.5, used: 1.5, free: 0 });
 });
 
-test('lists pauses and limits with their holders, even after the run is removed', () => {
+test('the queue status lists pauses and the modules using each limit, even after their run is removed', () => {
   const cell = new TestCell();
   const x = cell.open('x');
   const run = cell.submit([

@@ -13,7 +13,7 @@ import type { RunTable } from '../../../../src/runtime/api.ts';
 import { failed, module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { list, over } from '../../../core/cell/support/foreach-cells.ts';
 
-test("columns match each module's view, and failures include their output", () => {
+test("a run's module table matches the per-module details, and includes the output of failed modules", () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const [first, second] = [cell.open('a'), cell.open('b')];
@@ -64,7 +64,7 @@ test("columns match each module's view, and failures include their output", () =
   );
 });
 
-test('deduplicates identical module requirements', () => {
+test("a run's module table stores identical requirements only once", () => {
   const cell = new TestCell();
   cell.open('a');
   cell.open('b', { capabilities: { labels: { gpu: '' } } });
@@ -87,7 +87,7 @@ test('deduplicates identical module requirements', () => {
   ]);
 });
 
-test('includes item names where available', () => {
+test("a run's module table includes item names where available", () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   cell.open('a');
@@ -101,7 +101,7 @@ test('includes item names where available', () => {
   assert.ok(!('itemNames' in Object(answerQuery(cell.state, unused, 'table', plain.runId))));
 });
 
-test('running modules and limit holders include their item name', () => {
+test('item names are shown for modules that are running or count against a concurrency limit', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a');
@@ -133,7 +133,7 @@ test('a finished run still shows which modules were conditional or allowed to fa
   assert.match(explain(cell.state, number, 0), /; this does not fail the run/);
 });
 
-test('an incrementally built table reflects the state at the time the build started', () => {
+test('an incrementally built module table shows the run as it was when it was requested', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const number = cell.submit([module('one'), module('two')]);

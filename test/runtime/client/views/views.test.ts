@@ -5,7 +5,7 @@ import { Slice } from '../../../../src/core/lib/slice.ts';
 import { nodeWork, runView, runViewInSlices } from '../../../../src/runtime/client/views/views.ts';
 import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 
-test("a module's view shows the execution that produced its result, not the latest claim", () => {
+test("a module's status shows the execution that produced its result, not the latest claim", () => {
   const cell = new TestCell();
   const [first, second] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('one')]);
@@ -18,7 +18,7 @@ test("a module's view shows the execution that produced its result, not the late
   assert.deepEqual([view?.fence, view?.node], [earlier, 'node-a']);
 });
 
-test('both executions of a hedged module appear in module and node views with their start times', () => {
+test('both executions of a hedged module appear in module and node status, with start times', () => {
   const cell = new TestCell();
   const [first, second] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([
@@ -40,7 +40,7 @@ test('both executions of a hedged module appear in module and node views with th
   );
 });
 
-test('an incrementally built view stays consistent if the run ends meanwhile', () => {
+test('a run status report stays consistent if the run ends while the report is being built', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const number = cell.submit([module('one'), module('two'), module('three', [1])]);
