@@ -64,7 +64,7 @@ function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
   return cycles;
 }
 
-test('the cycle finder reports a cycle and ignores a diamond', () => {
+test('the import cycle check reports a cycle but allows a diamond dependency', () => {
   const diamond = { a: ['b', 'c'], b: ['d'], c: ['d'] };
   assert.deepEqual(cyclesIn(new Map(Object.entries(diamond))), []);
   assert.deepEqual(cyclesIn(new Map(Object.entries({ ...diamond, d: ['b'] }))), ['b → d → b']);

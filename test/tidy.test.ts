@@ -50,11 +50,11 @@ function linesWith(
   );
 }
 
-test('finds source files to check', () => {
+test('the style checks find source files to inspect', () => {
   assert.ok(sources.length > 300 && texts.length > sources.length + 10);
 });
 
-test('names are kebab-case', () => {
+test('source file names use kebab-case', () => {
   const odd = sources.filter(
     ({ file }) =>
       !/^[a-z0-9]+(?:-[a-z0-9]+)*(?:\.(?:test|e2e|group|bench|d))?\.ts$/.test(path.basename(file)),
@@ -189,14 +189,14 @@ test('only src/terminal writes to the standard streams', () => {
   assert.deepEqual(linesWith(files, /stdout(?:, |\.write\()JSON\.stringify/), [], 'use printData');
 });
 
-test('exponential delays are computed by backoffMs', () => {
+test('all exponential backoff delays are computed with backoffMs()', () => {
   const program = sources.filter(({ file }) => file.startsWith('src/'));
   const growing =
     /Math\.min\([^?]*(?:\b2 \* [\w.#]*(?:Ms|wait|delay)\b|(?:Ms|_MS\w*) \* (?:2\b|\w+ \*\*))/;
   assert.deepEqual(linesWith(program, growing), [], 'use src/core/lib/backoff.ts');
 });
 
-test('the message of a thrown value is read by errorMessage', () => {
+test('the code always uses errorMessage() to get the message of a caught error', () => {
   const program = sources.filter(({ file }) => /^src\/(?!web\/|errors\.ts)/.test(file));
   assert.deepEqual(linesWith(program, /instanceof Error \? \w+\.message : String\(/), []);
 });
@@ -468,7 +468,7 @@ test('the README starts with the demo and test commands', () => {
   assert.match(readme, /^npm ci && npm test/m);
 });
 
-test('no current rule parses stored message text', () => {
+test('current core and runtime logic never parses the text of stored messages', () => {
   // These display text, replay released levels, or convert the text that those levels stored.
   const readers =
     /^src\/core\/cell\/(?:spec\/sentences\.ts|merge\/released\/|state\/note-codes\.ts)/;

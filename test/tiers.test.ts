@@ -17,21 +17,21 @@ const sources = globSync('test/**/*.ts')
 const filesWhere = (isWrong: (text: string) => boolean): string[] =>
   sources.filter(({ text }) => isWrong(text)).map(({ file }) => file);
 
-test('subtests have no tier tag, because no tier would run them', () => {
+test('subtests have no test tier tag, because tagged subtests would never run', () => {
   assert.deepEqual(
     filesWhere((text) => /(?:\.test|\bstep)\(\s*['"`].*\[(?:full|both)\]/.test(text)),
     [],
   );
 });
 
-test('tests that scale with the tier are tagged to run in both tiers', () => {
+test('tests whose size depends on the test tier are tagged to run in both tiers', () => {
   assert.deepEqual(
     filesWhere((text) => text.includes('byTier(') !== text.includes('[both]')),
     [],
   );
 });
 
-test('the full tier loads a file if it or one of its helpers has a tag', () => {
+test('the full test suite loads a file if the file or one of its helpers contains a tagged test', () => {
   const files = ['seeds', 'ports/transport-conformance', 'kernel/event-heap'];
   assert.deepEqual(
     files.map((name) => mayHaveFullTests(`test/sim/${name}.test.ts`)),
@@ -39,7 +39,7 @@ test('the full tier loads a file if it or one of its helpers has a tag', () => {
   );
 });
 
-test('the tiers divide the end-to-end files between them', () => {
+test('each end-to-end test file is assigned to a test tier', () => {
   assert.deepEqual(endToEndFiles('quick').toSorted(), QUICK_END_TO_END.toSorted());
   assert.deepEqual(
     [...endToEndFiles('quick'), ...endToEndFiles('full')].toSorted(),
@@ -47,7 +47,7 @@ test('the tiers divide the end-to-end files between them', () => {
   );
 });
 
-test('tags select unit tests, and the report names skipped tests and failed files', (t) => {
+test('the test runner selects unit tests by tag and lists skipped tests and failed files', (t) => {
   const directory = mkdtempSync(path.join(realpathSync(tmpdir()), 'skein-tiers-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const file = path.join(directory, 'sample.mjs');

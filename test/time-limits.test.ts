@@ -7,7 +7,7 @@ import path from 'node:path';
 import test from 'node:test';
 import { npmEnvironment, plainEnvironment } from './support/environment.ts';
 
-test('a test file that never yields is stopped, and fails the run', (t) => {
+test('a test file that blocks the event loop is killed and reported as failed', (t) => {
   const directory = mkdtempSync(path.join(tmpdir(), 'skein-stall-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const file = path.join(directory, 'stall.mjs');

@@ -56,7 +56,7 @@ test('every node accepts a run, answers queries about it and reports its complet
   assert.equal((await within(cluster, apis[0]!.runs({ phase: 'failed' }))).length, 0);
 });
 
-test('every node rejects a request key reused for a different submit or rerun', async () => {
+test('every node rejects a request key reused for a different submission or rerun', async () => {
   const cluster = steadyCluster({ seed: 'keys', nodes: 3 });
   const apis = cluster.nodes.map(apiOf);
   const [api] = apis;
@@ -81,7 +81,7 @@ test('every node rejects a request key reused for a different submit or rerun', 
   await isRefused(api!.submit(takes(200), { requestKey: 'again' }));
 });
 
-test('every node immediately resolves the latest run to the last one submitted', async () => {
+test('every node immediately reports a newly submitted run as the latest run', async () => {
   const cluster = steadyCluster({ seed: 'latest', nodes: 4 });
   const apis = cluster.nodes.map(apiOf);
   for (const api of apis)
@@ -94,7 +94,7 @@ test('every node immediately resolves the latest run to the last one submitted',
   }
 });
 
-test('removes a finished run on every node, but not a live run', async () => {
+test('a finished run can be removed from all nodes, but an active run cannot', async () => {
   const cluster = steadyCluster({ seed: 'removed', nodes: 3 });
   cluster.run(LEVEL_MS);
   const apis = cluster.nodes.map(apiOf);
@@ -141,7 +141,7 @@ test('selects modules to rerun by name', async () => {
   );
 });
 
-test('rejections include their error code', async () => {
+test('a rejected API request includes an error code', async () => {
   const cluster = steadyCluster({ seed: 'refusals', nodes: 3 });
   const api = apiOf(cluster.nodes[0]!);
   await assert.rejects(within(cluster, api.run('nothing')), code('RUN_NOT_FOUND'));
@@ -183,7 +183,7 @@ test('retrying a cancellation after a lost reply succeeds unless the run ended f
   }
 });
 
-test('a wait ends when its signal aborts or the node stops', async () => {
+test('waiting for a run ends when the caller aborts or the node stops', async () => {
   const cluster = steadyCluster({ seed: 'waiting', nodes: 1 });
   const [node] = cluster.nodes;
   const api = apiOf(node!);
@@ -201,7 +201,7 @@ test('a wait ends when its signal aborts or the node stops', async () => {
   await assert.rejects(within(cluster, api.submit(takes(1))), code('NODE_STOPPING'));
 });
 
-test('a write without a quorum reports an error, and a later retry finds the run by its key', async () => {
+test('a submission without a quorum reports an error, and a retry finds the run by its request key', async () => {
   const cluster = steadyCluster({ seed: 'no-quorum', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   for (const other of others) cluster.crashNode(other, 'process');

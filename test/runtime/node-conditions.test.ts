@@ -36,7 +36,7 @@ test('repeated reports of a node condition are merged, keeping the latest messag
   );
 });
 
-test('a condition without an explicit end expires after its last report', () => {
+test('a node condition that is never cleared expires once it is no longer reported', () => {
   const { notes, clock, troubles } = fixture();
   troubles.report('exhausted', 'no process could be started', 1_000);
   clock.at += 900;

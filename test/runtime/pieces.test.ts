@@ -20,7 +20,7 @@ import { FakeContext } from './fake-context.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 
-test('Assembler: joins ordered parts, but not after a gap, a restart or an overflow', () => {
+test('Assembler: reassembles a message from ordered fragments unless there is a gap, restart or overflow', () => {
   const assembler = new Assembler(4);
   assert.deepEqual(assembler.add('a', 0, 1, bytes(1)), bytes(1));
   assert.equal(assembler.add('a', 0, 1, bytes(1, 2, 3, 4, 5)), undefined);
@@ -46,7 +46,7 @@ test('Assembler: evicts the oldest of more than 256 incomplete messages', () => 
   assert.deepEqual(assembler.add('1', 1, 2, bytes(2)), bytes(1, 2));
 });
 
-test('SpecCache: accepts only in-order slices, and does not decode a known spec again', () => {
+test('SpecCache: accepts fragments only in order and decodes each run specification once', () => {
   const cache = new SpecCache(new FakeContext().context, () =>
     assert.fail('it is small: it is there at once'),
   );
@@ -64,7 +64,7 @@ test('SpecCache: accepts only in-order slices, and does not decode a known spec 
   assert.equal(cache.get(5), undefined);
 });
 
-test('SpecCache: decodes a large spec on demand over many turns', () => {
+test('SpecCache: decodes a large run specification incrementally and on demand', () => {
   const fake = new FakeContext();
   const decoded: number[] = [];
   const cache = new SpecCache(fake.context, (run) => void decoded.push(run));
@@ -80,7 +80,7 @@ test('SpecCache: decodes a large spec on demand over many turns', () => {
   assert.equal(cache.get(5)?.spec.modules.length, 5000);
 });
 
-test('SpecCache: drops an undecodable spec, and accepts it if resent', () => {
+test('SpecCache: discards a run specification that cannot be decoded, but accepts a resent copy', () => {
   const fake = new FakeContext();
   const cache = new SpecCache(fake.context, () => undefined);
   const encoded = encodeSpec(spec(Array.from({ length: 5000 }, (_, i) => module(`m${i}`))));
@@ -99,7 +99,7 @@ test('SpecCache: drops an undecodable spec, and accepts it if resent', () => {
   assert.ok(cache.get(5));
 });
 
-test('SpecCache: limits incomplete specs and declared sizes', () => {
+test('SpecCache: limits the number and declared size of partially received run specifications', () => {
   const cache = new SpecCache(new FakeContext().context, () => undefined);
   const encoded = encodeSpec(spec([module('one')]));
   const runId = 'run' as RunId;
@@ -187,7 +187,7 @@ test('LogClock: jumps forward or pauses to follow a wall clock change while idle
   assert.equal(pass(500, true), 500);
 });
 
-test('LogClock: a majority of clocks overrides the log and the local clock', () => {
+test('LogClock: prefers the time on a majority of nodes to log timestamps and the local clock', () => {
   const machine = clocks(20_000 * DAY_MS);
   const clock = new LogClock(machine);
   clock.observe(30_000 * DAY_MS);
@@ -212,7 +212,7 @@ test('pollClocks: returns the median time and the number of clocks that agree', 
   assert.equal(isMajority({ aheadMs: 0, agreeing: 2, asked: 3 }), true);
 });
 
-test('LogClock: never falls behind entries applied after the election', () => {
+test('LogClock: never returns a time earlier than that of an entry applied after the election', () => {
   const machine = clocks(1000);
   const clock = new LogClock(machine);
   clock.elected(900);
@@ -225,7 +225,7 @@ test('LogClock: never falls behind entries applied after the election', () => {
   );
 });
 
-test('SuspendWatch: a stall blocks a node only if it is the leader and the stall lasts an election timeout', () => {
+test('SuspendWatch: reports a blocked process only if the leader stalls for an election timeout', () => {
   const fake = new FakeContext();
   const told: string[] = [];
   new SuspendWatch(fake.context, {
@@ -248,7 +248,7 @@ test('SuspendWatch: a stall blocks a node only if it is the leader and the stall
   assert.match(fake.notes[0]!.message, /was blocked for/);
 });
 
-test('SuspendWatch: reports a suspend once, to the first caller', () => {
+test('SuspendWatch: reports a system suspend once, to the first caller', () => {
   const fake = new FakeContext();
   let suspended = 0;
   const watch = new SuspendWatch(fake.context, {
@@ -273,7 +273,7 @@ test('SuspendWatch: reports a suspend once, to the first caller', () => {
   );
 });
 
-test('SuspendWatch: does not mistake a wall clock change for a suspend', () => {
+test('SuspendWatch: does not mistake a wall clock change for a system suspend', () => {
   const fake = new FakeContext();
   const told: string[] = [];
   new SuspendWatch(fake.context, {

@@ -7,7 +7,7 @@ import { ResultOutbox } from '../../src/runtime/worker/result-outbox.ts';
 import { WatchClient } from '../../src/runtime/client/events/watch.ts';
 import { FakeContext } from './fake-context.ts';
 
-test('a routine sleeps until it is woken, and sleeps again when its work is done', () => {
+test('a background task sleeps until it is woken, and sleeps again when its work is done', () => {
   const { context, kernel } = new FakeContext();
   const at: number[] = [];
   let left = 3;
@@ -33,7 +33,7 @@ test('a routine sleeps until it is woken, and sleeps again when its work is done
   assert.deepEqual(at.slice(3), [5100]);
 });
 
-test('a routine that cancels itself does not run again', () => {
+test('a background task that cancels itself does not run again', () => {
   const { context, kernel } = new FakeContext();
   let count = 0;
   const routine = context.every(
@@ -47,7 +47,7 @@ test('a routine that cancels itself does not run again', () => {
   assert.equal(count, 3);
 });
 
-test('a routine stops when its node stops', () => {
+test('a background task stops when its node stops', () => {
   const { context, kernel } = new FakeContext();
   let count = 0;
   const work = (): boolean => {
@@ -64,7 +64,7 @@ test('a routine stops when its node stops', () => {
   assert.equal(count, 2);
 });
 
-test('an idle gateway, result outbox and watch client schedule no timers', () => {
+test('the components that forward requests, send results and watch runs set no timers while idle', () => {
   const { context, kernel } = new FakeContext();
   const target = (): { cell: ''; node: '' } => ({ cell: '', node: '' });
   const gateway = new Gateway(context, {

@@ -31,12 +31,12 @@ function served(turns: ResponseQueue<Answer>): string {
   return order.join(' ');
 }
 
-test('a small blob does not wait for a large one, and responses for one blob do not interleave', () => {
+test('a small blob transfer is not blocked by a large one', () => {
   assert.equal(served(turnsOf([1, 'large', 3], [2, 'large', 2], [3, 'small', 1])), '1 3 1 1 2 2');
   assert.equal(served(turnsOf([1, 'a', 2], [2, 'b', 2])), '1 2 1 2');
 });
 
-test('does not serve a cancelled request, wherever it is in the queue', () => {
+test('a cancelled blob request is not served, regardless of its position in the queue', () => {
   const turns = turnsOf([1, 'a', 1], [2, 'a', 1], [3, 'b', 1]);
   turns.remove(2);
   turns.remove(9);
@@ -45,7 +45,7 @@ test('does not serve a cancelled request, wherever it is in the queue', () => {
   assert.equal(turns.first(), undefined);
 });
 
-test('sends each piece once, in request order per blob', () => {
+test('each requested range of a blob is sent once, in the order requested', () => {
   const asked = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: 1, max: 4 })), {
     maxLength: 12,
   });

@@ -6,7 +6,7 @@ import type { SimNode } from '../../sim/sim-node.ts';
 
 const DAY_MS = 86_400_000;
 
-test('handles a leader whose clock is eight days ahead after a full cluster restart', () => {
+test('a restarted cluster tolerates a leader whose clock is eight days ahead', () => {
   const lines: string[] = [];
   const stage = new Stage(
     { seed: 'wrong clock', mutants: new Set(), print: (line) => void lines.push(line) },

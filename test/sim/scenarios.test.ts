@@ -96,7 +96,7 @@ const FOLDER = new URL('../../sim/scenarios/', import.meta.url);
 for (const scenario of scenarios) {
   const { name, proof } = scenario;
   for (const seed of SEEDS) {
-    test(`${name}, seed ${seed}${SLOW.has(name) ? ' [full]' : ''}`, () => {
+    test(`the ${name} scenario passes with seed ${seed}${SLOW.has(name) ? ' [full]' : ''}`, () => {
       const { violation } = playScenario(scenario, { seed, mutants: new Set() });
       assert.equal(
         violation,
@@ -123,7 +123,7 @@ for (const scenario of scenarios) {
   });
 }
 
-test('scenarios cover basic scheduling and the known failures of other systems', () => {
+test('simulator scenarios cover basic scheduling and the known failures of other systems', () => {
   const required = [
     'added-while-down',
     'applied-once',
@@ -168,7 +168,7 @@ test('scenarios cover basic scheduling and the known failures of other systems',
   for (const name of required) assert.equal(scenarioNamed(name).name, name);
 });
 
-test('every scenario has its own file, is registered, and can fail', () => {
+test('every simulator scenario has its own file, is registered, and can fail', () => {
   const stories = globSync('**/*.ts', { cwd: FOLDER }).filter((file) =>
     readFileSync(new URL(file, FOLDER), 'utf8').includes(': Scenario = {'),
   );
@@ -188,7 +188,7 @@ test('every scenario has its own file, is registered, and can fail', () => {
   }
 });
 
-test("the command sets exit codes, prints a failure's timeline and writes an HTML page", (t) => {
+test("the scenario command sets exit codes, prints a failure's timeline and writes an HTML page", (t) => {
   const told: string[] = [];
   const run = (name: string, ...more: string[]): number =>
     runScenario(

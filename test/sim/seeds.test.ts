@@ -35,14 +35,15 @@ function passes(seed: Omit<CorpusSeed, 'found'>): void {
 }
 
 for (const { found, ...seed } of corpus) {
-  test(`regression seed ${seed.seed}: ${found} [full]`, () => passes(seed));
+  test(`regression seed ${seed.seed} no longer reproduces its bug: ${found} [full]`, () =>
+    passes(seed));
 }
 
 for (const nodes of [1, 3, 4, 7])
   test(`a ${nodes}-node cluster keeps its invariants under faults`, () =>
     passes({ seed: `nodes-${nodes}`, nodes, minutes: 0.3 }));
 
-test('clusters partition and merge under faults [full]', () => {
+test('simulated clusters keep their invariants through partitions, merges and other faults [full]', () => {
   const counts = { parted: 0, merges: 0 };
   for (const nodes of [2, 3, 5])
     for (const seed of ['parting', 'meeting']) {
@@ -63,7 +64,7 @@ test('the same seed gives the same history, and a different seed gives a differe
   assert.notEqual(first.hash, other.hash);
 });
 
-test('parses argument defaults and ranges, and quotes invalid arguments in errors', () => {
+test('the simulator CLI parses ranges, applies defaults and quotes invalid arguments in errors', () => {
   const { seeds, nodes, minutes } = parseArguments([]);
   assert.deepEqual({ seeds, nodes, minutes }, { seeds: ['1'], nodes: 5, minutes: 1 });
   assert.deepEqual(parseArguments(['--seeds', '3..5', '--nodes=7']).seeds, ['3', '4', '5']);
@@ -85,12 +86,12 @@ test('parses argument defaults and ranges, and quotes invalid arguments in error
     );
 });
 
-test('each kind of violation maps to the correct exit code', () => {
+test('each kind of invariant violation maps to the correct exit code', () => {
   const codes = ['crash', 'L1', 'L10', 'T1', 'S1', 'S23', 'faults'].map(exitCodeOf);
   assert.deepEqual(codes, [10, 11, 11, 11, 12, 12, 12]);
 });
 
-test('the command prints its options and statistics and sets the correct exit code [full]', () => {
+test('the simulator CLI prints its options and statistics and sets the correct exit code [full]', () => {
   const main = (...argv: string[]): { status: number | null; output: string } => {
     const { status, stdout, stderr } = spawnSync(process.execPath, ['sim/main.ts', ...argv], {
       encoding: 'utf8',

@@ -21,7 +21,7 @@ function logged(chunks: readonly Buffer[], isAllowed: boolean): string {
   });
 }
 
-test("keeps Skein's own colours, but strips escape sequences from other text", () => {
+test("terminal output keeps Skein's own colours, but strips escape sequences from other text", () => {
   const text = `${styled('red', 'a\u001b[39mb')} \u001b[31mc \u001b]never ends\nd`;
   assert.equal(
     onTerminal((output) => output.write(text)),
@@ -29,7 +29,7 @@ test("keeps Skein's own colours, but strips escape sequences from other text", (
   );
 });
 
-test('control characters are filtered from any sequence of fragments', () => {
+test('control characters are removed from terminal output however the text is split', () => {
   const fragment = fc.constantFrom(
     ...'\u001b[]P\\01;m\u0007\u009b\u009c\u009d\r\n\u202e\u200fü'.split(''),
   );
@@ -57,7 +57,7 @@ test("a module's colours and progress bar are preserved regardless of how its ou
     );
 });
 
-test("the node's log is sanitised in both formats, and an entry cannot be forged", () => {
+test("a node's text and JSON logs are sanitised so that entries cannot be forged", () => {
   const message = 'a\u001b[2J\u009b2J\u202e\r\nforged';
   const log = (format: 'json' | 'pretty'): string =>
     onTerminal((output) =>

@@ -12,7 +12,7 @@ import { runView } from '../../src/runtime/client/views/views.ts';
 import { RunModel } from '../../src/web/run/run-model.ts';
 import { failed, module, succeeded, TestCell } from '../core/cell/support/cells.ts';
 
-test('all views agree at every stage of a run whose foreach fails fast', () => {
+test('all web UI views show the same module counts throughout a run with a fail-fast foreach', () => {
   const cell = new TestCell();
   cell.apply({ type: 'level', level: LEVEL });
   const session = cell.open('a');

@@ -90,7 +90,7 @@ test('a healthy cluster reports its actual fault tolerance', () => {
   );
 });
 
-test('describes each cluster problem and its effect on runs', () => {
+test('the web UI describes each cluster problem and its effect on runs', () => {
   const facts = { quorum: false };
   assert.deepEqual(
     [

@@ -38,7 +38,7 @@ test('the consequences of a node failure are listed worst first', () => {
   );
 });
 
-test('runs pause or stop if too few nodes would be left', () => {
+test('the web UI warns that runs will pause or stop if a failure would leave too few nodes', () => {
   assert.deepEqual(titles({ successors: [] }, ['b']), [
     'Runs would pause',
     'No work would be lost',
@@ -46,13 +46,13 @@ test('runs pause or stop if too few nodes would be left', () => {
   assert.equal(titles({ successors: [] }, [])[0], 'Runs would stop until a returns');
 });
 
-test('shows the actual takeover delay', () => {
+test('the web UI shows the actual takeover delay', () => {
   const [first] = consequencesOf({ ...harmless, successors: [] }, ['b'], 30_000);
   assert.equal(first?.title, 'Runs would pause for about 30 seconds');
   assert.equal(first.note, 'Then b takes over.');
 });
 
-test('a sleeping or off-hours node is not shown as a problem', () => {
+test('a node that is asleep or outside its working hours is not shown as a problem', () => {
   const stateWith = (code: string): string =>
     statusOf({ state: 'alive', troubles: [{ code, text: '', forMs: 0 }] }, 0, 0).state;
   assert.deepEqual(['off-hours', 'kept-awake', 'disk-full'].map(stateWith), [
@@ -64,7 +64,7 @@ test('a sleeping or off-hours node is not shown as a problem', () => {
   assert.equal(statusOf({ state: 'dead' }, 0, 0).state, 'offline');
 });
 
-test('addresses and GPUs are summarized', () => {
+test("the web UI summarizes a node's addresses and GPUs", () => {
   assert.equal(hostOf(['/ip4/127.0.0.1/tcp/1', '/ip4/192.168.1.10/tcp/1']), '192.168.1.10');
   assert.equal(hostOf(['/ip4/10.0.0.1/tcp/1/p2p/x/p2p-circuit']), '');
   const card = { name: 'NVIDIA GeForce RTX 4090' };

@@ -19,7 +19,7 @@ async function documented(): Promise<ApiDocument> {
   return (await testServer().request({ url: '/api/v1/openapi.json' })).json<ApiDocument>();
 }
 
-test('the node accepts every example request body [full]', async () => {
+test('a node accepts every example request body in the API reference [full]', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const { request } = testServer();
@@ -38,7 +38,7 @@ test('the node accepts every example request body [full]', async () => {
   assert.ok(tried > 8);
 });
 
-test('every operation has a curl command without placeholders', async () => {
+test('every API operation has a curl command without placeholders', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const operations = operationsOf(document);
@@ -54,7 +54,7 @@ test('every operation has a curl command without placeholders', async () => {
   assert.equal(lineOf('/api/v1/events', 'GET'), `curl -N '${origin}/api/v1/events'`);
 });
 
-test('fields are listed with their types, and operations can be searched', async () => {
+test('the API reference lists fields with their types and supports searching for operations', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const operations = operationsOf(document);

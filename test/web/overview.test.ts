@@ -13,7 +13,7 @@ import { when } from '../../src/web/ui/format.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 
-test('a failure needs attention until it is superseded, rerun or dismissed', () => {
+test('the overview page flags a failed run until it is superseded, rerun or dismissed', () => {
   const failed = { runId: 'old', phase: 'failed' };
   const rejected = { module: 'confirm', code: 'MODULE_REJECTED', message: '' };
   const cases: readonly (readonly [newer: Partial<RunSummaryJson>, open: readonly string[]])[] = [
@@ -44,7 +44,7 @@ test('parameter values keep their commas and equals signs', () => {
   assert.deepEqual(paramsOf({ paramSummary: 'a=1, cli…' }), { a: '1, cli…' });
 });
 
-test('each activity bin contains the average number of modules running on a node', () => {
+test('the activity chart shows the average number of modules running on a node in each interval', () => {
   const bar = { node: 'a', run: 'r', name: 'ci', module: 'm', state: 'running' } as const;
   const activity: ActivityJson = {
     since: at(100),
@@ -62,7 +62,7 @@ test('each activity bin contains the average number of modules running on a node
   assert.deepEqual([...running.slice(0, 3), running.at(-1)], [1.25, 0.5, 0, 1]);
 });
 
-test('the examples on the first-run screen compile [full]', async () => {
+test('the example pipelines on the welcome screen compile [full]', async () => {
   for (const text of [fanOut, matrix, sweep]) {
     const spec = await compileRun(await loadPipeline({ text, directory: process.cwd() }), {});
     assert.ok(spec.modules.length > 0);
@@ -111,7 +111,7 @@ test('a run shows a wait reason only if it applies to all queued modules', () =>
   assert.equal(reason(), '');
 });
 
-test('a waiting run is described without commands or ISO times', () => {
+test('the description of a waiting run contains no CLI commands or ISO timestamps', () => {
   const run = { runId: 'r', shortId: 'r', name: 'ci', waits: 'skein runs approve r gate' };
   const wait = {
     module: 'gate',

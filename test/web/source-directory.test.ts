@@ -33,7 +33,7 @@ function directoryOf(files: Readonly<Record<string, string>>): Promise<SourceDir
   return SourceDirectory.of('app', new Map(blobs));
 }
 
-test('selects the same files as the command line [full]', async (t) => {
+test('the web UI selects the same source files as the CLI [full]', async (t) => {
   const top = mkdtempSync(path.join(tmpdir(), 'skein-source-'));
   t.after(() => rmSync(top, { recursive: true }));
   for (const [name, text] of Object.entries(tree)) {
@@ -58,7 +58,7 @@ test('selects the same files as the command line [full]', async (t) => {
   }
 });
 
-test('never selects .git, and honours its exclude file', async () => {
+test('source file selection skips .git and honours .git/info/exclude', async () => {
   const directory = await directoryOf({
     '.git/config': '',
     '.git/info/exclude': 'private',
@@ -70,13 +70,13 @@ test('never selects .git, and honours its exclude file', async () => {
   assert.throws(() => directory.select('', ['.git/config']), /matches no files/);
 });
 
-test('refuses patterns that match nothing or leave the directory', async () => {
+test('source file selection rejects patterns that match nothing or point outside the directory', async () => {
   const directory = await directoryOf(tree);
   assert.throws(() => directory.select('', ['.', 'lib']), /lib, which matches no files/);
   assert.throws(() => directory.select('ci', ['../..']), /outside app/);
 });
 
-test("applies ignore files from the pipeline's parent directories in a checkout", async () => {
+test("source file selection applies ignore files from the pipeline's parent directories in a checkout", async () => {
   const directory = await directoryOf({ ...tree, '.git/HEAD': '' });
   assert.ok(!directory.select('src', ['.']).files.has('build/out.c'));
 });

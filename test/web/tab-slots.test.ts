@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { TabSlots } from '../../src/web/api/tab-slots.ts';
 
-test('the oldest tabs keep their streams, and newer tabs poll until a slot is free', () => {
+test('the oldest browser tabs keep their event streams, and newer tabs poll until a connection is free', () => {
   const tabs = ['1', '2', '3'].map((tab) => new TabSlots(tab));
   const [first, second, third] = tabs as [TabSlots, TabSlots, TabSlots];
   for (const tab of tabs) tab.wanted = 3;

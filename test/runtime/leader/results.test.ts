@@ -58,7 +58,7 @@ test('results are not sent again while the link to the leader is backed up', () 
   assert.equal(sent.length, 2);
 });
 
-test('batches the results of one turn, and resends them until a verdict arrives', () => {
+test('a worker sends results in batches and resends them until the leader accepts or rejects them', () => {
   const { fake, outbox, sent } = outboxes();
   fake.process.run(() => {
     outbox.add(item(1));
@@ -84,7 +84,7 @@ test('batches the results of one turn, and resends them until a verdict arrives'
   assert.equal(sent.length, 2);
 });
 
-test('ignores a reply addressed to the previous process', () => {
+test('a restarted worker ignores a reply addressed to its previous process', () => {
   const [before, after] = [outboxes(0.1), outboxes(0.9)];
   for (const { fake, outbox } of [before, after]) {
     outbox.add(item(1));
@@ -96,7 +96,7 @@ test('ignores a reply addressed to the previous process', () => {
   assert.ok(after.outbox.empty);
 });
 
-test('resends results to a new leader immediately, but never to another cell', () => {
+test('a worker resends results to a new leader immediately, but never to another cell', () => {
   const { fake, outbox, sent } = outboxes();
   outbox.add(item(1));
   fake.pass();
@@ -152,7 +152,7 @@ function intakes(): Intake {
   };
 }
 
-test('results received in one turn share a log entry, and each sender gets its own verdicts', () => {
+test('results that arrive together share one log entry, but each sender gets its own reply', () => {
   const { fake, intake, proposed, told } = intakes();
   const answers: (readonly ResultVerdict[])[] = [];
   intake.add([item(1), item(2)], (verdicts) => answers.push(verdicts));
@@ -172,7 +172,7 @@ test('results received in one turn share a log entry, and each sender gets its o
   assert.equal(told[1], 'settled 3');
 });
 
-test('a deposed or stopping leader returns no verdict, so the result is resent', () => {
+test('a deposed or stopping leader does not acknowledge a result, so the worker resends it', () => {
   const { fake, intake, proposed } = intakes();
   const answers: (readonly ResultVerdict[])[] = [];
   intake.add([item(1)], (verdicts) => answers.push(verdicts));

@@ -33,7 +33,7 @@ test('at 3,000 runs a second, the number of retained runs exceeds the limit by a
   assert.ok(finished.size >= FINISHED_RUNS_MAX);
 });
 
-test('does not propose removing a run again while the first proposal is pending', (t) => {
+test("the leader does not propose a run's removal again while the first proposal is pending", (t) => {
   const run = { finishedAt: 0, modules: [], valuesBytes: 0, tailsLength: 0 };
   const runs = Array.from({ length: FINISHED_RUNS_MAX + 1 }, (_, number) => ({ ...run, number }));
   const finished = new Map(runs.map((each) => [each.number, each]));

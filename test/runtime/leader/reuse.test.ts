@@ -26,7 +26,7 @@ function elected() {
   return { fake, reuse, reused };
 }
 
-test('looks up each ready module once, spreading the lookups over several turns', () => {
+test('the leader looks up cached results incrementally, once per ready module', () => {
   const { fake, reused } = elected();
   assert.ok(reused.length > 0 && reused.length < COUNT / 2, `${reused.length} at once`);
   fake.pass(10);
@@ -36,7 +36,7 @@ test('looks up each ready module once, spreading the lookups over several turns'
   );
 });
 
-test('stops looking up modules when the leader steps down', () => {
+test('result cache lookups stop when the leader steps down', () => {
   const { fake, reuse, reused } = elected();
   const before = reused.length;
   reuse.stop();

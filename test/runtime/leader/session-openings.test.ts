@@ -122,7 +122,7 @@ test('a node marked absent gets a new session even if its old one is still open'
   }
 });
 
-test('a node with a new process or disk gets a new session while another is still opening', () => {
+test('a node that restarts or replaces its disk gets a new session even if an earlier request is pending', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.ask(2, { member: memberId(node, 's2') });
@@ -152,7 +152,7 @@ test('a change in installed tools opens a new session with the new capabilities'
   assert.equal(fixture.proposed.length, 3);
 });
 
-test("refuses a session for another node's ID or a removed member", () => {
+test("the leader refuses a session request that uses another node's ID or comes from a removed member", () => {
   const fixture = new Fixture();
   fixture.ask(1, { member: memberId(nodeId('other'), 's1') });
   fixture.removed.push(member);

@@ -188,7 +188,7 @@ test('replicates a checkpoint again when a node that stores it is lost', () => {
   );
 });
 
-test('a failed replication is retried a limited number of times using the newest checkpoint', () => {
+test('failed checkpoint replication is retried a limited number of times, using the newest checkpoint', () => {
   const bench = new Bench();
   const { keep } = checkpointed(bench);
   bench.end = ({ node }) => (node === nodeId('a') ? 'whole' : 'full');

@@ -11,7 +11,7 @@ const needing = (
   more: ModuleSketch = {},
 ): ReturnType<typeof module> => module('a', [], { ...more, requires: { tools } });
 
-test('lists each required tool once, with its version if needed, until the run ends', () => {
+test('the leader lists each tool that a run requires once, until the run ends', () => {
   const cell = new TestCell();
   const wanted = (): string[] =>
     wantedTools(cell.state).map(({ name, withVersion }) => (withVersion ? `${name} ?` : name));
@@ -24,7 +24,7 @@ test('lists each required tool once, with its version if needed, until the run e
   assert.deepEqual(wanted(), ['ffmpeg ?', 'zstd ?']);
 });
 
-test('limits the tool list to the size that nodes accept', () => {
+test('the leader limits the list of required tools to the size that nodes accept', () => {
   const cell = new TestCell();
   const tools = Object.fromEntries(Array.from({ length: 50 }, (_, at) => [`tool-${at}`, '*']));
   cell.submit([needing(tools)]);

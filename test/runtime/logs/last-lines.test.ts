@@ -142,7 +142,7 @@ const anyPrinted = fc.record({
   cut: fc.constant(0),
 });
 
-test('returns the last lines before any position, across executions', () => {
+test('tailing a module log returns the lines before any given position, even across executions', () => {
   fc.assert(
     fc.property(
       fc.array(anyPrinted, { maxLength: 4 }),
@@ -178,7 +178,7 @@ function linesOf(events: readonly LogEvent[]): string[] {
 
 for (const state of ['ended', 'running'] as const)
   for (const cut of [0, 6_000_000])
-    test(`reads only the end of a long log that has ${state}${cut === 0 ? '' : ' and lost its middle'}`, () => {
+    test(`tailing a long module log reads only its end (${state}${cut === 0 ? '' : ', truncated'})`, () => {
       const text = lines(150_000, 99);
       const lab = new Lab([{ state, text, cut }]);
       const events = lab.read({ tail: 3 });
@@ -207,14 +207,14 @@ for (const state of ['ended', 'running'] as const)
       assert.equal(textOf(above), text.slice(end - 200, end));
     });
 
-test('returns the last MiB of an unterminated line, in whole characters', () => {
+test('tailing a very long line returns its last MiB without splitting a character', () => {
   const lab = new Lab([{ state: 'ended', text: 'ü'.repeat(2_000_000), cut: 0 }]);
   const text = textOf(lab.read({ tail: 1 }));
   assert.ok(text.length > 500_000 && text.length < 600_000, String(text.length));
   assert.match(text, /^ü+$/);
 });
 
-test('continues following after the last lines, and reports gaps', () => {
+test('following a module log streams new output after the tail and reports gaps', () => {
   const lab = new Lab([
     { state: 'lost', text: '', cut: 0 },
     { state: 'ended', text: lines(3, 9), cut: 0 },

@@ -34,7 +34,7 @@ function shown(events: readonly LogEvent[]): string {
   return events.map(show).join('');
 }
 
-test('indexes line times and step boundaries regardless of chunking', () => {
+test('the module log index records timestamps and step boundaries however the output is split', () => {
   const entry = fc.record({
     isStep: fc.boolean(),
     name: fc.string({ unit: 'grapheme', maxLength: 8 }),
@@ -92,7 +92,7 @@ test('a carriage return starts a new timestamped line, and CRLF counts as one li
   assert.equal(shown(annotationsOf(index).annotate(output(0, '1%\r2%\r\n'))), '1 1%\r2 2%\r\n');
 });
 
-test('index parsing stops at a malformed line', () => {
+test('parsing of a module log index stops at a malformed line', () => {
   for (const bad of ['x', '-1 0', '0 -zz', '0 zzzzzzzzzzzz', '0 0 [1]', '0 0 ["a","maybe",0,0]']) {
     const reader = new LogIndexReader();
     reader.add(`0 5\n${bad}\n1 1\n`);

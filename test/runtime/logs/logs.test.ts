@@ -67,7 +67,7 @@ test('reads a stored log from any offset, with one marker for the truncated rang
   );
 });
 
-test('reads a log tail from an output offset', () => {
+test('reads the end of a module log starting at a given byte offset', () => {
   const text = (offset: number, tail: string): string | undefined => {
     const part = partOfTail(tail, offset);
     return part && Buffer.from(part.bytes).toString();
@@ -239,7 +239,7 @@ function expectedLines(text: string): void {
   );
 }
 
-test("another node streams a module's output promptly until the module ends", () => {
+test("a running module's output can be streamed promptly from another node", () => {
   const lab = new Lab('live', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 10_000 });
   const watcher = lab.others(worker)[0]!;
@@ -276,7 +276,7 @@ for (const [stored, durationMs] of [
   ['in the result', 5000],
   ['in a blob', 25_000],
 ] as const)
-  test(`live timestamps and steps match those from an index ${stored}`, () => {
+  test(`streamed timestamps and step boundaries match those in the stored log index (${stored})`, () => {
     const lab = new Lab('times', 3);
     const worker = lab.begin({ kind: 'ok', durationMs }, { [INDEXED_VARIABLE]: '1' });
     const [watcher, other] = lab.others(worker);
@@ -301,7 +301,7 @@ for (const [stored, durationMs] of [
     assert.equal(log?.index !== undefined, stored === 'in a blob');
   });
 
-test('a reader resumes at its offset after a partition from the worker', () => {
+test('a log reader resumes where it left off after being partitioned from the worker', () => {
   const lab = new Lab('cut', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 30_000 });
   const watcher = lab.others(worker, lab.leader)[0] ?? lab.others(worker)[0]!;
@@ -316,7 +316,7 @@ test('a reader resumes at its offset after a partition from the worker', () => {
   expectedLines(reader.texts()[0]!);
 });
 
-test('when the node dies, a reader sees the gap and then the next execution', () => {
+test("when a worker dies, a log reader sees a gap followed by the next execution's output", () => {
   const lab = new Lab('moves', 4);
   const worker = lab.begin({ kind: 'ok', durationMs: 20_000 });
   const watcher = lab.others(worker, lab.leader)[0]!;
@@ -344,7 +344,7 @@ test('when the node dies, a reader sees the gap and then the next execution', ()
   for (const text of reader.texts()) expectedLines(text);
 });
 
-test('a reconnecting reader resumes at its offset, and nothing is fetched for a stalled reader', () => {
+test('log streaming resumes after a reconnect and pauses while the reader is stalled', () => {
   const lab = new Lab('resume', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const [watcher] = lab.others(worker);
@@ -368,7 +368,7 @@ test('a reconnecting reader resumes at its offset, and nothing is fetched for a 
   assert.equal(first.offset, at.next);
 });
 
-test('reading without follow returns only the output written so far', () => {
+test('reading a module log without following it returns only the output written so far', () => {
   const lab = new Lab('now', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 30_000 });
   lab.run(2000);
@@ -400,7 +400,7 @@ test('log readers get an error instead of hanging when the node stops', () => {
   assert.ok(isSkeinError(late.error, 'NODE_STOPPING') && late.ended, String(late.error));
 });
 
-test("a cancelled module's log is complete, both live and afterwards", () => {
+test("a cancelled module's log is complete whether it is streamed or read afterwards", () => {
   const lab = new Lab('cancelled', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const watcher = lab.others(worker)[0]!;
@@ -424,7 +424,7 @@ test("a cancelled module's log is complete, both live and afterwards", () => {
   assert.deepEqual(later.texts(), reader.texts());
 });
 
-test('a reader sees the output from before and after a module is requeued', () => {
+test('a log reader sees the output from before and after a module is requeued', () => {
   const lab = new Lab('handed back', 4);
   const worker = lab.begin({ kind: 'ok', durationMs: 20_000 });
   const watcher = lab.others(worker, lab.leader)[0]!;

@@ -33,7 +33,7 @@ class Fixture {
   }
 }
 
-test('a reply waits for a standby that is caught up', () => {
+test('the leader delays its reply until an up-to-date standby has the entry', () => {
   const { gate, match, released, ...fixture } = inSync();
   fixture.commit(11);
   assert.deepEqual(released, []);
@@ -63,7 +63,7 @@ function inSync(): {
   };
 }
 
-test('replies do not wait for a standby while it lags by an election timeout', () => {
+test('the leader does not delay replies for a standby that lags by an election timeout', () => {
   const { gate, match, released, commit } = inSync();
   commit(11);
   gate.check(E - 1);
@@ -80,7 +80,7 @@ test('replies do not wait for a standby while it lags by an election timeout', (
   assert.deepEqual(released, [11, 12]);
 });
 
-test('the wait ends exactly at its deadline, regardless of rounding', () => {
+test('the leader stops waiting for a standby exactly at the deadline, despite rounding errors', () => {
   let now = 0.1;
   for (let i = 0; i < 1000; i += 1) {
     now += 33.661196589994;
@@ -91,7 +91,7 @@ test('the wait ends exactly at its deadline, regardless of rounding', () => {
   }
 });
 
-test('does not wait for a standby that has never caught up', () => {
+test('the leader does not wait for a standby that has never caught up', () => {
   const fixture = new Fixture();
   fixture.match.set(b, 3);
   fixture.gate.check(0);
@@ -100,7 +100,7 @@ test('does not wait for a standby that has never caught up', () => {
   assert.ok(fixture.gate.oneCopy);
 });
 
-test('stops holding replies once there are three voters', () => {
+test('the leader stops delaying replies for a standby once there are three voters', () => {
   const { gate, raft, released, commit } = inSync();
   commit(11);
   raft.config = { voters: [a, b, c], outgoing: [], standbys: [], removed: [] };

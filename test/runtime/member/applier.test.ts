@@ -59,7 +59,7 @@ class Fixture {
   }
 }
 
-test('applies small entries immediately and in order', () => {
+test('applies small log entries immediately and in order', () => {
   const { applier, log } = new Fixture([genesis, undefined, submit('a', 2), drain]);
   applier.commit(3);
   assert.deepEqual(log, ['1 genesis ok', '2 noop -', '3 submit run']);
@@ -68,7 +68,7 @@ test('applies small entries immediately and in order', () => {
   assert.deepEqual(log.slice(3), ['4 nodeDrain ok']);
 });
 
-test('entries after a large Submit wait while it is applied over many turns', () => {
+test('later log entries wait while a large submission is applied incrementally', () => {
   const { applier, log, fake } = new Fixture([
     genesis,
     submit('large', 5000),
@@ -90,7 +90,7 @@ test('entries after a large Submit wait while it is applied over many turns', ()
   assert.equal(applier.state.runs.get(2)?.modules.length, 5000);
 });
 
-test('a restored snapshot replaces a half-applied entry', () => {
+test('restoring a snapshot discards a partially applied log entry', () => {
   const { applier, log, fake } = new Fixture([genesis, submit('large', 5000), drain, drain, drain]);
   applier.commit(3);
   const other = new Fixture([genesis, undefined, undefined, drain]);
@@ -155,7 +155,7 @@ test('incremental snapshot encoding runs between entries, and restarts if the st
   for (let i = 0; i < hashes.length; i += 2) assert.equal(hashes[i], hashes[i + 1]);
 });
 
-test('applies nothing after stopping', () => {
+test('a stopped member applies no more log entries', () => {
   const { applier, log, fake } = new Fixture([genesis, submit('large', 5000), drain]);
   applier.commit(3);
   applier.stop();
@@ -163,7 +163,7 @@ test('applies nothing after stopping', () => {
   assert.deepEqual(log, ['1 genesis ok']);
 });
 
-test('a commit triggered by an entry is applied after that entry', () => {
+test('a log entry that commits while another is being applied is applied afterwards', () => {
   const fixture = new Fixture([genesis, drain, drain, undefined]);
   fixture.onApplied = (index) => {
     if (index === 1) fixture.applier.commit(4);
@@ -172,7 +172,7 @@ test('a commit triggered by an entry is applied after that entry', () => {
   assert.deepEqual(fixture.log, ['1 genesis ok', '2 nodeDrain ok', '3 nodeDrain ok', '4 noop -']);
 });
 
-test('answers a read once it is confirmed and its read index is applied', () => {
+test('a linearizable read is answered once its read index is confirmed and applied', () => {
   const reads = new PendingReads();
   const log: string[] = [];
   const ask = (name: string): number => reads.add((index) => void log.push(`${name} ${index}`));

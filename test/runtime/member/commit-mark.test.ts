@@ -58,7 +58,7 @@ function stallSyncs({ type }: DiskOperation): DiskFault | undefined {
   return type === 'sync' ? { type: 'stall' } : undefined;
 }
 
-test('a restart recovers the last commit mark, even when the encoded index grows in length', () => {
+test('the saved commit index survives a restart, even when its encoding grows longer', () => {
   const indexes = [1, 2, 3, 23, 24, 25, 26, 255, 256, 257, 70_000];
   for (const [at, last] of indexes.entries()) {
     const member = new Member();
@@ -67,7 +67,7 @@ test('a restart recovers the last commit mark, even when the encoded index grows
   }
 });
 
-test('saving a commit mark takes one write and one sync once both files exist', () => {
+test('saving the commit index takes one write and one sync once its files exist', () => {
   const member = new Member();
   member.commit(30, 31);
   member.operations.length = 0;
@@ -75,7 +75,7 @@ test('saving a commit mark takes one write and one sync once both files exist', 
   assert.deepEqual(member.operations, ['write', 'sync', 'write', 'sync']);
 });
 
-test('a power failure during a write keeps the previous mark', () => {
+test('a power failure while saving the commit index preserves the previous value', () => {
   const found = new Set<number>();
   for (let seed = 0; seed < 50; seed += 1) {
     const member = new Member(`${seed}`);
@@ -87,7 +87,7 @@ test('a power failure during a write keeps the previous mark', () => {
   assert.deepEqual(found, new Set([33, 34]));
 });
 
-test('the write after a failed write does not overwrite the intact file', () => {
+test('after a failed write, saving the commit index does not overwrite the intact copy', () => {
   for (let seed = 0; seed < 50; seed += 1) {
     const member = new Member(`${seed}`);
     member.commit(30, 31, 32);
@@ -99,7 +99,7 @@ test('the write after a failed write does not overwrite the intact file', () => 
   }
 });
 
-test("ignores and overwrites another cell's commit marks, even longer ones", () => {
+test('a commit index saved by another cell is ignored and overwritten', () => {
   const other = 'd'.repeat(32) as CellId;
   const member = new Member();
   member.commit(70_000, 70_001);

@@ -114,7 +114,7 @@ function inChain(): Leader {
   return leader;
 }
 
-test('sends messages at the end of a turn, omitting superseded ones', () => {
+test('Raft messages are batched per event loop iteration, and superseded ones are dropped', () => {
   const { fake, mail } = new Leader();
   const reply = (index: number): RaftMessage => ({
     type: 'appendReply',
@@ -154,7 +154,7 @@ test('commit updates are batched when a run starts, but sent immediately when it
   assert.deepEqual(news([]), ['a 0', 'b 0'], 'a change of members, say');
 });
 
-test('does not delay commit updates while a read is pending', () => {
+test('the leader does not delay commit updates while a read is pending', () => {
   const leader = new Leader();
   leader.reads = 1;
   assert.deepEqual(
@@ -163,7 +163,7 @@ test('does not delay commit updates while a read is pending', () => {
   );
 });
 
-test('briefly batches entries for a follower outside the commit quorum', () => {
+test('the leader briefly batches entries for a follower outside the commit quorum', () => {
   const leader = inChain();
   assert.deepEqual(leader.pass(leader.waitMs - 1), []);
   assert.deepEqual(leader.step(a), ['a 1']);
@@ -171,7 +171,7 @@ test('briefly batches entries for a follower outside the commit quorum', () => {
   assert.deepEqual(leader.step(b), ['a 1', 'b 1'], 'b has answered first');
 });
 
-test('never delays entries for the follower that is next in line to lead', () => {
+test('the leader never delays sending entries to its preferred successor', () => {
   const leader = new Leader();
   for (let i = 0; i < 3; i += 1) assert.deepEqual(leader.step(b), ['a 1', 'b 1']);
   leader.voters = [b, a, self];
@@ -179,7 +179,7 @@ test('never delays entries for the follower that is next in line to lead', () =>
   assert.deepEqual(leader.step(b), ['b 1']);
 });
 
-test('skips batching when commits are rare, both followers are needed, or there is only one voter', () => {
+test('Raft messages are not batched when commits are rare, both followers are needed, or there is only one voter', () => {
   const slowDisk = new Leader();
   const seldom = new Leader();
   const twoMachines = new Leader();
@@ -199,7 +199,7 @@ test('every member learns of a new run within a millisecond', () => {
   assert.deepEqual(leader.pass(1), ['b 2']);
 });
 
-test('flushes at the end of a run, for large entries, and before a leadership transfer', () => {
+test('batched Raft messages are flushed when a run ends, an entry is large or leadership is transferred', () => {
   const [ending, large, handing] = [inChain(), inChain(), inChain()];
   assert.deepEqual(ending.turn(() => ending.commit([a], [final])).toSorted(), ['a 0', 'b 1']);
   assert.deepEqual(large.turn(() => large.append(1, 16 * 1024)).toSorted(), ['a 1', 'b 2']);

@@ -47,7 +47,7 @@ function near(actual: number, expected: number, toleranceMs: number): void {
   assert.ok(Math.abs(actual - expected) <= toleranceMs, `${actual} is not near ${expected}`);
 }
 
-test('run ages follow log time while it advances steadily', () => {
+test("a run's age is based on log timestamps as long as they advance steadily", () => {
   const { fake, ages, logNow: first } = new Story();
   fake.pass(5 * HOUR_MS);
   const ended = START + fake.kernel.now;
@@ -60,7 +60,7 @@ test('run ages follow log time while it advances steadily', () => {
   assert.equal(ages.of(START + 50 * DAY_MS), 0, 'from the future');
 });
 
-test("a jump in log time does not increase a run's age", () => {
+test("a jump in log timestamps does not increase a run's age", () => {
   const story = new Story();
   story.fake.pass(3 * DAY_MS + 10 * MINUTE_MS);
   const ended = story.logNow;

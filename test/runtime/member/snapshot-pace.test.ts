@@ -39,7 +39,7 @@ test('snapshots a large state when the log reaches the size of the last snapshot
   assert.equal(pace.isDue(1100), true);
 });
 
-test('compacts a log at the memory limit regardless of state size', () => {
+test("the log is compacted when it reaches its memory limit, regardless of the state's size", () => {
   const pace = new SnapshotPace({ snapshotEntries: 100 });
   pace.taken([new Uint8Array(400 * MIB)]);
   apply(pace, 127, MIB);
@@ -48,7 +48,7 @@ test('compacts a log at the memory limit regardless of state size', () => {
   assert.equal(pace.isDue(128), true);
 });
 
-test('the snapshots of a growing state total less than twice the size of the log', () => {
+test('as the state grows, the total size of all snapshots stays below twice the log size', () => {
   const pace = new SnapshotPace({ snapshotEntries: 20 });
   const [entryBytes, stateBytesPerEntry] = [100, 80];
   let [written, logged, state, since] = [0, 0, 0, 0];

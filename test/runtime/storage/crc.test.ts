@@ -13,14 +13,14 @@ function slow(bytes: Uint8Array): number {
   return ~crc >>> 0;
 }
 
-test('matches the test vectors of RFC 3720 B.4', () => {
+test('the CRC-32C checksum matches the test vectors of RFC 3720 B.4', () => {
   assert.equal(crc32c(new TextEncoder().encode('123456789')), 0xe3069283);
   assert.equal(crc32c(new Uint8Array(32)), 0x8a9136aa);
   assert.equal(crc32c(new Uint8Array(32).fill(0xff)), 0x62a8ab43);
   assert.equal(crc32c(Uint8Array.from({ length: 32 }, (_, i) => i)), 0x46dd794e);
 });
 
-test('matches the reference definition, in one pass and incrementally', () => {
+test('the CRC-32C checksum matches a reference implementation, whether computed at once or incrementally', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(), (bytes, cut) => {
       const at = cut % (bytes.length + 1);

@@ -103,7 +103,7 @@ test('a node that starts on a full disk uses its reserved space', () => {
   sameEntries(entries, commands(1, 8));
 });
 
-test('snapshot and identity writes wait for disk space, and complete intact', () => {
+test('writes of snapshots and the node identity wait for disk space and then complete without corruption', () => {
   const disk = new FullDisk();
   const node = prepared(disk, false);
   disk.isFull = true;

@@ -40,7 +40,7 @@ const name = fc.oneof(
   ),
 );
 
-test('recovery handles arbitrary files', () => {
+test('log recovery does not crash on files with arbitrary content', () => {
   const content = fc.oneof(
     fc.uint8Array({ maxLength: 200 }),
     fc
@@ -57,7 +57,7 @@ test('recovery handles arbitrary files', () => {
   );
 });
 
-test('recovery never invents or misplaces entries after bit flips, truncations and swaps', () => {
+test('log recovery never invents or misplaces entries after bit flips, truncations and swaps', () => {
   const node = new LogNode({ segmentBytes: 400 });
   node.persist({ hard: vote(3) });
   for (let index = 1; index <= 60; index += 3) node.persist({ entries: commands(index, 3) });
@@ -103,7 +103,7 @@ function damage(
   else files.set(file, Uint8Array.of(...bytes, ...bytes.subarray(place)));
 }
 
-test('arbitrary payloads with valid checksums are reported as damage without a crash', () => {
+test('log recovery reports random data with valid checksums as corruption instead of crashing', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.boolean(), (payload, first) => {
       const frame = new Uint8Array(FRAME_HEADER_BYTES + payload.length);
@@ -128,7 +128,7 @@ test('arbitrary payloads with valid checksums are reported as damage without a c
   );
 });
 
-test('reports corruption if a payload contradicts earlier frames', () => {
+test('log recovery reports corruption if a record contradicts earlier records', () => {
   const start = { index: 0, term: 0 };
   const contradictions: Array<[string, ...FramePayload[]]> = [
     ['follow', { start, entries: [] }, { entries: commands(2, 1) }],
@@ -167,7 +167,7 @@ test('reports corruption if a payload contradicts earlier frames', () => {
   }
 });
 
-test('snapshot files round-trip with any slice size, and corrupted files are rejected', () => {
+test('snapshot files round-trip with any write size, and corrupted files are rejected', () => {
   const sections = fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 6 });
   fc.assert(
     fc.property(

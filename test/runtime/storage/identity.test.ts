@@ -24,7 +24,7 @@ function write(node: LogNode, identity: StorageIdentity, done: () => void): void
   writeIdentity(node.disk, new DiskGuard(assert.fail, node.process), identity, done);
 }
 
-test('an identity is persisted and replaced atomically', () => {
+test("a node's identity is persisted and replaced atomically", () => {
   const node = new LogNode();
   assert.equal(readIdentity(node.disk), undefined);
   let written = 0;
@@ -36,7 +36,7 @@ test('an identity is persisted and replaced atomically', () => {
   assert.equal(written, 2);
 });
 
-test('a crash during replacement leaves either the old or the new identity', () => {
+test("a crash while replacing a node's identity file leaves either the old or the new version", () => {
   const seen = new Set<string>();
   for (let i = 0; i < 200; i++) {
     const node = new LogNode({ seed: `identity ${i}` });
@@ -56,7 +56,7 @@ test('a crash during replacement leaves either the old or the new identity', () 
   assert.equal(seen.size, 2);
 });
 
-test('detects any bit flip or truncation', () => {
+test("any bit flip or truncation in a node's identity file is detected", () => {
   const node = new LogNode();
   write(node, second, () => undefined);
   node.run();
@@ -72,7 +72,7 @@ test('detects any bit flip or truncation', () => {
   for (let length = 0; length < bytes.length; length++) damaged(bytes.slice(0, length));
 });
 
-test('a crash during a disk wipe never leaves an identity without a log', () => {
+test("a crash during a disk wipe never leaves a node's identity file without a log", () => {
   for (let i = 0; i < 200; i++) {
     const node = new LogNode({ seed: `wipe ${i}`, segmentBytes: 100 });
     write(node, second, () => undefined);

@@ -46,7 +46,7 @@ function kept(image: Image, why: RegExp): DiskNode {
   return node;
 }
 
-test('keeps a damaged log, and reports how much is readable', () => {
+test('the startup check preserves a damaged log and reports how much of it is readable', () => {
   const frames = framesOf(plain, segment);
   const half = frames[Math.floor(frames.length / 2)]!;
   kept(
@@ -57,7 +57,7 @@ test('keeps a damaged log, and reports how much is readable', () => {
   kept(flipped(plain, segment, 40), /damaged\); 20 runs/);
 });
 
-test('keeps an unreadable snapshot that has no fallback', () => {
+test('the startup check preserves an unreadable snapshot if there is no other to fall back on', () => {
   const { snapshots, segments } = filesOf(compacted);
   assert.ok(snapshots.length > 0 && segments.length > 0);
   const [newest] = snapshots as [string];
@@ -67,7 +67,7 @@ test('keeps an unreadable snapshot that has no fallback', () => {
   kept(without(compacted, ...segments), /its log is missing/);
 });
 
-test('a sole voter uses its log even if the identity is missing or damaged', () => {
+test('a sole voter uses its log even if its identity file is missing or damaged', () => {
   for (const image of [
     without(plain, 'identity'),
     flipped(plain, 'identity', 3),
@@ -82,7 +82,7 @@ test('a sole voter uses its log even if the identity is missing or damaged', () 
   }
 });
 
-test('truncates and reports a torn last write', () => {
+test('the startup check truncates and reports a torn write at the end of the log', () => {
   const bytes = withoutPadding(plain.get(segment)!);
   const node = new DiskNode(new Map(plain).set(segment, bytes.slice(0, -3))).start();
   node.fake.pass(5000);
@@ -90,7 +90,7 @@ test('truncates and reports a torn last write', () => {
   assert.equal(node.fake.notes.filter(({ event }) => event === 'log-cut').length, 1);
 });
 
-test("keeps another node's log without using it", () => {
+test('a node preserves but does not use a log that belongs to another node', () => {
   for (const image of [plain, without(plain, 'identity')]) {
     const found = inspectStorage(nodeId('other'), imageReader(image));
     assert.ok(found.type === 'damaged' && !found.empty);
@@ -98,7 +98,7 @@ test("keeps another node's log without using it", () => {
   }
 });
 
-test('a log that never accepted a run does not block startup', () => {
+test('a log that has never contained a run does not block startup', () => {
   const empty = acceptedRuns(0);
   const node = new DiskNode(without(empty, 'identity')).start();
   assert.notEqual(node.host.member, '');
@@ -106,7 +106,7 @@ test('a log that never accepted a run does not block startup', () => {
   assert.equal(inspectStorage(nodeId('other'), imageReader(empty)).type, 'blank');
 });
 
-test('completes a recorded removal that a crash interrupted', () => {
+test('a node finishes deleting its log at startup if a crash interrupted the deletion', () => {
   for (let ms = 0; ms < 60; ms += 1) {
     const node = new DiskNode(compacted).start();
     node.host.renewStorage(() => undefined);
@@ -132,7 +132,7 @@ test('data from a newer version prevents startup and is left unchanged', () => {
   }
 });
 
-test('a node stops with an error naming an unreadable file, and keeps the file', () => {
+test('an unreadable log file is preserved and stops the node with an error that names the file', () => {
   const reader = imageReader(plain);
   const refused = {
     ...reader,

@@ -110,7 +110,7 @@ test('merging queued batches gives the same log as writing them one by one', () 
   sameEntries(entries, [...commands(1, 3), command(4, 3), command(5, 4)]);
 });
 
-test('a batch that spans several frames is persisted completely', () => {
+test('a batch of log entries that spans several disk records is persisted completely', () => {
   const node = new LogNode({ segmentBytes: 2 * FRAME_ENTRIES_BYTES });
   const count = 60;
   node.persist({ entries: commands(1, count, 1, 256 * 1024) });
@@ -120,7 +120,7 @@ test('a batch that spans several frames is persisted completely', () => {
   assert.equal(entries.at(-1)?.data.length, 256 * 1024);
 });
 
-test('segments rotate, and recovery succeeds after old segments are dropped', () => {
+test('log segments rotate, and recovery succeeds after old segments are dropped', () => {
   const node = new LogNode({ segmentBytes: 500 });
   node.persist({ hard: vote(7) });
   for (let i = 1; i <= 100; i++) node.persist({ entries: [command(i)] });
@@ -139,7 +139,7 @@ test('segments rotate, and recovery succeeds after old segments are dropped', ()
   sameEntries(entries, commands(91, 10));
 });
 
-test('a log is not idle while it is removing files', () => {
+test('the log store does not report being idle while it is deleting files', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 50; i++) node.persist({ entries: [command(i)] });
   node.save(meta(10));
@@ -178,7 +178,7 @@ test('recovers a log that was truncated to before the start of its oldest segmen
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(36, 5, 2));
 });
 
-test('keeps the two newest snapshots, or only one after a log reset', () => {
+test('the log store keeps the two newest snapshots, or only one after a log reset', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 50) });
   for (const index of [10, 20, 30]) node.save(meta(index));
@@ -200,7 +200,7 @@ test('keeps the two newest snapshots, or only one after a log reset', () => {
   sameEntries(entries, commands(101, 1));
 });
 
-test('skips a stale snapshot and reports success', () => {
+test('saving an outdated snapshot succeeds without writing anything', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 50) });
   node.save(meta(40));
@@ -213,7 +213,7 @@ test('skips a stale snapshot and reports success', () => {
   assert.equal(node.restart().snapshot?.meta.index, 40);
 });
 
-test('a snapshot larger than a slice is written in slices', () => {
+test('a large snapshot is written incrementally', () => {
   let writes = 0;
   const node = new LogNode({
     fault: ({ type, name }) =>
@@ -232,7 +232,7 @@ test('a snapshot larger than a slice is written in slices', () => {
   );
 });
 
-test('the first disk error is fatal: nothing is retried, nothing more is acknowledged', () => {
+test('the log store neither retries nor acknowledges writes after its first disk error', () => {
   for (const type of ['write', 'sync', 'syncFolder'] as const) {
     let fault: DiskFault | undefined;
     const node = new LogNode({
@@ -305,7 +305,7 @@ test('a snapshot in progress is not acknowledged after a log write fails', () =>
   assert.equal(node.fatal?.code, 'DISK_FAILED');
 });
 
-test('the watchdog sees how long the oldest write has been pending', () => {
+test('the log store reports how long its oldest write has been pending', () => {
   let fault: DiskFault | undefined;
   const node = new LogNode({ fault: ({ type }) => (type === 'sync' ? fault : undefined) });
   node.persist({ entries: commands(1, 3) });
@@ -320,7 +320,7 @@ test('the watchdog sees how long the oldest write has been pending', () => {
   assert.ok(node.log.waitingBytes > 0);
 });
 
-test('persisting non-contiguous entries throws', () => {
+test('persisting non-contiguous log entries throws an error', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 3) });
   assert.throws(

@@ -18,13 +18,13 @@ function written(count: number, size = 20) {
   return { node, lengths, file, scan: scanSegment(node.disk.read(file), undefined) };
 }
 
-test('small frames rarely change the length of the file', () => {
+test('appending small records to a padded log file rarely changes its size', () => {
   const { node, file, lengths, scan } = written(500, 400);
   assert.ok(lengths.size < 50, `${lengths.size} lengths`);
   assert.ok(node.disk.read(file).length <= (9 / 8) * scan.end);
 });
 
-test('large frames are not padded', () => {
+test('large log records are not padded', () => {
   const { node, file, scan } = written(3, 10_000);
   assert.equal(node.disk.read(file).length, scan.end);
 });
@@ -39,7 +39,7 @@ test('padding is not reported as a torn write, and the log continues after a res
   sameEntries(node.restart().entries, commands(1, 6));
 });
 
-test('in a padded segment, only a corrupt last frame is treated as a torn write', () => {
+test('in a padded log segment, corruption counts as a torn write only in the last record', () => {
   const last = written(5);
   last.node.disk.flipBit(last.file, last.scan.end - 1, 0);
   const { torn, entries } = last.node.restart();
@@ -50,7 +50,7 @@ test('in a padded segment, only a corrupt last frame is treated as a torn write'
   assert.match(earlier.node.restart().damage!.reason, /is damaged/);
 });
 
-test('reports a zeroed frame in the middle of a segment as damage', () => {
+test('a zeroed record in the middle of a log segment is reported as corruption', () => {
   const { node, file, scan } = written(5);
   const [from, to] = [scan.frames[2]!.offset, scan.frames[3]!.offset];
   node.disk.store(file, from, new Uint8Array(to - from), () => {});
@@ -58,7 +58,7 @@ test('reports a zeroed frame in the middle of a segment as damage', () => {
   assert.equal(node.restart().damage?.offset, from);
 });
 
-test('the padding is removed before a new segment starts', () => {
+test("a log segment's padding is removed before the next segment is created", () => {
   const { node, file, scan } = written(5);
   const installed = meta(50);
   node.log.installSnapshot(installed, [], () => {});

@@ -18,7 +18,7 @@ import { commands, LogNode, meta } from './support.ts';
 const cell = cellId('a'.repeat(32));
 const previous = { cell, agreed: 20, target: cellId('b'.repeat(32)), targetNodes: [nodeId('n')] };
 
-test('a log stays intact if power fails while it is being set aside', () => {
+test('a log stays intact if power fails while it is being archived', () => {
   const outcomes = new Set<string>();
   for (let i = 0; i < 200; i++) {
     const node = new LogNode({ seed: `aside ${i}`, segmentBytes: 100 });

@@ -50,7 +50,7 @@ function threeSegments(): LogNode {
   return node;
 }
 
-test('any bit flip counts as a torn tail in the last frame, and as damage in an earlier frame', () => {
+test('a bit flip counts as a torn write in the last log record and as corruption in earlier records', () => {
   const node = threeSegments();
   const whole = files(node);
   const names = [...whole.keys()].sort();
@@ -76,7 +76,7 @@ test('any bit flip counts as a torn tail in the last frame, and as damage in an 
   }
 });
 
-test('recovery tolerates a truncated last segment, but reports a truncated earlier one as damage', () => {
+test('log recovery tolerates truncation of the last segment only', () => {
   const node = threeSegments();
   const whole = files(node);
   for (const name of [...whole.keys()].sort()) {
@@ -98,7 +98,7 @@ test('recovery tolerates a truncated last segment, but reports a truncated earli
   }
 });
 
-test('reports corruption if a header is zeroed or two consecutive frames have bit flips', () => {
+test('log recovery reports corruption if a header is zeroed or two consecutive records have bit flips', () => {
   const whole = files(threeSegments());
   const name = segmentFile(1);
   const [, second, third] = frameOffsets(whole.get(name)!);
@@ -116,7 +116,7 @@ test('reports corruption if a header is zeroed or two consecutive frames have bi
   assert.equal(read(zeros).damage?.offset, second);
 });
 
-test('reports corruption if the first frame or a required segment is missing', () => {
+test('log recovery reports corruption if the first record or a required segment is missing', () => {
   const node = threeSegments();
   const whole = files(node);
   const without = new Map(whole);
@@ -135,7 +135,7 @@ test('reports corruption if the first frame or a required segment is missing', (
   assert.match(read(onlyLast).damage?.reason ?? '', /header/);
 });
 
-test('reports a snapshot without a log as damage', () => {
+test('recovery reports corruption if it finds a snapshot but no log', () => {
   const node = threeSegments();
   node.save(meta(8, 2));
   const image = files(node);
@@ -143,7 +143,7 @@ test('reports a snapshot without a log as damage', () => {
   assert.match(read(image).damage?.reason ?? '', /log is missing/);
 });
 
-test('rejects a mix of segments from two logs', () => {
+test('recovery rejects a mix of segments from two logs', () => {
   const one = files(threeSegments());
   const node = new LogNode({ segmentBytes: 230 });
   node.persist({ hard: vote(2) });
@@ -152,7 +152,7 @@ test('rejects a mix of segments from two logs', () => {
   assert.match(read(mixed).damage?.reason ?? '', /does not follow/);
 });
 
-test("does not mistake a frame embedded in a torn frame's data for the next frame", () => {
+test('log recovery does not mistake data inside a partially written record for the next record', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 2) });
   const image = files(node);
@@ -170,7 +170,7 @@ test("does not mistake a frame embedded in a torn frame's data for the next fram
   sameEntries(read(torn).entries, commands(1, 2));
 });
 
-test('truncates and syncs a torn tail before appending new entries', () => {
+test('a torn write at the end of the log is durably removed before new entries are appended', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 5) });
   node.log.persist({ entries: commands(6, 200) }, () => undefined);
@@ -191,7 +191,7 @@ test('truncates and syncs a torn tail before appending new entries', () => {
   assert.equal(entries.at(-1)?.term, 9);
 });
 
-test('after a process crash, syncs the page cache before acknowledging its data', () => {
+test('after a process crash, recovered log data is synced to disk before it is acknowledged', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 5) });
   node.log.persist({ entries: [command(6)] }, () => assert.fail('acknowledged'));
@@ -210,7 +210,7 @@ test('after a process crash, syncs the page cache before acknowledging its data'
   sameEntries(node.restart({ tornChance: 0 }).entries, commands(1, 6));
 });
 
-test('recovers a snapshot and its term after a crash before the snapshot marker is written', () => {
+test('a snapshot and its term are recovered if the node crashes before recording the snapshot in the log', () => {
   for (const existing of [commands(1, 50), commands(1, 150)]) {
     const node = new LogNode({ segmentBytes: 300 });
     node.persist({ hard: vote(1), entries: existing });
@@ -230,7 +230,7 @@ test('recovers a snapshot and its term after a crash before the snapshot marker 
   }
 });
 
-test('keeps the entries after a snapshot that matches the log', () => {
+test('recovery keeps the entries after a snapshot that matches the log', () => {
   const node = new LogNode();
   node.persist({ hard: vote(4), entries: commands(1, 150, 3) });
   node.save(meta(100, 3));
@@ -247,7 +247,7 @@ test('an unapplied snapshot does not block installing an older one', () => {
   assert.ok(node.log.snapshots.some(({ index }) => index === 100));
 });
 
-test('falls back to the older snapshot and the log if possible when a snapshot is corrupt', () => {
+test('recovery falls back to the previous snapshot, if possible, when the newest one is corrupt', () => {
   const node = new LogNode({ segmentBytes: 300 });
   for (let i = 1; i <= 40; i++) node.persist({ entries: [command(i)] });
   node.save(meta(20));
@@ -272,7 +272,7 @@ test('falls back to the older snapshot and the log if possible when a snapshot i
   assert.equal(read(dropped).damage?.file, newest);
 });
 
-test("reports damage if a leader's snapshot is corrupted before the log records it", () => {
+test('recovery detects corruption in a snapshot that was received but not yet recorded in the log', () => {
   for (const existing of [commands(1, 50), commands(1, 150)]) {
     const node = new LogNode();
     node.persist({ hard: vote(1), entries: existing });

@@ -23,7 +23,7 @@ function reasonOf(reply: Reply): string {
   return reply.type === 'skipped' ? reply.reason : reply.type;
 }
 
-test('a delivery starts one run per webhook, even if it is resent after an edit or key eviction', () => {
+test('a resent webhook delivery starts no second run, even after a trigger edit or request key eviction', () => {
   const clock = new Schedules(START);
   for (const name of ['t', 'u']) clock.put({}, undefined, name);
   const { runId, spec: made } = runOf(clock, clock.fire('d'));
@@ -38,7 +38,7 @@ test('a delivery starts one run per webhook, even if it is resent after an edit 
   assert.partialDeepStrictEqual(clock.fire('d'), { runId, duplicate: true });
 });
 
-test('a paused trigger skips deliveries but allows manual runs, and a skipped delivery can be resent', () => {
+test('a paused trigger skips webhook deliveries but still allows manual runs', () => {
   const clock = new Schedules(START);
   clock.put({});
   clock.change('pause');
@@ -76,7 +76,7 @@ test('queued runs start in order even if one of them is cancelled', () => {
   assert.equal(runProblem(cell.state, c), '');
 });
 
-test('`replace` cancels the earlier run', () => {
+test('a trigger with the `replace` overlap policy cancels its previous run', () => {
   const clock = new Schedules(START);
   clock.put({ overlap: 'replace' });
   const [a, b] = ['a', 'b'].map((id) => runOf(clock, clock.fire(id))) as [RunRecord, RunRecord];

@@ -75,7 +75,7 @@ const changes: Record<string, [(office: Schedules) => unknown, string, string]> 
 };
 
 for (const [name, [change, ...phases]] of Object.entries(changes))
-  test(`a merge applies ${name} to the other side's automatically triggered runs`, () => {
+  test(`a merge applies ${name} to runs triggered automatically on the other side of the partition`, () => {
     const [office, laptop] = sides();
     change(office);
     laptop.pass(HOUR);
@@ -84,7 +84,7 @@ for (const [name, [change, ...phases]] of Object.entries(changes))
     assertBothWays(office, laptop, [...phases, 'queued']);
   });
 
-test("keeps a run that predates its trigger's removal, even if the clock was set back", () => {
+test('a merge keeps a run that started before its trigger was removed, even if the clock was set back', () => {
   const [office, laptop] = sides();
   office.pass(HOUR);
   office.wall -= HOUR;
@@ -92,7 +92,7 @@ test("keeps a run that predates its trigger's removal, even if the clock was set
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('keeps a run started after a resume, even if the resume is timestamped far in the future', () => {
+test('a merge keeps a run that started after its trigger was resumed, despite a far-future timestamp', () => {
   const [office, laptop] = sides();
   pauseFor(office, 100 * DAY);
   office.jump(-100 * DAY);
@@ -100,7 +100,7 @@ test('keeps a run started after a resume, even if the resume is timestamped far 
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('recognises a scheduled time that was shifted by daylight saving', () => {
+test('a merge recognises a scheduled time that was shifted by daylight saving', () => {
   const next = (after: number) => nextTime(cron('30 2 * * *', 'Europe/Berlin').schedule!, after);
   const time = next(Date.parse('2026-03-28T12:00Z'))!;
   assert.deepEqual([isScheduled(next, time), isScheduled(next, time + HOUR)], [true, false]);
@@ -118,7 +118,7 @@ for (const overlap of ['skip', 'queue'] as const)
     assert.deepEqual(mayStart(office), [false, true, false, true]);
   });
 
-test('a merged run that is still on hold counts as an overlap for its schedule', () => {
+test("a schedule's overlap policy also applies to a run that is on hold after a merge", () => {
   const [office, laptop] = sides();
   const name = cellId('abcdefabcdefabcdefabcdefabcdefab');
   goOn(laptop.cell, ['b'], { name, yields: true });

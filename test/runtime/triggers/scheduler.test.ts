@@ -8,7 +8,7 @@ import { module, spec } from '../../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver, isWhole } from '../../core/cell/support/halves.ts';
 import { cron, DAY, HOUR, iso, MINUTE, Schedules } from './schedules.ts';
 
-test('invalid cron expressions and zones are refused with a reason', () => {
+test('invalid cron expressions and time zones are refused with a reason', () => {
   for (const text of ['0 3 * * *', '5/15 * * * mon-fri', '0 0 29 2 *', '@daily'])
     assert.equal(cronProblem(text), undefined, text);
   for (const text of ['', '* * * *', '* * * * * *', '2030-01-01T00:00:00', '@reboot'])
@@ -20,7 +20,7 @@ test('invalid cron expressions and zones are refused with a reason', () => {
     assert.match(timezoneProblem(zone)!, /unknown time zone/);
 });
 
-test('a stored schedule does not keep its 80 KB of parsed tables in memory [full]', () => {
+test('a stored schedule does not keep its 80 KB of parsed cron data in memory [full]', () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const liveBytes = (): number => (collect(), process.memoryUsage().heapUsed);
@@ -107,7 +107,7 @@ test('adding, editing or resuming a schedule does not start runs for past times'
   assert.deepEqual(clock.history(), ['2026-05-01T04:15 paused', '2026-05-01T06:15 fired']);
 });
 
-test('a due run still starts after a pipeline edit, and an unchanged definition keeps its version', () => {
+test("editing a schedule's pipeline does not skip a run that is already due", () => {
   const clock = new Schedules('2026-05-01T02:59');
   clock.put(cron('0 3 * * *'));
   const { version } = clock.view();
@@ -162,7 +162,7 @@ test('a schedule neither repeats nor stalls when the clock is set back', () => {
   ]);
 });
 
-test('skips a scheduled time while the previous run is unfinished, and names that run', () => {
+test('a schedule skips a run while the previous one is unfinished, and records which run blocked it', () => {
   const clock = new Schedules('2026-05-01T00:00');
   clock.endsRuns = false;
   clock.put(cron('* * * * *'));
@@ -172,7 +172,7 @@ test('skips a scheduled time while the previous run is unfinished, and names tha
   assert.equal(history[0]!.message, `run ${liveRuns[0]!.slice(0, 8)} had not finished`);
 });
 
-test('a long pause does not push the last run out of the history', () => {
+test("a schedule's history still includes its last run after a long pause", () => {
   const clock = new Schedules('2026-05-01T00:00');
   clock.put(cron('* * * * *'));
   clock.pass(MINUTE);
@@ -204,7 +204,7 @@ test('scheduled times skipped during a partition are recorded once and marked as
   assert.deepEqual(minority.fired.map(iso), ['2026-05-01T00:02']);
 });
 
-test('a tick does not scan or recompute 1,000 idle schedules [full]', () => {
+test('a scheduler tick does not scan or recompute 1,000 idle schedules [full]', () => {
   const clock = new Schedules('2026-05-01T00:00');
   for (let at = 0; at < 1000; at++) clock.put(cron('0 3 * * *'), undefined, `t${at}`);
   clock.pass(MINUTE, 100);

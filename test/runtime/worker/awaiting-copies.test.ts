@@ -68,7 +68,7 @@ class Bench {
   }
 }
 
-test('a result lists a limited number of nodes with full disks so that it stays decodable', () => {
+test('the list of nodes with full disks in a result is capped so that the result can be decoded', () => {
   const bench = new Bench(UNABLE_MAX + 40, () => 'full');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   bench.fake.pass(1000);
@@ -90,7 +90,7 @@ test('a resent result always lists the local node and the latest replication tar
   }
 });
 
-test('promptly resends a result to the leader if the replication target is offline', () => {
+test('a worker promptly resends a result to the leader if the replication target is offline', () => {
   const bench = new Bench(0, () => 'silent');
   const gone = nodeId('gone');
   bench.awaitingCopies.add(item, 2, ORIGIN);
@@ -105,7 +105,7 @@ test('promptly resends a result to the leader if the replication target is offli
   }
 });
 
-test('eventually reports that an unresponsive node could not store a replica', () => {
+test('a worker eventually reports that an unresponsive node could not store a replica', () => {
   const bench = new Bench(1, () => 'silent');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   for (
@@ -126,7 +126,7 @@ test('eventually reports that an unresponsive node could not store a replica', (
   assert.ok(bench.sent.length <= COPY_WAIT_MS / COMMIT_AGAIN_MS + 1);
 });
 
-test('reports slow replications to the leader in one message, and omits fast ones', () => {
+test('a worker reports only slow artifact transfers to the leader, in a single message', () => {
   const quick = new Bench(1, () => 'whole');
   quick.awaitingCopies.add(item, 2, ORIGIN);
   quick.fake.pass(2 * COPY_REPORT_MS);
@@ -141,7 +141,7 @@ test('reports slow replications to the leader in one message, and omits fast one
   assert.equal(slow.waits, 1);
 });
 
-test('results with an empty file list share a recent replica confirmation', () => {
+test('an empty directory artifact is not replicated again if a replica was recently confirmed', () => {
   const o = { ...item.outcome.files!['o']!, kind: 'tree', size: 0, count: 0 } as const;
   const empty = { ...item, outcome: { ...item.outcome, files: { o } } };
   const bench = new Bench(1, () => 'whole');

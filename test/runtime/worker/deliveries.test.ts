@@ -5,7 +5,7 @@ import { cidOf } from '../../../src/protocol/cid.ts';
 import { Deliveries } from '../../../src/runtime/worker/deliveries.ts';
 import { FakeContext } from '../fake-context.ts';
 
-test("resends each running module's newest checkpoint with the results, in case the leader changed", () => {
+test("a worker resends each running module's latest checkpoint in case the leader has changed", () => {
   const told: unknown[] = [];
   const { context } = new FakeContext();
   const deliveries = new Deliveries(context, {

@@ -43,7 +43,7 @@ class Fixture {
   }
 }
 
-test('low disk space triggers eviction and blocks modules until twice the minimum is free', () => {
+test('low disk space triggers eviction, and no modules start until free space is twice the minimum', () => {
   const fixture = new Fixture();
   assert.deepEqual(fixture.with(65 * MIB), []);
   assert.deepEqual(fixture.with(3 * MIB), ['closed', 'free']);
@@ -55,14 +55,14 @@ test('low disk space triggers eviction and blocks modules until twice the minimu
   assert.deepEqual(fixture.said, []);
 });
 
-test('a small disk needs only 5 % free', () => {
+test('the minimum free space on a small disk is 5% of its size', () => {
   const fixture = new Fixture();
   fixture.room = { free: 0, total: 100 * MIB };
   assert.deepEqual(fixture.with(6 * MIB), []);
   assert.deepEqual(fixture.with(4 * MIB), ['closed', 'free']);
 });
 
-test('stops the modules using the most disk, one at a time, while the log waits for space', () => {
+test('when a full disk blocks log writes, the modules using the most space are stopped one at a time', () => {
   const fixture = new Fixture();
   assert.deepEqual(fixture.with(0, 10_000), ['closed', 'free']);
   fixture.logWaits = true;

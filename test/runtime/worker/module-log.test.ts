@@ -22,7 +22,7 @@ function fixture() {
   return { world, log };
 }
 
-test('a module is logged when it starts and when it ends', () => {
+test('a node logs the start and end of each module', () => {
   const { world, log } = fixture();
   const end = log.started({ ...execution, attempt: 2 });
   world.now = 1500;
@@ -34,7 +34,7 @@ test('a module is logged when it starts and when it ends', () => {
   assert.equal(world.timers.length, 0);
 });
 
-test('summarises modules once the log rate limit is reached, but still logs when a long-running module ends', () => {
+test('a node logs only summaries of short modules once its logging rate limit is reached', () => {
   const { world, log } = fixture();
   for (let i = 0; i < MODULES_LOGGED_PER_SECOND_MAX + 1000; i++) log.started(execution)(success);
   log.started(execution)(failure);

@@ -13,7 +13,7 @@ const exit = { ...failed(), error: { code: 'MODULE_EXIT', message: 'exit code 1'
 const said = (value: Json): string | undefined =>
   namingItem(exit, { spec, item: { index: 4, value, file: null } }).error?.message;
 
-test("a failure names the item's file or value", () => {
+test("a failed item's error message includes its file name or value", () => {
   const ofFile = namingItem(exit, { spec, item: { index: 4, value: null, file } });
   assert.deepEqual(ofFile.error, {
     code: 'MODULE_EXIT',
@@ -24,7 +24,7 @@ test("a failure names the item's file or value", () => {
   assert.equal(said('x'.repeat(9000))?.length, 200 + ': exit code 1'.length);
 });
 
-test('adds no item name for a success, a module without a list, or a node failure', () => {
+test('no item name is added to the result of a successful item, an ordinary module or a node failure', () => {
   const item = { spec, item: { index: 4, value: null, file } };
   assert.equal(namingItem(succeeded(), item).error, null);
   assert.equal(namingItem(exit, { spec }), exit);
@@ -32,7 +32,7 @@ test('adds no item name for a success, a module without a list, or a node failur
   assert.equal(namingItem(stopping, item), stopping);
 });
 
-test("lists a combination's values in declaration order", () => {
+test("a matrix item's name lists its values in declaration order", () => {
   const value = { node: 22, os: 'linux' };
   const matrix = module(
     'test',

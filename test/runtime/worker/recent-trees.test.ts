@@ -21,7 +21,7 @@ const tree: FileTree = {
   folders: [],
 };
 
-test('a cached file list must be rechecked after a timeout, a removal or a missing blob', () => {
+test('a cached directory listing must be rechecked after a timeout, a removal or a missing blob', () => {
   const world = { now: 0, removals: 0 };
   const context = { now: () => world.now, after: () => ({ cancel: () => {} }) };
   const recent = new RecentTrees(context, world);

@@ -4,7 +4,7 @@ import { NODE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { ToolWatch } from '../../../src/runtime/worker/tool-watch.ts';
 import { FakeContext } from '../fake-context.ts';
 
-test('keeps a built-in tool that an older leader requests as an external program', () => {
+test('a worker still advertises a built-in tool when an older leader asks it to search for that tool', () => {
   const { context } = new FakeContext({
     toolFinder: { find: (_tools, done) => done(new Map([['make', '4']])) },
   });

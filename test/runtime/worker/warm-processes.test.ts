@@ -51,7 +51,7 @@ function cluster(level = 6, cell = new TestCell()) {
   return { cell, setTokens, submit };
 }
 
-test('each token, node owner and trigger is a distinct submitter', () => {
+test('each token, node owner and trigger counts as a separate submitter of runs', () => {
   const { cell, setTokens, submit } = cluster();
   setTokens('ann', 'second');
   const round = (): string[] =>
@@ -65,7 +65,7 @@ test('each token, node owner and trigger is a distinct submitter', () => {
   assert.deepEqual(round(), round());
 });
 
-test('tokens with the same name are different submitters, also after a snapshot', () => {
+test('two tokens with the same name count as different submitters, even after a snapshot is restored', () => {
   const { cell, setTokens, submit } = cluster();
   const runs = [submit('ci')];
   setTokens('ci', 'first', 'merged');
@@ -85,7 +85,7 @@ test('tokens with the same name are different submitters, also after a snapshot'
   );
 });
 
-test('a repeated submit keeps its original submitter after the token is replaced', () => {
+test('a retried submission keeps its original submitter after the token is replaced', () => {
   const { cell, setTokens, submit } = cluster();
   const before = submitterOf(cell.state, submit('ci', {}, 'repeated'));
   setTokens('ci', 'replaced');
@@ -93,7 +93,7 @@ test('a repeated submit keeps its original submitter after the token is replaced
   assert.notEqual(submitterOf(cell.state, submit('ci')), before);
 });
 
-test('a merge keeps the runs of one token together, and separates tokens with the same name', () => {
+test('after a merge, runs share a submitter only if they were submitted with the same token', () => {
   const source = cluster();
   source.cell.open('a');
   const target = cluster(6, copyOf(source.cell));
@@ -119,7 +119,7 @@ test('at level 5, runs submitted with the same token have distinct submitters', 
   assert.notEqual(submitterOf(cell.state, first), submitterOf(cell.state, second));
 });
 
-test('a worker receives the submitter, or falls back to the run ID under an older leader', () => {
+test('a worker uses the run ID as the submitter if an older leader does not send one', () => {
   const { cell, submit } = cluster();
   const run = submit('ci');
   const items = [assignItemOf(cell.state, run.modules[0]!, 1)];
@@ -133,7 +133,7 @@ test('a worker receives the submitter, or falls back to the run ID under an olde
   assert.deepEqual(received, [submitterOf(cell.state, run), run.runId]);
 });
 
-test('a warm executor gets its previous GPU, and other modules prefer other GPUs of the same size', () => {
+test('a reused process keeps its GPU, and other modules prefer a different GPU of the same size', () => {
   const gpuDevices = [8, 8, 8, 80].map(
     (memory, at) =>
       ({ name: '', memory, vendor: 'nvidia', id: `${at}`, uuid: '', path: '' }) as const,

@@ -225,7 +225,7 @@ class Fixture {
   }
 }
 
-test('starts modules only for its own open session and cell', () => {
+test('a worker starts modules only for its own open session and cell', () => {
   const fixture = new Fixture();
   fixture.assign(1, 0, 0);
   fixture.assign(2, 0);
@@ -238,7 +238,7 @@ test('starts modules only for its own open session and cell', () => {
   assert.deepEqual(fixture.started, [4]);
 });
 
-test('accepts a session only from the node it was requested from', () => {
+test('a worker accepts a session only from the node that it sent the request to', () => {
   const fixture = new Fixture();
   const [request] = fixture.take('sessionOpen');
   fixture.receive(
@@ -248,7 +248,7 @@ test('accepts a session only from the node it was requested from', () => {
   assert.equal(fixture.worker.sessionId, 0);
 });
 
-test("starts an effectful module only if the leader's last acknowledgement is within the fence timeout", () => {
+test('a worker starts an effectful module only if it has recently heard from the leader', () => {
   const fixture = new Fixture();
   fixture.open();
   const { selfFenceMs } = fixture.fake.context.timing;
@@ -276,7 +276,7 @@ test("starts an effectful module only if the leader's last acknowledgement is wi
   assert.deepEqual(fixture.started, [1, 4]);
 });
 
-test('sends a keepalive immediately on reconnecting to the leader, to avoid needless fencing', () => {
+test('a worker sends a keepalive as soon as it reconnects to the leader', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 1);
@@ -340,7 +340,7 @@ test('a node that runs out of resources requeues the module without counting an 
   assert.notEqual(fixture.take('keepalive').at(-1)?.slots, 0);
 });
 
-test('kills effectful modules and requests its session again after a suspend', () => {
+test('after a system suspend, a worker kills its effectful modules and requests its session again', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -370,7 +370,7 @@ test('kills effectful modules and requests its session again after a suspend', (
   assert.deepEqual(fixture.started, [1, 2, 3]);
 });
 
-test('probes for required tools and reports them in a new session without interrupting work', () => {
+test('a worker probes for required tools and reports them in a new session without interrupting work', () => {
   const fixture = new Fixture();
   const tools = [{ name: 'gzip', withVersion: false }];
   const opened = (): unknown =>
@@ -441,7 +441,7 @@ for (const { name, failing, isDown, offersSlots } of [
   });
 }
 
-test('a claim starts when its specification arrives, and is dropped if its session ends first', () => {
+test('an assigned module starts when its run specification arrives, unless the session has ended', () => {
   const fixture = new Fixture();
   fixture.known = false;
   fixture.open();
@@ -570,7 +570,7 @@ test('a node backs off exponentially and offers no free slots when a problem rec
 });
 
 for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
-  test(`a module requeued with ${code} reports a result only if it printed output`, () => {
+  test(`a module requeued with ${code} reports a result only if it produced output`, () => {
     const fixture = new Fixture();
     fixture.open();
     fixture.assign(1, 0);
@@ -594,7 +594,7 @@ for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
   });
 }
 
-test("declines a new cell's claim while an old execution with the same fence is still running", () => {
+test("a worker declines a new cell's claim while an old execution with the same fence is still running", () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(9, 0);
@@ -633,7 +633,7 @@ test("declines a new cell's claim while an old execution with the same fence is 
   assert.equal(fixture.worker.slotsUsed, 0);
 });
 
-test('switching cells kills running modules and discards their results', () => {
+test('a worker that switches cells kills its running modules and discards their results', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -645,7 +645,7 @@ test('switching cells kills running modules and discards their results', () => {
   assert.ok(fixture.worker.idle);
 });
 
-test("resends a pending result on the new leader's first acknowledgement", () => {
+test('a worker resends a pending result as soon as it hears from a new leader', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.ack();
@@ -663,7 +663,7 @@ test("resends a pending result on the new leader's first acknowledgement", () =>
   assert.equal(fixture.take('results').length, 0);
 });
 
-test('answers every Stop by ending a running module or declining an unstarted one', () => {
+test('a stop request makes a worker terminate a running module or decline one that has not started', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(4, 0);
@@ -688,7 +688,7 @@ test('answers every Stop by ending a running module or declining an unstarted on
   );
 });
 
-test('the next acknowledgement does not start an exclusive module whose inputs arrived after the leader was lost', () => {
+test('an exclusive module whose inputs arrive after the leader is lost does not start when contact resumes', () => {
   const fixture = new Fixture();
   const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
   fixture.spec = spec([
@@ -714,7 +714,7 @@ test('the next acknowledgement does not start an exclusive module whose inputs a
   assert.deepEqual([fixture.started, declined], [[2], [1]]);
 });
 
-test('an exclusive module whose inputs arrive after leader loss does not start without an acknowledgement', () => {
+test('an exclusive module does not start if its inputs arrive while the leader is unreachable', () => {
   const fixture = new Fixture();
   const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
   fixture.spec = spec([module('plain'), module('effect', [0], { effectful: true, files })]);
@@ -735,7 +735,7 @@ test('an exclusive module whose inputs arrive after leader loss does not start w
   );
 });
 
-test('requeues a module whose inputs cannot be stored instead of failing it', () => {
+test('a module is requeued rather than failed if its inputs cannot be stored', () => {
   const fixture = new Fixture();
   fixture.spec = spec([
     module('plain'),

@@ -19,7 +19,7 @@ function told(deeds: string): string[] {
     );
 }
 
-test('describes a leader that dies during a run and returns', () => {
+test("the simulator's event list reports a leader crashing during a run and rejoining", () => {
   assert.deepEqual(told('500ms+submit+thumbnails;3500ms+kill+leader;14000ms+start+all'), [
     'thumbnails starts with 14 modules.',
     'X is killed.',
@@ -32,7 +32,7 @@ test('describes a leader that dies during a run and returns', () => {
   ]);
 });
 
-test('describes a stale leader discovering that it was replaced [full]', () => {
+test("the simulator's event list reports a stale leader discovering that it was replaced [full]", () => {
   const [, cut, ...rest] = told('500ms+submit+film;4000ms+cut+leader,follower;16000ms+heal');
   assert.match(cut ?? '', /^The network is partitioned: X X( X)? \| X X( X)?\.$/);
   assert.equal(rest[0], 'X steps down as leader because it reaches too few nodes.');
@@ -40,11 +40,11 @@ test('describes a stale leader discovering that it was replaced [full]', () => {
   assert.ok(rest.includes('The network is healed: all nodes can reach each other.'));
 });
 
-test('omits events that change nothing', () => {
+test("the simulator's event list omits events that change nothing", () => {
   assert.deepEqual(told('1s+start+all;2s+heal;3s+resume+1'), []);
 });
 
-test('reports that work is waiting while there is no leader', () => {
+test('the simulator reports that work is waiting while there is no leader', () => {
   const lines = told('1s+power+all;2s+submit+letters;6s+start+all');
   assert.deepEqual(lines.slice(0, 4), [
     'All 5 nodes lose power.',

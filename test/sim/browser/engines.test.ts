@@ -19,7 +19,7 @@ const runs = Array.from({ length: 20 }, (_, at) => ({
   minutes: 0.05,
 }));
 
-test('20 seeds have the same histories in Node.js and in Chromium [full]', { skip }, async (t) => {
+test('simulations run identically in Node.js and Chromium [full]', { skip }, async (t) => {
   const { outputFiles } = await build({
     stdin: {
       contents: `export { simulate } from './sim/runner/run.ts';`,

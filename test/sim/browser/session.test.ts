@@ -46,7 +46,7 @@ test('a run succeeds under a new leader after the leader is killed', () => {
   assert.equal(after.violation, undefined);
 });
 
-test('a rewind replays identically unless a different action is taken', () => {
+test('a rewound simulation replays identically unless a different action is taken', () => {
   const { story } = played();
   const wound = new Session(story);
   wound.advance(2000);
@@ -61,7 +61,7 @@ test('a rewind replays identically unless a different action is taken', () => {
   assert.ok(other.view().machines.every(({ state }) => state !== 'down'));
 });
 
-test("reproduces a given cluster's leader, voters, offline nodes and running modules", () => {
+test("the simulator reproduces a given cluster's leader, voters, offline nodes and running modules", () => {
   const seven = ['anser', 'branta', 'chen', 'dafila', 'eider', 'fulica', 'grus'].map((name) => ({
     name,
     slots: 2,
@@ -108,7 +108,7 @@ test("reproduces a given cluster's leader, voters, offline nodes and running mod
   assert.equal(after.violation, undefined);
 });
 
-test('a step waits for the only node that meets its requirements', () => {
+test('a simulated module waits for the only node that meets its requirements', () => {
   const session = new Session(empty, {
     drawn: [{ name: 'draw', durationMs: 4000, cpu: 2, only: [2], running: { on: 2, ranMs: 0 } }],
   });
@@ -120,7 +120,7 @@ test('a step waits for the only node that meets its requirements', () => {
   assert.equal(session.view().runs[0]?.phase, 'succeeded');
 });
 
-test('rejects an invalid scenario with an explanation', () => {
+test('the simulator rejects an invalid scenario with an explanation', () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ['machines=a:1,a:1', /^machines: duplicate node name "a"$/],
     ['machines=a', /^machines: "a" has no slots; expected name:slots$/],
@@ -143,7 +143,7 @@ test('rejects an invalid scenario with an explanation', () => {
     assert.throws(() => new Session(decodeStory(address)), { message }, address.slice(0, 40));
 });
 
-test('rejects actions on unknown nodes, so that every session has a valid URL', () => {
+test('the simulator rejects actions on unknown nodes, so that its shareable URL stays valid', () => {
   const session = new Session(empty);
   const nobody: Action[] = [
     { type: 'kill', nodes: [] },
@@ -156,7 +156,7 @@ test('rejects actions on unknown nodes, so that every session has a valid URL', 
   assert.deepEqual(session.story.deeds, []);
 });
 
-test('a URL encodes the whole scenario', () => {
+test('a simulator URL encodes the entire scenario', () => {
   const actions: Action[] = [
     { type: 'submit', work: 'film' },
     { type: 'cut', groups: [[0], [1, 2]] },

@@ -8,7 +8,7 @@ import { CELL, entry, FakeNode, FakeWorld, Reports } from './fakes.ts';
 
 const DAY_MS = 86_400_000;
 
-test('S34: a node may report a suspend only once, and only if it was suspended', () => {
+test('S34: a node may report a system suspend only once, and only if one occurred', () => {
   const [world, reports, node] = [new FakeWorld(), new Reports(), new FakeNode('a')];
   const checker = new AgeChecker(reports.report, world);
   world.clocks.fellAsleep(node.id, 11_000);
@@ -21,7 +21,7 @@ test('S34: a node may report a suspend only once, and only if it was suspended',
   reports.only('S34');
 });
 
-test('S35: a finished run is kept for seven days, unless there are too many', () => {
+test('S35: finished runs are kept for seven days unless their number exceeds the limit', () => {
   for (const { days, finished, isWrong } of [
     { days: 8, finished: 1, isWrong: false },
     { days: 6, finished: 1, isWrong: true },

@@ -131,7 +131,7 @@ test('S16: a hedged claim requires an original claim with a different fence and 
   alone.reports.only('S16');
 });
 
-test('S16: reports two live claims or a decreasing fence', () => {
+test('S16: reports two active claims for one module or a decreasing fence', () => {
   const good = new Story();
   good.module('claimed', F1, 1);
   good.module('ready', F1);
@@ -153,7 +153,7 @@ test('S16: reports two live claims or a decreasing fence', () => {
   stolen.reports.only('S16');
 });
 
-test("S17: reports a start without a committed claim, or under another node's claim", () => {
+test('S17: reports a module that starts on a node without a committed claim for that node', () => {
   const story = new Story();
   story.event({ type: 'sessionOpened', session: 3, node: nodeId('a') });
   story.module('claimed', F1, 3);
@@ -236,7 +236,7 @@ const EXECUTION = {
   startedAt: 0,
 };
 
-test('S19: reports a claim before its dependencies finish, or a result from different inputs', () => {
+test('S19: reports a module assigned before its dependencies finish, or run with the wrong inputs', () => {
   const good = new Story();
   withRun(good, 'succeeded', outputOf('m', { parent: { sum: 7 } }));
   good.module('claimed', F1, 1);
@@ -254,7 +254,7 @@ test('S19: reports a claim before its dependencies finish, or a result from diff
   wrong.reports.only('S19');
 });
 
-test('S19: only a nondeterministic module may rebuild differently, and a checkpoint must match its inputs', () => {
+test('S19: only a nondeterministic module may produce different outputs when it is run again', () => {
   for (const [env, bad] of [
     [{}, true],
     [{ [VARIES_VARIABLE]: '1' }, false],
@@ -339,7 +339,7 @@ test('S19: reports an item whose result came from a different item', () => {
   swapped.reports.only('S19');
 });
 
-test('S18: reports a success without an execution', () => {
+test('S18: reports a module that succeeds without having run', () => {
   const story = new Story();
   withRun(story, 'succeeded', outputOf('m', { parent: { sum: 7 } }));
   story.module('claimed', F1, 1);
@@ -371,7 +371,7 @@ test('S20: reports concurrent executions of an effectful module', () => {
   assert.equal(second.end, 'running');
 });
 
-test('S20: counts overlaps caused by clock drift or suspends without reporting them', () => {
+test('S20: overlapping executions caused by clock drift or a system suspend are counted but allowed', () => {
   const execution = {
     node: nodeId('a'),
     runId: RUN,
@@ -473,7 +473,7 @@ test('S21: reports two runs for one request key, conflicting replies and lost ac
   assert.equal(lost.all.length, 1);
 });
 
-test('S15: reports replicas that differ at the same index', () => {
+test('S15: reports replicas that differ at the same log index', () => {
   const reports = new Reports();
   const checker = new StateChecker(reports.report);
   const [a, b] = [new FakeNode('a'), new FakeNode('b')];

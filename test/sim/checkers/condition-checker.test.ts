@@ -69,7 +69,7 @@ test('S39: a failure handler never runs after a success, and no module runs befo
   assert.deepEqual(early.reported, ['S39']);
 });
 
-test('S40: a clean-up is skipped only after a second cancel', () => {
+test('S40: a clean-up module is skipped only if the run is cancelled twice', () => {
   const story = new Story();
   story.module(0, 'succeeded');
   story.module(1, 'skipped');

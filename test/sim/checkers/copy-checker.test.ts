@@ -99,7 +99,7 @@ class Story {
   }
 }
 
-test('S24: requires as many replicas as are possible, up to the target', () => {
+test('S24: an artifact must have as many replicas as possible, up to the configured number', () => {
   for (const [open, index, holders, bad] of [
     ['abc', 0, 'ab', false],
     ['abc', 0, 'a', true],
@@ -118,7 +118,7 @@ test('S24: requires as many replicas as are possible, up to the target', () => {
   }
 });
 
-test('S24: ignores rejected results and nodes that could not replicate', () => {
+test('S24: the replication checker ignores rejected results and nodes that could not store a replica', () => {
   const unable = new Story();
   unable.has('a');
   unable.result(0, 'a', { unable: [nodeId('b'), nodeId('c')] }).none();
@@ -148,7 +148,7 @@ test('S24: reports a holder with a missing or incomplete replica, unless a fault
   list.result(0, 'ab', { ref }).only('S24');
 });
 
-test('S24: reports a holder with the wrong content', () => {
+test('S24: reports a node whose copy of a file has the wrong content', () => {
   const story = new Story();
   story.has('ab');
   story.has('c', { cid: story.file.cid, bytes: new TextEncoder().encode('a life') });
@@ -173,7 +173,7 @@ test('S24: an expired replica is not checked until it is stored durably again', 
   story.result(0, 'ab').only('S24');
 });
 
-test('S24: checks a replica that is added later', () => {
+test('S24: a replica added after the result was recorded is also checked', () => {
   const story = new Story();
   story.has('ab');
   story.result(0, 'ab').none();
@@ -194,7 +194,7 @@ test('S24: checks a replica that is added later', () => {
   story.reports.only('S24');
 });
 
-test('S24: reports a run that succeeds before its reused artifacts are confirmed', () => {
+test('S24: reports a run that succeeds before its cached artifacts are confirmed to exist', () => {
   for (const [holder, phase, reusedFrom, bad] of [
     ['b', 'succeeded', 3, false],
     ['', 'succeeded', 3, true],

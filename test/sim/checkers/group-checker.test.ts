@@ -66,7 +66,7 @@ function idOf(run: number): RunId {
   return `r${run}-x` as RunId;
 }
 
-test('S41: reports a claim while another run of the group is in progress', () => {
+test('S41: reports a claim while another run in the same concurrency group is in progress', () => {
   const story = new Story();
   story.run(5, 'deploy');
   story.run(6, 'Deploy');
@@ -86,7 +86,7 @@ test('S41: reports a claim while another run of the group is in progress', () =>
   assert.equal(patient.checker.judged, 2);
 });
 
-test('S41: reports a claim before the previous run has stopped, unless its session ended', () => {
+test('S41: reports a claim made before the previous run in its concurrency group has stopped', () => {
   for (const how of ['early', 'stopped', 'session ended'] as const) {
     const story = new Story();
     story.run(5, 'deploy');

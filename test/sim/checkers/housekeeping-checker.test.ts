@@ -55,7 +55,7 @@ class Story {
   }
 }
 
-test('S32: protects pinned blobs and blobs that an active run references directly or indirectly', () => {
+test('S32: pinned blobs and blobs referenced by an active run must not be deleted', () => {
   const needed = new Story();
   needed.run(1, 'running');
   needed.checker.sweeping(needed.node);
@@ -70,7 +70,7 @@ test('S32: protects pinned blobs and blobs that an active run references directl
   assert.deepEqual([ended.checker.sweeps, ended.checker.removed], [1, 1]);
 });
 
-test('S32: allows removing blobs that are damaged, unknown at query time or needed only by another cell', () => {
+test("S32: a blob may be deleted if it is corrupt or the node's cell was not known to need it", () => {
   const later = new Story();
   later.run(1, 'running');
   later.checker.sweeping(later.node);
@@ -90,7 +90,7 @@ test('S32: allows removing blobs that are damaged, unknown at query time or need
   elsewhere.removed().none();
 });
 
-test('L11: long-unused blobs must be collected', () => {
+test('L11: blobs that have been unused for a long time must be garbage-collected', () => {
   const story = new Story();
   story.node.blobs.put(story.file.cid, story.file.bytes, undefined, 50);
   story.node.blobs.put(story.tree.cid, story.tree.bytes, undefined, 50);

@@ -31,7 +31,7 @@ function productImports(source: string): string[] {
     .filter((name) => !/^(?:type|[A-Z_\d]*)$/.test(name));
 }
 
-test("checkers do not call the product's decision functions", () => {
+test('invariant checkers do not reuse the production logic that they check', () => {
   const files = globSync('**/*.ts', { cwd: directory });
   const used = files.flatMap((file) =>
     productImports(readFileSync(path.join(directory, file), 'utf8')).map((name) => ({
@@ -46,7 +46,7 @@ test("checkers do not call the product's decision functions", () => {
   );
 });
 
-test('finds renamed and namespace imports', () => {
+test('the import scanner finds renamed and namespace imports', () => {
   const from = "from '../../src/core/cell/cell.ts';";
   const source = `import {\n  type A,\n  LEVEL,\n  isOlder as specOf,\n} ${from}\nimport * as all ${from}`;
   assert.deepEqual(productImports(source), ['isOlder', '*']);

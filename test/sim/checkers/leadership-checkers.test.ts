@@ -67,7 +67,7 @@ test('S10: reports two electable nodes with disjoint quorums', () => {
   bad.reports.only('S10');
 });
 
-test('S10: ignores unelectable nodes and nodes whose disk was replaced', () => {
+test('S10: the quorum overlap check ignores unelectable nodes and nodes whose disk was replaced', () => {
   const story = new QuorumStory();
   // b and c had the joint configuration, so neither of them can be elected on the old one by a majority of it.
   for (const name of 'bcde') story.log(name, [genesis, joint]);
@@ -118,7 +118,7 @@ test('S25: reports two leaders that hold the planner lease at the same time', ()
   leases(({ old }) => (old.up = false)).reports.none();
 });
 
-test('S25: allows lease overlaps caused by the fast path, a restarted voter or clock drift', () => {
+test('S25: allows leader leases to overlap after a fast failover, a voter restart or clock drift', () => {
   const excused = [
     leases(({ checker, young }) =>
       checker.raftSent(young, {
@@ -147,7 +147,7 @@ test('S25: allows lease overlaps caused by the fast path, a restarted voter or c
   silent.reports.only('S25');
 });
 
-test('L8 and L10: report an unexpected new term or membership change', () => {
+test('L8, L10: the stability checker reports an unexpected election or membership change', () => {
   const story = (
     invariant: 'L8' | 'L10',
   ): { reports: Reports; node: FakeNode; look: () => void } => {
@@ -184,7 +184,7 @@ test('L8 and L10: report an unexpected new term or membership change', () => {
   link.reports.none();
 });
 
-test('T1: reports a late or missing claim or election', () => {
+test('T1: reports a failover in which the election or the next claim misses its deadline', () => {
   const claim = (fence: number): CellEvent => ({
     type: 'module',
     run: 5,

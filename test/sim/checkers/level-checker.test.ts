@@ -54,7 +54,7 @@ class Story {
 
 const described = spec([{ ...module('m'), description: 'says what it is for' }]);
 
-test('reports messages and log entries that use features of a later level', () => {
+test('the level checker reports messages and log entries that use features of a later level', () => {
   const story = new Story();
   for (const message of workMessages.filter(({ type }) => type !== 'runSpec'))
     story.checker.sent(story.newer, story.older, 'work', encodeWork(message, 0));
@@ -75,7 +75,7 @@ test('reports messages and log entries that use features of a later level', () =
   story.says(/newer pipeline keys/);
 });
 
-test('reports a cluster level that is raised too early or not at all', () => {
+test('the level checker reports a cluster level that is raised too early or not at all', () => {
   const story = new Story();
   story.newer.raft.log = [entry(1, 1, 'config', '', config(['new']))];
   story.raised(1, 7);

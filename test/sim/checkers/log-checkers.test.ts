@@ -94,7 +94,7 @@ test('S4: reports replicas that commit different entries at the same index', () 
   reports.only('S4');
 });
 
-test('S5: reports a commit without a quorum of disks', () => {
+test('S5: reports an entry that is committed before a quorum has it on disk', () => {
   const { reports, logs, a, b, c } = lab();
   const nodes = [a, b, c];
   const checker = new SyncChecker(reports.report, logs, (id) =>
@@ -112,7 +112,7 @@ test('S5: reports a commit without a quorum of disks', () => {
   assert.ok(checker instanceof SyncChecker);
 });
 
-test('S5: requires no quorum after a Close', () => {
+test('S5: a cell that has closed for a merge needs no quorum to commit', () => {
   const { reports, logs, a, b, c } = lab();
   const nodes = [a, b, c];
   const checker = new SyncChecker(reports.report, logs, (id) =>
@@ -240,7 +240,7 @@ function membership(): ReturnType<typeof lab> & {
   return { ...base, checker, world, d: nodes[3] as FakeNode };
 }
 
-test('S9: reports invalid configuration changes', () => {
+test('S9: reports invalid membership changes', () => {
   const joint = config(['a', 'b', 'd'], ['a', 'b', 'c']);
   const good = membership();
   good.a.raft.log = [
@@ -285,7 +285,7 @@ test('S9: reports invalid configuration changes', () => {
   }
 });
 
-test('S9: a promoted voter must have the entries committed an election timeout ago', () => {
+test('S9: a newly promoted voter must not lag by more than an election timeout', () => {
   const joint = config(['a', 'b', 'd'], ['a', 'b', 'c']);
   const story = (held: number, waitMs: number, sleptMs = 0): Reports => {
     const { a, d, logs, reports, world } = membership();

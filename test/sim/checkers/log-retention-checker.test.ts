@@ -33,7 +33,7 @@ test('S37: reports deleting the last copy of an accepted run', () => {
   reports.only('S37');
 });
 
-test('S37: a disk without the newest run does not count as a copy', () => {
+test('S37: a disk without the newest run does not count as a copy of the log', () => {
   const { reports, checker, a, b } = accepted();
   b.disk.entries = [];
   checker.dropping(a);

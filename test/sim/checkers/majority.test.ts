@@ -22,7 +22,7 @@ const interrupted: Scenario = {
   },
 };
 
-test('L12 reports a majority that is blocked by a node that left during a merge [full]', () => {
+test('L12: reports when a node that left during a merge prevents the majority from making progress [full]', () => {
   const play = (...mutants: string[]): string | undefined =>
     playScenario(interrupted, { seed: '1', mutants: new Set(mutants) }).violation?.message;
   assert.equal(play(), undefined);

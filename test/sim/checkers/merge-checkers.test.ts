@@ -149,7 +149,7 @@ test('S103 reports a deleted run that reappears', () => {
   reports.only('S103');
 });
 
-test('S103 allows a surviving copy of an expired run, but reports a repeated side effect', () => {
+test('S103: an expired run may reappear after a merge, but must not repeat a side effect', () => {
   const { server, laptop, reports, vouch } = partition(true);
   server.execute(succeeded());
   server.apply({ type: 'retire', runs: [server.run] });
@@ -182,7 +182,7 @@ test('S106 reports a run that is on hold although it has no duplicate', () => {
   reports.only('S106');
 });
 
-test('S104 reports a failure only if the other side was still running the module', () => {
+test('S104: reports a merge that fails a module while the other cell is still running it', () => {
   for (const outcome of [undefined, failed()]) {
     const { server, laptop, reports } = partition();
     server.execute(outcome);
@@ -193,7 +193,7 @@ test('S104 reports a failure only if the other side was still running the module
   }
 });
 
-test('S43 allows a repeated execution after manual fencing, but not after the merge', () => {
+test('S43: a module may run twice after its node is confirmed as off, but not once the cells have merged', () => {
   for (const isBack of [false, true]) {
     const { server, laptop, reports, vouch } = partition(true);
     server.execute(succeeded());

@@ -48,17 +48,17 @@ function violations({ copies = 2, merged = packed, isDeleted = false }): string 
   return reports.all.join('\n');
 }
 
-test('S24: accepts a result that is merged with or without its pack', () => {
+test('S24: a merged result may store its output values either inline or in a blob', () => {
   assert.equal(violations({}), '');
   assert.equal(violations({ merged: reported, isDeleted: true }), '');
 });
 
-test('S24: reports a pack with too few copies', () => {
+test('S24: reports a blob of output values that has too few replicas', () => {
   assert.match(violations({ copies: 1 }), /recorded with 1 of 2 copies/);
   assert.match(violations({ isDeleted: true }), /which no node has/);
 });
 
-test('S24: reports values or a log that a merge dropped or replaced', () => {
+test("S24: reports a merge that drops or replaces a module's output values or log", () => {
   const replaced = { ...packed, packedValues: { ...blob, key: 'other' } };
   assert.match(violations({ merged: replaced }), /lost its values/);
   assert.match(violations({ merged: dropped }), /lost its values/);

@@ -148,7 +148,7 @@ test('S28: reports too many concurrent executions unless they span cells or cloc
   assert.equal(drifting.checker.crowdsExcused, 1);
 });
 
-test('S28: a later claim with a higher limit may start first', () => {
+test('S28: a module with a higher concurrency limit may start before one that was assigned earlier', () => {
   const story = new Story();
   story.execution(1, 'b', TWO);
   story.execution(0, 'a', PRINTER, 1);
@@ -162,7 +162,7 @@ test('S28: a later claim with a higher limit may start first', () => {
   early.reports.only('S28');
 });
 
-test('S29: reports a new claim while the run or queue is paused, but allows restored claims', () => {
+test('S29: reports a module that is newly assigned while its run or the queue is paused', () => {
   for (const pause of [
     { type: 'runPaused', run: 5, runId: 'r5-x' as RunId, on: true, at: 0 },
     { type: 'queuePaused', on: true, at: 0 },
@@ -189,7 +189,7 @@ test('S29: reports a new claim while the run or queue is paused, but allows rest
   }
 });
 
-test("S30: reports a claim that exceeds a run's max-parallel, but allows restored claims", () => {
+test("S30: reports a new claim that exceeds a run's max-parallel limit", () => {
   const story = new Story();
   story.run(5, [], { ...ORDINARY, parallelMax: 1 });
   story.module(5, 0, 'claimed', F1);
@@ -243,7 +243,7 @@ test('S29, S30: a hedge counts as a claim until either execution ends', () => {
   paused.reports.only('S29');
 });
 
-test('S28, S30: a claim awaiting replication does not count towards limits, even after its node reconnects', () => {
+test('S28, S30: a module waiting for artifact replication does not count towards concurrency limits', () => {
   const story = new Story();
   story.run(5, PRINTER, { ...ORDINARY, parallelMax: 1 });
   story.module(5, 0, 'claimed', F1);
@@ -256,7 +256,7 @@ test('S28, S30: a claim awaiting replication does not count towards limits, even
   story.reports.some('S30');
 });
 
-test('S30: limits the concurrent items of a list, including hedges', () => {
+test("S30: running items and their hedges must stay within a foreach module's parallelism limit", () => {
   const story = new Story();
   story.run(5, []);
   const spec = story.node.state.runs.get(5)!.spec.modules as ModuleSpec[];
@@ -297,7 +297,7 @@ test('S30: limits the concurrent items of a list, including hedges', () => {
   story.reports.only('S30');
 });
 
-test('S31: reports a claim in a later wave even if its dependencies are done', () => {
+test('S31: reports a module assigned ahead of a wave barrier, even if its dependencies have finished', () => {
   const needs = [[2], [], [1], []];
   const play = (story: Story, slow: ModulePhase): void => {
     story.module(5, 1, 'claimed', F1);

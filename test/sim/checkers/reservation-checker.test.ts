@@ -5,7 +5,7 @@ import { ReservationChecker } from '../../../sim/checkers/scheduling/reservation
 import { TestCell, module } from '../../core/cell/support/cells.ts';
 import { CELL, entry, FakeNode, Reports } from './fakes.ts';
 
-test("S33: a session's reservations equal the total of its claims", () => {
+test('S33: the resources reserved for a session equal the total required by its claims', () => {
   for (const wrong of [-1, 0, 1]) {
     const cell = new TestCell();
     const session = cell.open('a');

@@ -26,14 +26,14 @@ function story(): {
   return { cell, reports, plans };
 }
 
-test('reports a retry on the same node while another node is idle', () => {
+test('the retry checker reports a retry on the same node while another node is idle', () => {
   const { plans } = story();
   assert.equal(plans('b'), 0);
   assert.equal(plans('a', 0), 0, 'nobody offers anything');
   assert.equal(plans('a'), 1);
 });
 
-test('allows a retry on the same node if the other node is busy', () => {
+test('the retry checker allows a retry on the same node if the other node is busy', () => {
   const { cell, plans } = story();
   const other = cell.submit([module('y')]);
   cell.claim(other, 0, cell.state.sessionOfNode.get('b' as never)!);

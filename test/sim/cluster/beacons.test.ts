@@ -86,7 +86,7 @@ for (const [cut, afterMs] of [
   ['cut', 0],
   ['cutOneWay', 12_100],
 ] as const)
-  test(`two nodes are visible to each other within ${afterMs} ms of a link failure (${cut}) [full]`, () => {
+  test(`two nodes can see each other again within ${afterMs} ms of a link failure (${cut}) [full]`, () => {
     const stage = busyCell(cut);
     const [a, b] = stage.others(stage.leader);
     const sees = (node = a!, other = b!) => {

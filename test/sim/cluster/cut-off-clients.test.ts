@@ -123,7 +123,7 @@ test("a partitioned node creates a cell for an HTTP worker's registration, but n
   office.assertFounded(true);
 });
 
-test('a webhook delivery creates a cell', async () => {
+test('a partitioned node creates a new cell to accept a webhook delivery', async () => {
   const office = new Office();
   const { laptop } = office;
   new TriggerClient().put(laptop, 'deploy', {}, scheduledRun(10));

@@ -46,7 +46,7 @@ test('a node that discovers a cell while creating its own never belongs to both'
   assert.deepEqual(changes, ['cell-founded', 'cell-closing', 'cell-joining']);
 });
 
-test('a cell that is closed for a merge advertises no leader', () => {
+test('a cell that has closed for a merge does not advertise a leader', () => {
   const cluster = new Cluster({
     seed: 'closed',
     nodes: 2,
@@ -218,7 +218,7 @@ test('a node stops waiting for incompatible nodes once they are gone', () => {
   assert.ok(cluster.runUntil(() => cluster.leader() === second, 10 * 60_000, 1000));
 });
 
-test('starting discovery early shortens the search for a cell, and two separate cells still merge', () => {
+test("starting peer discovery early shortens a node's search for an existing cell", () => {
   const { seekMs } = timingProfiles.default;
   for (const [headStartMs, expectedMs] of [
     [0, seekMs],

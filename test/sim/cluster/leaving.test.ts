@@ -64,7 +64,7 @@ test('a leaving node is not promoted again', () => {
 });
 
 for (const nodes of [1, 2, 3, 5]) {
-  test(`when all ${nodes} nodes leave during a run, they exit promptly and count no losses${nodes > 1 ? ' [full]' : ''}`, () => {
+  test(`when all ${nodes} nodes leave during a run, they exit promptly and no execution is counted as lost${nodes > 1 ? ' [full]' : ''}`, () => {
     for (let seed = 0; seed < 4; seed += 1) {
       const cluster = steadyCluster({ seed: `all-leave-${nodes}-${seed}`, nodes });
       const workload = busyWorkload(cluster);
@@ -118,7 +118,7 @@ test('a node can leave without waiting for a leader', () => {
   assert.ok(cluster.runUntil(() => hasLeft, 12_000));
 });
 
-test('runs finish after all hosts shut down in turn and return in any order [full]', () => {
+test('runs finish after all hosts shut down one by one and restart in any order [full]', () => {
   for (const order of ['012', '021', '102', '120', '201', '210'])
     for (const gapMs of [0, 20_000]) {
       const stage = new Stage(

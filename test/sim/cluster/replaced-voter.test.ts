@@ -21,7 +21,7 @@ function withReplacedVoter() {
   return { stage, voter };
 }
 
-test('a voter that was replaced while offline lists the same roles as the leader [full]', () => {
+test('a voter that was replaced while offline reports the same node roles as the leader [full]', () => {
   const { stage, voter } = withReplacedVoter();
   assert.deepEqual(roles(voter), roles(stage.leader));
   assert.equal(createNodeApi(voter.runtime!).status().node.phase, 'worker');

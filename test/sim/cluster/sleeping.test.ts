@@ -37,7 +37,7 @@ test('a node whose sleep command has no effect becomes a voter again after a min
   assert.equal(violation, undefined);
 });
 
-test('a duplicate write does not promote a sleeping node [full]', () => {
+test('a duplicate write request does not cause a sleeping node to be promoted to voter [full]', () => {
   const scene = new Scene({ seed: '1', mutants: new Set() }, { nodes: 3 });
   scene.form();
   const writes: Command[] = [];

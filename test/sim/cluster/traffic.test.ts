@@ -44,7 +44,7 @@ test('Raft traffic does not grow in larger clusters, and gossip per node is boun
   assert.ok(large.channels.gossip / large.nodes <= 25 * 6);
 });
 
-test('each module in a chain costs about one Append round trip per follower', () => {
+test('each module in a chain costs about one replication round trip per follower', () => {
   const stage = new Stage({ seed: 'chain', mutants: new Set() }, { nodes: 3 });
   stage.form();
   const steps = 100;

@@ -80,7 +80,7 @@ for (const [kind, faults] of Object.entries(kinds)) {
   });
 }
 
-test('injects even a very rare fault at least once', () => {
+test('the simulator injects even a very rare fault at least once', () => {
   assert.deepEqual(
     under({ pauseEveryMs: 1e9, pauseMeanMs: 10, clockJumpEveryMs: 1e9, clockJumpMaxMs: 10 })
       .neverFired,
@@ -88,7 +88,7 @@ test('injects even a very rare fault at least once', () => {
   );
 });
 
-test('reports a fault as never injected only if it could have occurred [full]', () => {
+test('the simulator reports a fault as never injected only if the fault could have occurred [full]', () => {
   const cluster = steadyCluster({ seed: 'occasions' });
   const mix = { ...NO_FAULTS, diskErrorEveryMs: 1e9, diskStallEveryMs: 1e9, diskStallMeanMs: 1 };
   const missed = (): string[] => {
@@ -109,7 +109,7 @@ test('reports a fault as never injected only if it could have occurred [full]', 
   assert.deepEqual(missed(), [], 'no node is up');
 });
 
-test('a file loss fault occurs only if there is a file', () => {
+test('the simulator injects file loss only if a file has been stored', () => {
   const none = under({ blobTakenEveryMs: 500, blobsWipedEveryMs: 500 });
   assert.deepEqual(
     [none.figures['blobsTaken'], none.figures['blobsWiped'], none.neverFired],
@@ -194,7 +194,7 @@ test("a node started from a copy of another node's disk always joins as a new me
   assert.ok(cluster.trace.last(500).some((line) => line.includes('a copy of the disk of node')));
 });
 
-test('a disk rollback is counted at restore time, not at backup time', () => {
+test('the simulator counts a disk rollback when the backup is restored, not when it is taken', () => {
   for (const seed of ['rollback-1', 'rollback-2', 'rollback-3']) {
     const cluster = steadyCluster({ seed });
     const injector = new FaultInjector(
@@ -222,7 +222,7 @@ test('a disk rollback is counted at restore time, not at backup time', () => {
   }
 });
 
-test('disks are lost only while a majority can repair the cell', () => {
+test('the simulator destroys a disk only while a majority of nodes can repair the cell', () => {
   const cluster = steadyCluster({ seed: 'losing', nodes: 3 });
   assert.deepEqual(
     cluster.nodes.map((node) => canLose(cluster, node)),
@@ -235,7 +235,7 @@ test('disks are lost only while a majority can repair the cell', () => {
   assert.equal(canLose(cluster, second), false);
 });
 
-test('tolerates violations after a disk rollback, but treats an unexpected disk failure as a crash', () => {
+test('the simulator tolerates invariant violations after a disk rollback, but not unexpected disk failures', () => {
   const cluster = steadyCluster({ seed: 'excuse', nodes: 3 });
   cluster.excuse = 'a disk was rolled back';
   cluster.report('S3', 'something is gone');

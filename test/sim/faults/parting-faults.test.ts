@@ -79,13 +79,13 @@ function under(given: Partial<PartingExtras>, seconds = 12, nodes = 3) {
   return { cluster, events, failedOn, counts: simulation.result(0).figures.faults };
 }
 
-test('runs are deleted and expire [full]', () => {
+test('partition simulations include both deleted and expired runs [full]', () => {
   const { events } = under({ deleteEveryMs: 2000, expireEveryMs: 4000 });
   const asked = events.flatMap((event) => (event.type === 'runRetired' ? event.asked : []));
   assert.deepEqual(new Set(asked), new Set([true, false]));
 });
 
-test('modules fail on one node only [full]', () => {
+test('partition simulations include modules that fail on only one node [full]', () => {
   assert.deepEqual([...under({ laptop: 0, localFailureRate: 1 }).failedOn], ['node-1']);
 });
 
@@ -96,7 +96,7 @@ test('simulates a laptop that disconnects every night while clients are using it
 });
 
 for (const nodes of [2, 3]) {
-  test(`one of ${nodes} nodes leaves permanently, and the final checks pass without it [full]`, () => {
+  test(`the simulator's final checks pass after one of ${nodes} nodes leaves permanently [full]`, () => {
     const { cluster } = under({ departureAfterMs: 3000 }, 12, nodes);
     const down = cluster.nodes.filter(({ state }) => state === 'down');
     assert.deepEqual(
@@ -105,13 +105,13 @@ for (const nodes of [2, 3]) {
     );
   });
 
-  test(`a wiped node rejoins a cluster of ${nodes} as a new member [full]`, () => {
+  test(`a wiped node rejoins a cluster of ${nodes} nodes as a new member [full]`, () => {
     const { cluster } = under({ wipeEveryMs: 5000 }, 12, nodes);
     assert.ok(cluster.up().some(({ lostMembers }) => lostMembers.size > 0));
   });
 }
 
-test('combines the default takeover with wipes, upgrades, late joins and roaming, except in basic mode', () => {
+test('partition simulations include disk wipes, upgrades, late joins and roaming nodes, except in basic mode', () => {
   const has: Readonly<Record<string, (options: SimOptions) => boolean>> = {
     wipes: ({ parting }) => (parting?.extras?.wipeEveryMs ?? 0) > 0,
     upgrades: ({ faults }) => faults.upgradeEveryMs > 0,
@@ -127,7 +127,7 @@ test('combines the default takeover with wipes, upgrades, late joins and roaming
   }
 });
 
-test('the replay command keeps the value of --parting', () => {
+test('the command printed for replaying a simulation includes the --parting value', () => {
   for (const option of ['--parting', '--parting=basic'])
     assert.ok(replayCommand(parseArguments([option]), '1').endsWith(option));
   assert.throws(() => parseArguments(['--parting=all']), /expected --parting or --parting=basic/);

@@ -49,7 +49,7 @@ function holds(
   );
 }
 
-test('isolate: disconnects one node from all others', () => {
+test('the isolate fault disconnects one node from all others', () => {
   holds('isolate', (nodes, degrees) =>
     assert.deepEqual(degrees, [
       0,
@@ -58,13 +58,13 @@ test('isolate: disconnects one node from all others', () => {
   );
 });
 
-test('isolateLeader: disconnects the leader from all others', () => {
+test('the isolateLeader fault disconnects the leader from all others', () => {
   const nodes = ids(5);
   const { degree } = view('isolateLeader', nodes, 'any', nodes[3]);
   assert.deepEqual(nodes.map(degree), [3, 3, 3, 0, 3]);
 });
 
-test('partial: disconnects two nodes only from each other', () => {
+test('a partial partition breaks only the link between two nodes', () => {
   holds('partial', (nodes, degrees) =>
     assert.deepEqual(degrees, [
       ...[0, 0].map(() => nodes.length - 2),
@@ -73,7 +73,7 @@ test('partial: disconnects two nodes only from each other', () => {
   );
 });
 
-test('bridge: one node connects two partitioned groups', () => {
+test('a bridge partition leaves one node connected to both sides', () => {
   holds('bridge', (nodes, degrees, seed) => {
     assert.equal(degrees.at(-1), nodes.length - 1);
     const { degree, cut } = view('bridge', nodes, seed);
@@ -90,7 +90,7 @@ test('bridge: one node connects two partitioned groups', () => {
   });
 });
 
-test('star: all nodes connect only to one hub', () => {
+test('a star partition leaves each node connected only to a central node', () => {
   holds('star', (nodes, degrees) =>
     assert.deepEqual(degrees, [
       ...Array.from({ length: nodes.length - 1 }, () => 1),
@@ -99,7 +99,7 @@ test('star: all nodes connect only to one hub', () => {
   );
 });
 
-test('ring: each node connects to two neighbours', () => {
+test('a ring partition leaves each node connected to two neighbours', () => {
   holds('ring', (nodes, degrees) => assert.deepEqual(new Set(degrees), new Set([2])));
 });
 

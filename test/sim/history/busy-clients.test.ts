@@ -82,7 +82,7 @@ async function drive(forgetEvery: number): Promise<{
   return { verdict: checkHistory(recorder.events), recorder, server, clients };
 }
 
-test('clients use every operation within the submit limit, and a correct server passes', async () => {
+test('simulated clients exercise every operation and find no violation on a correct server', async () => {
   const { verdict, recorder, server, clients } = await drive(0);
   assert.deepEqual(verdict.problems, []);
   assert.ok(verdict.unknownOutcomes > 5 && verdict.operations > 300);
@@ -111,7 +111,7 @@ test('clients use every operation within the submit limit, and a correct server 
     assert.ok(done.has(wanted), `${wanted}: ${[...done].join()}`);
 });
 
-test('detects a server that loses acknowledged cancellations', async () => {
+test('the history checker detects a server that loses acknowledged cancellations', async () => {
   const { verdict } = await drive(2);
   assert.equal(verdict.verdict, 'violation');
   assert.match(verdict.problems.join('\n'), /→ run running/);

@@ -39,7 +39,7 @@ function fails(history: Story, words: RegExp): void {
   assert.match(problems[0]!, words);
 }
 
-test('accepts a run that is submitted, read and finished', () => {
+test('the history checker accepts a run that is submitted, read and finished', () => {
   const history = story()
     .whole(submit(), known)
     .whole(strong(), looks('queued', '', ''))
@@ -83,7 +83,7 @@ test('a resumed run returns to its previous phase, and a finished run cannot be 
   );
 });
 
-test('a run may outlast its modules while cached artifacts are being confirmed', () => {
+test('a run may stay active after its modules finish while its cached artifacts are verified', () => {
   const cached = 'cached 0 1f';
   passes(
     story()
@@ -99,7 +99,7 @@ test('a run may outlast its modules while cached artifacts are being confirmed',
   fails(story().whole(strong(), looks('running', a, b)), /cannot be placed/);
 });
 
-test('detects the loss of an acknowledged submission', () => {
+test('the history checker detects the loss of an acknowledged submission', () => {
   fails(
     story().whole(strong(), unknownRun),
     /cannot be placed:\n.*read abcd-cell strong s → unknownRun\n[^]*submit k1 → accepted/,
@@ -107,7 +107,7 @@ test('detects the loss of an acknowledged submission', () => {
   fails(story().whole(cancel(), unknownRun), /cancel abcd-cell → unknownRun/);
 });
 
-test('detects two runs with the same key, or a run that was created twice', () => {
+test('the history checker detects a run created twice, or two runs with the same request key', () => {
   fails(
     story().whole(submit(), { ...known, run: 'efgh-cell' } as typeof known),
     /submit k1 → accepted run=efgh-cell/,
@@ -123,7 +123,7 @@ test('a submission with an unknown outcome may have created the run that is late
   passes(new Story().whole(submit(), known));
 });
 
-test('checks overlapping submissions', () => {
+test('the history checker verifies that concurrent submissions are linearizable', () => {
   const history = new Story();
   const first = history.begin(submit(), 'c1');
   history.whole(submit(), known, 'c2');
@@ -131,7 +131,7 @@ test('checks overlapping submissions', () => {
   passes(history);
 });
 
-test('a run with conditions may continue after cancellation, but cannot succeed', () => {
+test('a run with conditional modules may continue after cancellation, but cannot succeed', () => {
   const cleaning = (): Story =>
     new Story()
       .whole({ type: 'submit', key: 'k1', cleansUp: true }, made)
@@ -141,7 +141,7 @@ test('a run with conditions may continue after cancellation, but cannot succeed'
   fails(cleaning().whole(strong(), looks('succeeded', a)), /→ run succeeded/);
 });
 
-test("detects a reverted cancellation in reads and in the run's result", () => {
+test('the history checker detects a cancellation that is later undone', () => {
   fails(story().whole(cancel(), cancelled).whole(strong(), looks('running', '')), /→ run running/);
   fails(
     story().whole(cancel(), cancelled).whole(strong(), looks('succeeded', a)),
@@ -167,7 +167,7 @@ test("detects a reverted cancellation in reads and in the run's result", () => {
   );
 });
 
-test("a cancelled run requires a cancel request, even if the request's outcome is unknown", () => {
+test('a run may appear as cancelled only if a client tried to cancel it', () => {
   fails(story().whole(strong(), looks('cancelled', 'cancelled 0')), /→ run cancelled/);
   fails(story().whole(local(), looks('cancelled', 'cancelled 0')), /→ run cancelled/);
   passes(
@@ -185,7 +185,7 @@ test("a cancelled run requires a cancel request, even if the request's outcome i
   fails(story().whole(cancel(), final).whole(strong(), looks('running', '')), /→ run running/);
 });
 
-test('detects a stale linearizable read', () => {
+test('the history checker detects a stale linearizable read', () => {
   fails(
     story().whole(strong(), looks('running', '')).whole(strong(), looks('queued', '')),
     /→ run queued/,
@@ -213,7 +213,7 @@ test('detects a stale linearizable read', () => {
   passes(overlapping);
 });
 
-test('detects changed results and impossible run views', () => {
+test('the history checker detects changed results and impossible run states', () => {
   fails(
     story()
       .whole(strong(), looks('running', a, ''))
@@ -240,7 +240,7 @@ test('detects changed results and impossible run views', () => {
   );
 });
 
-test('stale reads must be monotonic within a session, but not across sessions', () => {
+test('stale reads must be monotonic within a client session, but not across sessions', () => {
   const ahead = (): Story => story().whole(local('n1.1'), looks('running', a, ''));
   fails(
     ahead().whole(local('n1.1'), looks('running', '', '')),
@@ -260,7 +260,7 @@ test('stale reads must be monotonic within a session, but not across sessions', 
   fails(overlapping.whole(local('n1.1'), looks('running', a, '')), /^a stale read went backwards/);
 });
 
-test('a run with no recorded submission may start in any state, but cannot move backwards', () => {
+test('a run with no recorded submission may start in any state, but cannot return to an earlier one', () => {
   passes(
     new Story()
       .whole(strong(), looks('running', a, ''))
@@ -278,7 +278,7 @@ test('a run with no recorded submission may start in any state, but cannot move 
   );
 });
 
-test('hundreds of unanswered retries do not blow up the search', () => {
+test('the linearizability check stays tractable with hundreds of unanswered retries', () => {
   const history = new Story();
   for (let i = 0; i < 300; i += 1) history.lost(submit());
   history.whole(submit(), known).whole(strong(), looks('running', ''));
@@ -292,7 +292,7 @@ test('hundreds of unanswered retries do not blow up the search', () => {
   fails(history.whole(strong(), looks('running', '')), /→ run running/);
 });
 
-test('counts unknown outcomes, and returns "unknown" at the search limits', () => {
+test('the history checker returns "unknown" when it reaches its search limits', () => {
   const history = story().lost(cancel()).lost(submit('k9'));
   assert.deepEqual(
     { ...check(history), visited: 0 },

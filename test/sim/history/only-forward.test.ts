@@ -48,7 +48,7 @@ const operation = fc
   });
 
 for (const foreign of [false, true]) {
-  test(`the forward-only search matches the full search for runs submitted ${foreign ? 'outside' : 'within'} the history [full]`, () => {
+  test(`the pruned and exhaustive linearizability checks agree for runs submitted ${foreign ? 'outside' : 'within'} the history [full]`, () => {
     const model = runModel({ foreign });
     const seen = { ok: 0, violation: 0, unknown: 0 };
     fc.assert(

@@ -27,24 +27,28 @@ function check(name: string): WglResult[] {
   );
 }
 
-test("the verdicts on recorded histories match Porcupine's [full]", { skip }, (t) => {
-  assert.ok(Object.keys(expected).length >= 33);
-  let visited = 0;
-  for (const [name, linearizable] of Object.entries(expected)) {
-    const results = check(name);
-    visited += results.reduce((sum, result) => sum + result.visited, 0);
-    assert.ok(
-      results.every(({ verdict }) => verdict !== 'unknown'),
-      `${name} is decided`,
-    );
-    assert.equal(
-      results.every(({ verdict }) => verdict === 'ok'),
-      linearizable,
-      name,
-    );
-  }
-  t.diagnostic(`${visited} configurations looked at`);
-});
+test(
+  'the linearizability checker agrees with Porcupine on recorded histories [full]',
+  { skip },
+  (t) => {
+    assert.ok(Object.keys(expected).length >= 33);
+    let visited = 0;
+    for (const [name, linearizable] of Object.entries(expected)) {
+      const results = check(name);
+      visited += results.reduce((sum, result) => sum + result.visited, 0);
+      assert.ok(
+        results.every(({ verdict }) => verdict !== 'unknown'),
+        `${name} is decided`,
+      );
+      assert.equal(
+        results.every(({ verdict }) => verdict === 'ok'),
+        linearizable,
+        name,
+      );
+    }
+    t.diagnostic(`${visited} configurations looked at`);
+  },
+);
 
 test('reports the first operation that makes a recorded history non-linearizable', { skip }, () => {
   let explained = 0;

@@ -64,7 +64,7 @@ const shown = {
   ],
 };
 
-test('converts replies to model outcomes and records inconclusive replies as unknown', async () => {
+test('the history recorder stores the outcome of each reply, or "unknown" if it is inconclusive', async () => {
   const problem = (status: number, code: string): HttpAnswer => ({ status, body: { code } });
   const answers = [
     { status: 202, body: { runId: RUN, requestKey: 'k1', duplicate: false } },
@@ -118,7 +118,7 @@ test('converts replies to model outcomes and records inconclusive replies as unk
   );
 });
 
-test('each stale read through the CLI client is its own session, because any node may answer', async () => {
+test('each stale CLI read is recorded as a separate client session, because any node may answer it', async () => {
   const told: unknown[] = [
     shown,
     new SkeinError('RUN_FINAL', 'too late', { status: 409 }),
@@ -142,7 +142,7 @@ test('each stale read through the CLI client is its own session, because any nod
   assert.equal(operations[3]?.answer, undefined);
 });
 
-test('ignores a second completion of an operation', () => {
+test('the history recorder ignores a second completion of an operation', () => {
   const story = new Story();
   const pending = story.begin(cancel());
   pending.lost('the client went away');
@@ -150,7 +150,7 @@ test('ignores a second completion of an operation', () => {
   assert.equal(story.events.length, 2);
 });
 
-test('a history round-trips through its line format', () => {
+test('an operation history is unchanged after being serialized and parsed', () => {
   const text = fc.string({ minLength: 1, maxLength: 8 });
   const anyCall = fc.oneof(
     text.map(submit),
@@ -175,7 +175,7 @@ test('a history round-trips through its line format', () => {
   );
 });
 
-test('rejects an invalid history and names the line or event', () => {
+test('parsing an invalid operation history fails with an error that identifies the line or event', () => {
   const [begin, end] = new Story().whole(cancel(), cancelled).events as [
     HistoryEvent,
     HistoryEvent,
@@ -194,7 +194,7 @@ test('rejects an invalid history and names the line or event', () => {
   assert.throws(() => operationsOf([end]), /event 1: operation 1 of c1 ends without starting/);
 });
 
-test('merges recorders by time, and treats simultaneous events as overlapping', () => {
+test('recorded histories are merged in time order, with simultaneous events treated as concurrent', () => {
   const [one, other] = [
     new Story().whole(submit(), made).events,
     new Story().whole(strong(), unknownRun).whole(strong(), looks('queued', '')).events,
@@ -212,7 +212,7 @@ test('merges recorders by time, and treats simultaneous events as overlapping', 
   ]);
 });
 
-test('the command exits with 0, 2 or 12, and explains the problem [full]', (t) => {
+test('the history check command exits with 0, 2 or 12 and explains any problem [full]', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-history-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const check = (...args: string[]): { status: number | null; output: string } => {

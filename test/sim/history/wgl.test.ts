@@ -43,7 +43,7 @@ test('an operation with an unknown outcome takes effect at most once, at any lat
   assert.equal(verdict(read(1, 0, 1), write(1, 2)), 'violation', 'not before it began');
 });
 
-test('a violation shows the longest valid order, its final state and the blocked operations', () => {
+test('a linearizability violation report shows the longest valid order, its final state and the blocked operations', () => {
   const result = checkLinearizable(register, [
     write(1, 0, 1),
     write(2, 2, 3),
@@ -67,7 +67,7 @@ test('a returned linearization is legal and respects real-time order', () => {
   assert.deepEqual(result.order, [1, 0, 2, 3, 4]);
 });
 
-test('returns "unknown" at the search limits, and rejects operations with negative durations', () => {
+test('the linearizability checker returns "unknown" at the search limits, and rejects operations with negative durations', () => {
   const writes = Array.from({ length: 12 }, (_, value) => write(value, 0, 1));
   const impossible = [...writes, read(99, 2, 3)];
   assert.equal(checkLinearizable(register, impossible, { visitedMax: 500 }).verdict, 'unknown');
@@ -116,7 +116,7 @@ const operation = fc
     };
   });
 
-test('the verdicts on random histories match a brute-force search', () => {
+test('the linearizability checker agrees with a brute-force search on random histories', () => {
   const seen = { ok: 0, violation: 0, unknown: 0 };
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 7 }), (operations) => {

@@ -151,7 +151,7 @@ test('changing one reply makes the history non-linearizable', () => {
   }
 });
 
-test('detects a partitioned node that serves linearizable reads from local state [full]', () => {
+test('the history checker detects a partitioned node that serves linearizable reads from local state [full]', () => {
   const { cluster, workload } = busy('liar');
   const liar = cluster.nodes.find((node) => node !== leaderOf(cluster))!;
   const runtime = liar.runtime!;

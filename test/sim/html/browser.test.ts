@@ -36,7 +36,7 @@ const text = (tab: Tab, id: string): Promise<string> =>
   tab.evaluate(`document.getElementById("${id}").textContent`, isString);
 
 test(
-  'keys, buttons and the scrubber move through the run; the violation is marked [full]',
+  'the HTML simulation report can be navigated with the keyboard, buttons and slider [full]',
   { skip },
   async (t) => {
     const { tab, data } = await openPage(t, { seed: '1', minutes: 0.3, violatedAtMs: 14_000 });
@@ -76,7 +76,7 @@ test(
 );
 
 test(
-  'nothing overflows and text has enough contrast, at both widths and in both themes [full]',
+  'the HTML simulation report has no overflow or low-contrast text in either layout or theme [full]',
   { skip },
   async (t) => {
     const { tab } = await openPage(t, { seed: '6', nodes: 9, minutes: 0.2 });

@@ -12,7 +12,7 @@ function standAt(changes: readonly Change[], time: number): Map<number, number> 
   return new Map(changes.filter(([at]) => at <= time).map(([, thing, value]) => [thing, value]));
 }
 
-test('a trimmed recording matches the full one from its first complete point', () => {
+test('a trimmed simulation recording matches the full recording for the period that it covers', () => {
   const steps = fc.array(
     fc.tuple(fc.integer({ min: 0, max: 3 }), fc.integer({ min: 0, max: 3 }), fc.integer()),
     { maxLength: 60 },
@@ -37,7 +37,7 @@ test('a trimmed recording matches the full one from its first complete point', (
   );
 });
 
-test('traffic totals stay correct over any duration', () => {
+test('recorded network traffic totals stay correct however long the simulation runs', () => {
   const traffic = new Traffic(3);
   for (let time = 0; time < 1_000_000; time += 500) traffic.count(time, 0, 1);
   traffic.count(999_999, 2, 1);

@@ -13,7 +13,7 @@ function dataOf(page: string): ReplayData {
   ) as ReplayData;
 }
 
-test('the page is self-contained, and its security policy forbids loading resources', () => {
+test('the HTML simulation report is self-contained, and its security policy forbids loading resources', () => {
   const page = renderPage(data);
   assert.doesNotMatch(
     page.replaceAll('http://www.w3.org/2000/svg', ''),
@@ -25,7 +25,7 @@ test('the page is self-contained, and its security policy forbids loading resour
   assert.ok(page.length < 600_000, `${page.length}`);
 });
 
-test('escapes text in the embedded data', () => {
+test('text embedded in the HTML simulation report is escaped', () => {
   const nasty = '</script><script>alert(1)</script><!-- \u2028 & "';
   const page = renderPage({ ...data, seed: nasty, options: nasty });
   assert.equal(page.match(/<\/script>/g)?.length, 2);
@@ -34,7 +34,7 @@ test('escapes text in the embedded data', () => {
   assert.equal(JSON.parse(embeddedJson(nasty)), nasty);
 });
 
-test('the embedded data matches the simulation', () => {
+test('the data embedded in the HTML report matches the simulation', () => {
   assert.equal(data.nodes.length, cluster.nodes.length);
   const last = (node: number): readonly number[] =>
     data.nodeChanges.findLast((change) => change[1] === node) ?? [];

@@ -4,7 +4,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { EventHeap, type Ordered } from '../../../sim/kernel/event-heap.ts';
 
-test('pops events in time order, and breaks ties by scheduling order', () => {
+test('the event heap pops events in time order, and breaks ties by scheduling order', () => {
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.integer({ min: 0, max: 20 }) },
     { weight: 2, arbitrary: fc.constant('pop' as const) },

@@ -49,7 +49,7 @@ test('events fire at their virtual time, and deferred calls run before the next 
   assert.equal(kernel.now, 20);
 });
 
-test('a dead process never runs again', () => {
+test('a simulated process runs no callbacks after it is killed', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   process.setTimer(1, () => process.defer(() => assert.fail('deferred by a dead process')));
@@ -79,7 +79,7 @@ test('a paused process receives its pending events on resuming and can still can
   ]);
 });
 
-test('a skewed clock runs at its own rate from its own origin', () => {
+test('a skewed simulated clock has its own rate and offset', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a', { monotonicOffsetMs: 1000, wallOffsetMs: -5, rate: 2 });
   let firedAt = 0;
@@ -112,7 +112,7 @@ test("a forked random generator is independent of its parent's earlier draws", (
   assert.ok(mean > 0.48 && mean < 0.52, `mean ${mean}`);
 });
 
-test('the same events give the same hash', () => {
+test('simulations with the same events produce the same hash', () => {
   const digest = (seed: string): string => {
     const kernel = new Kernel();
     const prng = new Prng(seed);
@@ -125,7 +125,7 @@ test('the same events give the same hash', () => {
   assert.notEqual(digest('1'), digest('2'));
 });
 
-test('a suspend freezes monotonic time and timers, but not the wall clock', () => {
+test('a simulated system suspend freezes monotonic time and timers, but not the wall clock', () => {
   const kernel = new Kernel();
   const machine = new MachineClock();
   const process = new Process(kernel, 'a', EXACT_CLOCK, machine);
@@ -170,7 +170,7 @@ test("changing a clock's rate causes no jump, and setting the wall clock affects
   assert.equal(clock.wall(110), WALL_EPOCH_MS + 100 + 50 + 20 - 1000);
 });
 
-test('a slow node delays callbacks, keeps their order and skips cancelled ones', () => {
+test('a slow simulated node runs callbacks late but in order, and skips cancelled ones', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: [string, number][] = [];
@@ -198,7 +198,7 @@ test('a slow node delays callbacks, keeps their order and skips cancelled ones',
   ]);
 });
 
-test('on a slow node, sliced work costs the same as unsliced work', () => {
+test('work on a slow simulated node takes the same time whether or not it is done incrementally', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: number[] = [];

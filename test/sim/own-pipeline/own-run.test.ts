@@ -72,7 +72,7 @@ test('partitioning the leader and one follower delays the run without losing or 
   );
 });
 
-test('reports and explains a permanent loss of quorum', async (t) => {
+test('the simulator reports and explains a permanent loss of quorum', async (t) => {
   const { exitCode, row, lines } = await run(
     t,
     '--at',
@@ -93,7 +93,7 @@ test('reports and explains a permanent loss of quorum', async (t) => {
   );
 });
 
-test('expands a literal list, while a computed list is unknown until its module runs', async (t) => {
+test('the simulator expands a literal foreach list, but treats a computed list as one execution', async (t) => {
   const text =
     'name: lists\nmodules:\n  each: { foreach: [a, b, c], run: convert }\n  list: { run: ls, outputs: { all: "*" } }\n  made: { needs: [list], foreach: "${{ needs.list.outputs.all }}", run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, []);
@@ -102,7 +102,7 @@ test('expands a literal list, while a computed list is unknown until its module 
   assert.equal(row('modules'), '6 of 6 recorded, none twice; 5 executions, none repeated');
 });
 
-test('each submitted file becomes an item, and its content is not needed', async (t) => {
+test('the simulator creates one item per submitted file without reading its content', async (t) => {
   const text =
     'name: files\nparams: { src: { type: files }, one: { type: file } }\nmodules:\n  each: { foreach: "${{ params.src }}", inputs: { ONE: "${{ params.one }}" }, run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, [

@@ -4,7 +4,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { parseScript, parseScriptLine } from '../../../sim/own-pipeline/script.ts';
 
-test('parses every form of fault', () => {
+test('the fault script parser accepts every kind of fault', () => {
   const cases: readonly (readonly [string, unknown])[] = [
     [
       '5s cut a,b|c,d,e',
@@ -52,7 +52,7 @@ test('parses every form of fault', () => {
     assert.deepEqual(parseScriptLine(text, '--at', 5), { ...(expected as object), text });
 });
 
-test('errors quote the line and list valid alternatives', () => {
+test('fault script errors quote the line and list valid alternatives', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['5 cut a|b', /^--at '5 cut a\|b': "5" is not a time; expected a number with ms, s, m/],
     ['5s cot a|b', /unknown fault "cot", did you mean cut\? The faults are cut, heal, kill/],
@@ -78,7 +78,7 @@ test('errors quote the line and list valid alternatives', () => {
     assert.throws(() => parseScriptLine(text, '--at', 5), { message });
 });
 
-test('a script file allows comments and blank lines, and errors have line numbers', () => {
+test('a fault script allows comments and blank lines, and errors have line numbers', () => {
   assert.deepEqual(
     parseScript('# a story\n\n5s cut a|b   # here\n  20s heal\n', 'story.txt', 3).map(
       ({ text }) => text,
@@ -90,7 +90,7 @@ test('a script file allows comments and blank lines, and errors have line number
   });
 });
 
-test('any text is either parsed or rejected with a message', () => {
+test('the fault script parser either accepts arbitrary text or rejects it with an error message', () => {
   const word = fc.oneof(
     fc.constantFrom(
       '5s',

@@ -72,7 +72,7 @@ test('a power failure loses unsynced writes, creations, renames and removals', (
   assert.equal(text(after.read('kept')), 'synced');
 });
 
-test('the synced image contains only durable data and is rebuilt only after a change', () => {
+test("a simulated disk's image contains only durable data and is rebuilt only after a change", () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('a', 0, bytes('one'), done),
@@ -104,7 +104,7 @@ test('unsynced writes survive a process crash, but not a later power failure', (
   assert.equal(text(second.next().disk.read('a')), 'x');
 });
 
-test('after a crash no callback fires, and nothing more is written', () => {
+test('a simulated disk runs no callbacks and writes nothing after a crash', () => {
   const { disk, next } = world();
   disk.writeAt('a', 0, bytes('x'), () => assert.fail('called back after the crash'));
   assert.equal(disk.pending, 1);
@@ -113,7 +113,7 @@ test('after a crash no callback fires, and nothing more is written', () => {
   assert.deepEqual(next().disk.list(), []);
 });
 
-test('a torn write affects only its own byte range, and every kind of tear occurs', () => {
+test('simulated torn writes take every possible form and affect only their own byte range', () => {
   const seen = { whole: 0, none: 0, shorter: 0, holes: 0, garbage: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {
@@ -152,7 +152,7 @@ test('the same seed gives the same disk contents after a crash', () => {
   assert.deepEqual(once(), once());
 });
 
-test('injects errors, delays, stalls and bit flips', () => {
+test('the simulated disk injects errors, delays, stalls and bit flips', () => {
   let fault: DiskFault | undefined;
   const { disk, run } = world('faults', () => fault);
   run((d, done) => d.writeAt('a', 0, bytes('x'), done));
@@ -214,7 +214,7 @@ test('a failed write may be partial, and a failed sync leaves data readable but 
   assert.equal(text(next().disk.read('f')), 'first');
 });
 
-test('restoring an image replaces both the cache and the disk', () => {
+test('restoring a simulated disk from an image replaces both cached and durable data', () => {
   const { disk, run, next } = world();
   run(
     (d, done) => d.writeAt('old', 0, bytes('old'), done),

@@ -77,14 +77,14 @@ function settled(options: Partial<NetworkOptions> = {}, count = 3): Lab {
   return lab;
 }
 
-test('nodes on the same segment discover each other and report each peer once', () => {
+test('nodes on the same network segment discover each other and report each peer once', () => {
   const lab = new Lab();
   lab.run(3000);
   assert.deepEqual(lab.take(a).sort(), ['up b boot1', 'up c boot1']);
   assert.deepEqual(lab.peer(b).transport.peers().sort(), [a, c]);
 });
 
-test('a channel preserves order and never duplicates, whatever the delays', () => {
+test('a reliable channel never reorders or duplicates messages, regardless of delays', () => {
   const lab = settled({ delayJitterMs: 50, stallRate: 0.2 });
   const sent = Array.from({ length: 200 }, (_, i) => String(i));
   for (const text of sent) {
@@ -183,7 +183,7 @@ test('connections close after a process crash, but time out after a power failur
   assert.deepEqual(lab.take(a), ['down c']);
 });
 
-test('a redial reports the new boot ID after a restart', () => {
+test('reconnecting to a restarted peer reports its new boot ID', () => {
   const lab = settled();
   lab.down(b, 'power');
   lab.run(100);
@@ -272,7 +272,7 @@ for (const overflow of ['wait', 'drop'] as const) {
   });
 }
 
-test('an unreliable channel drops messages that overflow the link', () => {
+test("an unreliable channel drops messages that exceed the link's capacity", () => {
   const lab = settled({
     delayMinMs: 10,
     pathCapacity: 2,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parseArguments, USAGE } from '../../../sim/runner/arguments.ts';
 
-test('parses the defaults and every form of an option', () => {
+test('the simulator CLI applies defaults and accepts every option syntax', () => {
   const args = parseArguments([]);
   assert.deepEqual(
     [
@@ -54,7 +54,7 @@ test('parses the defaults and every form of an option', () => {
   });
 });
 
-test('rejects invalid arguments', () => {
+test('the simulator CLI rejects invalid arguments', () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
     [['--sede', '3'], /unknown argument "--sede", did you mean --seed\?/],
     [['trace'], /unknown argument "trace", did you mean --trace\?/],
@@ -80,7 +80,7 @@ test('rejects invalid arguments', () => {
   for (const [argv, message] of cases) assert.throws(() => parseArguments(argv), { message });
 });
 
-test('the help lists every accepted option', () => {
+test("the simulator's help text lists every accepted option", () => {
   for (const name of [
     '--seed',
     '--seeds',

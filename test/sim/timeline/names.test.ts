@@ -13,7 +13,7 @@ function both(left: readonly string[], right: readonly string[]): NamedPath[] {
   );
 }
 
-test('describes partition shapes', () => {
+test('the simulation timeline describes each kind of partition in words', () => {
   const cases: readonly (readonly [string, readonly NamedPath[]])[] = [
     ['', []],
     ['n1 n2 | n3 n4 n5', both(['n2', 'n1'], ['n5', 'n4', 'n3'])],
@@ -68,7 +68,7 @@ test('a partition description covers exactly the broken links', () => {
   );
 });
 
-test('replaces node IDs with names, and link lists with partition sides', () => {
+test('the simulation timeline shows node names and partition sides instead of IDs and broken links', () => {
   assert.equal(
     readable('cut (halves): node-1→node-2 node-2→node-1 node-1→node-3 node-3→node-1'),
     'cut (halves): n1 | n2 n3',

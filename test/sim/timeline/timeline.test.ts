@@ -11,7 +11,7 @@ import type { TimelineEvent } from '../../../sim/timeline/events.ts';
 import { formatEvent, LastEvents } from '../../../sim/timeline/format.ts';
 import { Timeline } from '../../../sim/timeline/timeline.ts';
 
-test('enabling the timeline and recording does not change the history [full]', () => {
+test("enabling the timeline and recording does not change a simulation's history [full]", () => {
   const args: SimArguments = { seed: '11', nodes: 5, minutes: 0.2 };
   const plain = simulate(args);
   const told = new Simulation(args, drawOptions(args));
@@ -79,7 +79,7 @@ test('the timeline of a leader crash shows the new leader, the downtime and the 
   );
 });
 
-test("every line is aligned, starts with its time, and shows each node's status", () => {
+test("every line of the simulation timeline is aligned, starts with its time, and shows each node's status", () => {
   const { events, leader } = story();
   const lines = events.map((event) => formatEvent(event));
   for (const line of lines) assert.match(line, /^ *\d+\.\d{4} s {2}[Lvcsw./z-]{5} {2}\S+ +\S+ +\S/);
@@ -93,7 +93,7 @@ test("every line is aligned, starts with its time, and shows each node's status"
   assert.ok(events.every((event, i) => i === 0 || event.time >= (events[i - 1]?.time ?? 0)));
 });
 
-test("the timeline's tail has the latest lines without noise", () => {
+test('the end of the simulation timeline shows the latest events and omits routine ones', () => {
   const last = new LastEvents(3);
   const event = (time: number, kind: TimelineEvent['kind']): TimelineEvent => ({
     time,

@@ -66,7 +66,7 @@ test('a cluster at level 5 refuses a trigger that its older members could not de
   }
 });
 
-test('a level 5 cluster stores and fires a trigger without its optional newer fields', async () => {
+test('a level 5 cluster stores and fires a trigger, omitting optional fields added in level 6', async () => {
   const scene = stage({ nodes: 3, level: 5 });
   for (const node of scene.others(scene.leader)) upgrade(scene, node);
   scene.run(20_000);
@@ -101,7 +101,7 @@ test('a level 5 schedule stops passing failed items to dependents after an upgra
   assert.deepEqual(published(), [true, false]);
 });
 
-test('a side that was upgraded during a partition merges only after the other side is upgraded [full]', () => {
+test('if one side of a partition is upgraded, the merge waits until the other side is upgraded too [full]', () => {
   const scene = stage({ ...TWO_NODES, level: 5 });
   const [source, target] = pairOf(scene);
   scene.submit(chain(10));

@@ -31,7 +31,7 @@ function stage(setup: StageSetup) {
   };
 }
 
-test('a failed delivery shows in status until a delivery succeeds or the receiver is removed', async () => {
+test('a failed notification appears in the cluster status until one succeeds or its receiver is removed', async () => {
   const { scene, api, receivers, wait } = stage({ nodes: 1 });
   const added = await wait(api().notifications.add(ops));
   assert.equal(added.address, 'https://ops.test');
@@ -89,7 +89,7 @@ test("retries a notification until the secret in the receiver's URL exists", () 
   assert.equal(api().status().undelivered, undefined);
 });
 
-test('retries are bounded [full]', async () => {
+test('a failed notification is retried a limited number of times [full]', async () => {
   const { scene, api, receivers, wait } = stage({ nodes: 1 });
   await wait(api().notifications.add(ops));
   receivers.react = () => ({ type: 'retry', error: 'HTTP 503' });
@@ -122,7 +122,7 @@ test('each alert is sent once across a leader change, and a shutdown raises no a
   assert.match(heard('unplaceable')[0]!.reason, /gpu/);
 });
 
-test('a minority partition reports a stall unless it takes over all runs [full]', async () => {
+test('the minority side of a partition sends a stall notification unless it takes over all runs [full]', async () => {
   for (const nodes of [2, 3]) {
     const { scene, api, wait, heard } = stage({ nodes, takeover: 'two' });
     await wait(api().notifications.add(ops));
@@ -135,7 +135,7 @@ test('a minority partition reports a stall unless it takes over all runs [full]'
   }
 });
 
-test('a node without a log shows delivery problems too [full]', async () => {
+test('a node that stores no log also reports failed notifications [full]', async () => {
   const { scene, api, receivers, wait } = stage({ nodes: 9 });
   const worker = scene.cluster.nodes.find(({ replica }) => replica === undefined)!;
   await wait(api(worker).notifications.add(ops));

@@ -69,7 +69,7 @@ for (const mutant of ['needs-ignored', 'no-repair'])
   test(`detects missing replicas of trigger files under the ${mutant} mutant [full]`, () =>
     assert.rejects(outliveRetention([mutant]), /holders after the retention/));
 
-test('the status and the trigger view show a conflict until a later write resolves it [full]', async () => {
+test('a trigger conflict appears in the cluster status and trigger details until an edit resolves it [full]', async () => {
   const { scene, api, on, put } = stage(TWO_NODES);
   const [first, second] = pairOf(scene);
   const view = async (trigger: string): Promise<string> =>

@@ -107,7 +107,7 @@ test('a schedule committed during a takeover takes effect from when it was first
   assert.equal(scene.cluster.violation, undefined);
 });
 
-test('a delivery sent through two nodes starts one run, and removing a trigger is idempotent', async () => {
+test('a webhook delivery sent to two nodes starts only one run', async () => {
   const { scene, on } = stage({ nodes: 2 });
   const [first, second] = pairOf(scene);
   const trigger = await on(second, (triggers) => triggers.put('t', definition));
@@ -137,7 +137,7 @@ test('a delivery sent through two nodes starts one run, and removing a trigger i
   assert.equal((await on(second, (triggers) => triggers.list())).length, 1);
 });
 
-test('a retried conditional write does not conflict with its first attempt', async () => {
+test('a retried conditional trigger update does not conflict with its first attempt', async () => {
   const { scene, on } = stage({ nodes: 2 });
   const [first, second] = pairOf(scene);
   const files = { path: '/in', glob: ['*'], settledMs: 1000, pollMs: 1000, param: 'file' };

@@ -40,7 +40,7 @@ const { sections } = outlineOf([
   step(5, 120, 'clean'),
 ]);
 
-test('sections cover all output of all attempts, and a repeated boundary counts once', () => {
+test("the log viewer's sections cover the output of all attempts without duplicates", () => {
   assert.deepEqual(
     sections.map(({ name, from, to, end }) => [name, from, to, end?.result]),
     [
@@ -55,7 +55,7 @@ test('sections cover all output of all attempts, and a repeated boundary counts 
   assert.deepEqual(outlineOf([execution(1)]).sections, []);
 });
 
-test('the log opens at the linked line, falling back to the failed step and then the last step', () => {
+test('the log viewer opens at the linked line, falling back to the failed step and then the last step', () => {
   assert.equal(sectionToOpen(sections, '2.8', 'test')?.name, 'build');
   assert.equal(sectionToOpen(sections, '2.10', undefined)?.name, 'test');
   assert.equal(sectionToOpen(sections, '', 'test')?.name, 'test');

@@ -6,12 +6,12 @@ import { linesOf } from '../../../src/web/logs/log-text.ts';
 const texts = (text: string): string[] =>
   linesOf(text).map((line) => line.map((span) => span.text).join(''));
 
-test('overwritten text is omitted from lines', () => {
+test('the log viewer omits text that was overwritten on the same line', () => {
   assert.deepEqual(texts('one\r\ntwo\n'), ['one', 'two']);
   assert.deepEqual(texts('10 %\r50 %\r100 %\ndone'), ['100 %', 'done']);
 });
 
-test('colours become class names and reset at the end of a line', () => {
+test('the log viewer converts ANSI colours to CSS classes and resets them at the end of each line', () => {
   assert.deepEqual(linesOf('\u001b[1;31mbad\u001b[0m and\u001b[32m good\nplain'), [
     [
       { text: 'bad', look: 'ansi-red bold' },
@@ -22,14 +22,14 @@ test('colours become class names and reset at the end of a line', () => {
   ]);
 });
 
-test('markup and control characters are shown as they are', () => {
+test('the log viewer shows markup and control characters literally', () => {
   assert.deepEqual(texts('<img src=x onerror=alert(1)>'), ['<img src=x onerror=alert(1)>']);
   assert.deepEqual(texts('a\u0007b\u0000c'), ['a\u2407b\u2400c']);
   for (const { look } of linesOf('\u001b[38;2;1;2;3mx\u001b[38;5;200my').flat())
     assert.match(look, /^[a-z -]*$/);
 });
 
-test('terminal sequences other than colours leave no trace', () => {
+test('the log viewer strips all escape sequences except colours', () => {
   for (const printed of [
     '\u001b[32m7 tests\u001b(B\u001b[m passed',
     '\u001b]0;title\u00077 tests passed',

@@ -27,7 +27,7 @@ const shown = (log: LogWindow): string[] =>
     lines.map(({ offset, text }) => `${logPositionOf(fence, offset)} ${text}`),
   );
 
-test('lines have correct byte offsets for any chunking, whether appended or prepended', () => {
+test('the log viewer computes correct line offsets however the output is split or loaded', () => {
   fc.assert(
     fc.property(
       fc.array(fc.constantFrom('a', 'ü', '😀', '\n'), { maxLength: 40 }),
@@ -57,7 +57,7 @@ test('lines have correct byte offsets for any chunking, whether appended or prep
   );
 });
 
-test('invalid UTF-8 keeps its offsets, and a truncation marker has the offset of the cut', () => {
+test('the log viewer keeps byte offsets correct around invalid UTF-8 and truncation markers', () => {
   const log = new LogWindow();
   const bytes = Buffer.from([0x61, 0xff, 0x0a, 0x62, 0x0a]);
   const common = { type: 'output', fence: 1, attempt: 1 } as const;
@@ -67,7 +67,7 @@ test('invalid UTF-8 keeps its offsets, and a truncation marker has the offset of
   assert.deepEqual(shown(log), ['1.0 a\ufffd', '1.3 b', '1.5 ', '1.5 [900 bytes]', '1.905 c']);
 });
 
-test('the window stays within its limits and resumes at the first dropped line [full]', () => {
+test("the log viewer's buffer stays within its limits, and loading resumes at the first dropped line [full]", () => {
   const log = new LogWindow();
   const line = 'x'.repeat(99);
   for (const event of told(`${line}\n`.repeat(10_000), 7000)) {
@@ -84,7 +84,7 @@ test('the window stays within its limits and resumes at the first dropped line [
   assert.equal(shown(log).at(-1), `1.${after - 100} ${line}`);
 });
 
-test('take() stops at the line limit, and reading can resume from there', () => {
+test('the log viewer stops reading at its line limit and can resume from there', () => {
   const log = new LogWindow();
   const [event] = told('one\ntwo\nthree\nfour', 100);
   log.take(event!, 2);
@@ -93,7 +93,7 @@ test('take() stops at the line limit, and reading can resume from there', () => 
   assert.deepEqual(shown(log).slice(2), ['1.8 three', '1.14 four']);
 });
 
-test('an endless progress bar uses bounded memory', () => {
+test('the log viewer uses bounded memory for a progress bar that never ends', () => {
   const log = new LogWindow();
   for (let percent = 0; percent < 3000; percent++)
     for (const event of told(`\r${'#'.repeat(100)} ${percent}`, 1000, 1, 105 * percent))
@@ -102,7 +102,7 @@ test('an endless progress bar uses bounded memory', () => {
   assert.ok(text.length < 70_000 && text.endsWith('# 2999'));
 });
 
-test('a note between two executions explains what happened', () => {
+test('the log viewer shows an explanatory note between two executions of a module', () => {
   const first = { fence: 1, attempt: 1, node: 'chen', code: '' };
   const second = { fence: 2, attempt: 2, node: 'anser', code: '' };
   assert.equal(noteBetween(undefined, first), '');

@@ -48,7 +48,7 @@ test('the critical path passes through items and cached modules', () => {
   assert.equal(path, 'list shrink[1] publish');
 });
 
-test('a chain of short modules is reported as a group', () => {
+test('the critical path summary groups a chain of short modules', () => {
   const chain = Array.from({ length: 50 }, (_, i) => ({
     name: `step-${i}`,
     needs: i === 0 ? [] : [`step-${i - 1}`],
@@ -61,7 +61,7 @@ test('a chain of short modules is reported as a group', () => {
   );
 });
 
-test('reports the length of a wait without guessing its cause', () => {
+test('the critical path summary reports the length of a wait without guessing its cause', () => {
   // Three modules share one slot. Start times alone cannot tell this from a paused queue.
   assert.equal(
     told([0, 1, 2].map((i) => ({ name: `train-${i}`, from: 100 * i, to: 100 * i + 100 })))[1],
@@ -69,7 +69,7 @@ test('reports the length of a wait without guessing its cause', () => {
   );
 });
 
-test('no speed-up is suggested if another module takes just as long', () => {
+test('the critical path summary does not suggest speeding up a module if another takes just as long', () => {
   assert.equal(
     told([
       { name: 'lint', from: 0, to: 99 },
@@ -92,7 +92,7 @@ test('a run that has not started has no critical path and no summary', () => {
   assert.deepEqual(told([{ name: 'a' }]), ['', '']);
 });
 
-test('retries and file transfers are reported when they dominate', () => {
+test('the critical path summary mentions retries and file transfers when they take most of the time', () => {
   const last = { name: 'last', needs: ['first'], from: 80, to: 100 };
   assert.deepEqual(
     told([
@@ -113,7 +113,7 @@ test('retries and file transfers are reported when they dominate', () => {
   );
 });
 
-test('time spent stalled counts as waiting time', () => {
+test('the critical path counts the time that a run was stalled as waiting time', () => {
   const modules = [
     { name: 'build', from: 0, to: 2000 },
     { name: 'deploy', needs: ['build'] },

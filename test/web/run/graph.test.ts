@@ -7,7 +7,7 @@ import { RunModel } from '../../../src/web/run/run-model.ts';
 import { failureGroups } from '../../../src/web/run/graph/failure-groups.ts';
 import { tableOf } from '../support/run.ts';
 
-test('a matrix leaves excluded combinations empty and adds no axis for included values', () => {
+test('the matrix view leaves excluded combinations empty and adds no axis for `include` values', () => {
   const matrix = matrixOf(['3.11, pg, x', '3.11, mysql, x', '3.12, mysql, y'])!;
   assert.deepEqual(matrix.columns, ['pg', 'mysql']);
   assert.deepEqual(matrix.rows, [
@@ -21,12 +21,12 @@ test('a long matrix axis is laid out as rows', () => {
   assert.deepEqual(matrixOf(names)?.columns, ['a', 'b']);
 });
 
-test('lists are not drawn as a matrix', () => {
+test('the run graph does not draw a foreach list as a matrix', () => {
   assert.equal(matrixOf(['a', 'b', 'c']), undefined);
   assert.equal(matrixOf(['Doe, Jane', 'Roe, Ann', 'Poe, Ed']), undefined);
 });
 
-test('cards of different sizes stay inside the drawing and do not overlap', () => {
+test('cards of different sizes stay within the run graph and do not overlap', () => {
   const sizes = [52, 300, 52, 90, 52].map((height) => ({ width: 100 + height, height }));
   for (const isDown of [false, true]) {
     const { boxes, width, height } = draw([[], [0], [0], [1], [2, 3]], sizes, isDown);
@@ -41,7 +41,7 @@ test('cards of different sizes stay inside the drawing and do not overlap', () =
   }
 });
 
-test('the earliest failure comes first, even if a later one is more common', () => {
+test('the earliest failure is listed first, even if a later one is more common', () => {
   const table = tableOf(
     [900, 800, 100].map((to) => ({ name: `m${to}`, phase: 'failed', from: 0, to })),
   );

@@ -18,7 +18,7 @@ function lanes(modules: readonly TestModule[], slots = idle, now = 0): string[] 
   );
 }
 
-test('concurrent modules get separate lanes, grouped by node', () => {
+test('the run timeline shows concurrent modules in separate rows, grouped by node', () => {
   assert.deepEqual(
     lanes([
       { name: 'a', from: 0, to: 10 },
@@ -30,7 +30,7 @@ test('concurrent modules get separate lanes, grouped by node', () => {
   );
 });
 
-test("a running module's bar ends at the current time, and retrying or cached modules have no bar", () => {
+test('the run timeline draws a running module up to the current time and omits retrying or cached modules', () => {
   const modules: TestModule[] = [
     { name: 'running', from: 10, phase: 'running' },
     { name: 'again', from: 10, phase: 'ready' },
@@ -45,7 +45,7 @@ test("a running module's bar ends at the current time, and retrying or cached mo
   assert.deepEqual([to[0], end], [submittedAt + 50, submittedAt + 50]);
 });
 
-test('unused slots get empty lanes', () => {
+test('the run timeline shows unused slots as empty rows', () => {
   const slots = new Map([
     ['anser', 2],
     ['branta', 1],
@@ -57,7 +57,7 @@ test('unused slots get empty lanes', () => {
   ]);
 });
 
-test('the lane count equals the peak concurrency, and bars in a lane never overlap', () => {
+test('the run timeline uses as many rows as the peak concurrency, and its bars never overlap', () => {
   const span = fc.tuple(fc.nat(200), fc.integer({ min: 1, max: 50 }));
   fc.assert(
     fc.property(fc.array(span, { maxLength: 80 }), (spans) => {
@@ -81,7 +81,7 @@ test('the lane count equals the peak concurrency, and bars in a lane never overl
   );
 });
 
-test('each bar can be selected by position and by arrow keys', () => {
+test('each bar in the run timeline can be selected with the pointer or the arrow keys', () => {
   const model = runOf([
     { name: 'a', from: 0, to: 50 },
     { name: 'b', from: 0, to: 10 },
@@ -104,7 +104,7 @@ test('each bar can be selected by position and by arrow keys', () => {
   assert.equal(bars.next(1, 'ArrowLeft'), 1);
 });
 
-test('the grid fits 10,000 squares in its target height and keeps 100,000 squares visible', () => {
+test('the module grid fits 10,000 modules in its target height and keeps 100,000 modules visible', () => {
   const all = Array.from({ length: 10_000 }, (_, module) => module);
   for (const width of [330, 1100]) {
     const squares = new Squares(all, width);

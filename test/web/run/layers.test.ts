@@ -4,7 +4,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { layOut } from '../../../src/web/run/graph/layers.ts';
 
-test('a chain is a straight line', () => {
+test('the run graph lays out a chain of modules in a straight line', () => {
   const { cards, lines, layers, width } = layOut([[], [0], [1]]);
   assert.deepEqual(
     cards.map(({ layer, at }) => [layer, at]),
@@ -17,7 +17,7 @@ test('a chain is a straight line', () => {
   assert.deepEqual([lines.length, layers, width], [2, 3, 1]);
 });
 
-test('transitive edges are omitted, and long edges pass between cards', () => {
+test('the run graph omits transitive edges and routes long edges between cards', () => {
   assert.deepEqual(
     layOut([[], [0], [0, 1]]).lines.map(({ from, to }) => [from, to]),
     [
@@ -34,7 +34,7 @@ test('transitive edges are omitted, and long edges pass between cards', () => {
   assert.equal(cards[3]!.layer, 2, 'a root is placed just before its dependent');
 });
 
-test('cards never overlap, and edges run from dependency to dependent', () => {
+test('cards in the run graph never overlap, and edges point from dependencies to dependents', () => {
   const graphs = fc
     .array(fc.array(fc.nat(1000), { maxLength: 4 }), { minLength: 1, maxLength: 60 })
     .map((cards) =>

@@ -19,20 +19,20 @@ function opened(): LiveRun {
   return live;
 }
 
-test('the table is fetched again if a returning node sends its state instead of the missed events', () => {
+test('the web UI refetches a run if a node sends its current state instead of the missed events', () => {
   const live = opened();
   assert.equal(live.receive(succeeded('a', table.sequence)), true);
   assert.equal(live.receive(succeeded('b', 90)), false);
 });
 
-test('an event that arrives while the table is being fetched is not lost', () => {
+test('an event that arrives while the web UI is fetching a run is not lost', () => {
   const live = opened();
   live.beginFetch();
   live.receive(succeeded('a', 2));
   assert.deepEqual(live.endFetch(table).model.phases, ['succeeded', 'running']);
 });
 
-test('does not refetch for events that are already reflected in the table', () => {
+test('the web UI does not refetch a run for events that its data already reflects', () => {
   const live = opened();
   live.endFetch({ ...table, sequence: 9 });
   assert.equal(live.receive(succeeded('a', 5)), false);

@@ -9,7 +9,7 @@ import {
 const show = (node: MarkdownNode): string =>
   typeof node === 'string' ? node : `${node.tag}(${node.children.map(show).join('')})`;
 
-test('Markdown is parsed into elements, and HTML and unsafe links stay text', () => {
+test('the Markdown parser treats HTML and unsafe links as plain text', () => {
   for (const [source, tree] of [
     ['# A *b*\ntext **c** `*d*` ~~e~~', 'h1(A em(b))p(text strong(c) code(*d*) del(e))'],
     ['snake_case_name, _a_, 2 * 3 * 4 \\*', 'p(snake_case_name, em(a), 2 * 3 * 4 *)'],
@@ -27,7 +27,7 @@ test('Markdown is parsed into elements, and HTML and unsafe links stay text', ()
     assert.equal(parseMarkdown(source).map(show).join(''), tree);
 });
 
-test('deep nesting does not exhaust the stack', () => {
+test('parses deeply nested Markdown without a stack overflow', () => {
   for (const mark of ['>', '- a ', '1. '])
     assert.equal(parseMarkdown(mark.repeat(20_000)).length, 1);
 });

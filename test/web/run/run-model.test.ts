@@ -50,7 +50,7 @@ function event(more: Partial<RunEventJson>): RunEventJson {
   };
 }
 
-test('an item is titled by its value and can be found by title or index', () => {
+test('the run page labels an item with its value and finds it by label or index', () => {
   const itemNames = [{ of: 1, names: ['one.jpg, 3.10', ''] }];
   const model = new RunModel(table({ itemNames }));
   assert.deepEqual(model.titles, [
@@ -82,7 +82,7 @@ test('a foreach module is replaced by its items in counts and lists', () => {
   assert.deepEqual(model.matching({ text: 'shrink', state: 'failed' }), [4]);
 });
 
-test('a run without results is refetched only when its first item succeeds', () => {
+test('the web UI refetches a run that has no results only when its first item succeeds', () => {
   const success = event({ phase: 'succeeded' });
   assert.equal(new RunModel(table({ hasResults: false })).apply(success), true);
   assert.equal(new RunModel(table({ hasResults: true })).apply(success), false);
@@ -94,7 +94,7 @@ test('a run without results is refetched only when its first item succeeds', () 
   assert.equal(new RunModel(later).apply(success), false);
 });
 
-test('a newer table reuses the name index unless it adds items', () => {
+test('refreshing a run reuses the module name index unless items were added', () => {
   const { modules } = table();
   const first = (count: number) =>
     Object.fromEntries(
@@ -110,14 +110,14 @@ test('a newer table reuses the name index unless it adds items', () => {
   assert.equal(after.positionOf(''), undefined);
 });
 
-test('unreported times default to 0', () => {
+test('the run page defaults missing module times to 0', () => {
   const model = new RunModel(table());
   const at = Date.parse(submittedAt);
   assert.deepEqual([...model.startedAt], [at + 5, 0, 0, at + 20, at + 20]);
   assert.deepEqual([...model.readyAt, ...model.beganMs], Array(10).fill(0));
 });
 
-test('events update modules, and events already in the table are ignored', () => {
+test('the run page applies new module events and ignores those that it already reflects', () => {
   const model = new RunModel(table());
   const done = { phase: 'succeeded', node: 'branta', durationMs: 700 } as const;
   assert.equal(model.apply(event({ ...done, sequence: 10 })), false);
@@ -127,7 +127,7 @@ test('events update modules, and events already in the table are ignored', () =>
   assert.deepEqual([model.nodeOf(3), model.durations[3], model.sequence], ['branta', 700, 11]);
 });
 
-test('the table is refetched when modules or failure logs are missing', () => {
+test('the web UI refetches a run when modules or failure logs are missing from its data', () => {
   const model = new RunModel(table());
   assert.equal(model.apply(event({ items: 3, module: 'publish' })), true);
   assert.equal(model.apply(event({ sequence: 12, module: 'unheard of' })), true);
@@ -138,7 +138,7 @@ test('the table is refetched when modules or failure logs are missing', () => {
   );
 });
 
-test('failures beyond the reporting limit do not trigger a refetch', () => {
+test('the web UI does not refetch a run for failures beyond the number that a node reports', () => {
   const failures = Array.from({ length: 50 }, () => ({
     module: 4,
     tail: '',
@@ -151,7 +151,7 @@ test('failures beyond the reporting limit do not trigger a refetch', () => {
   assert.equal(model.counts.failed, 2);
 });
 
-test('failures with the same last line are grouped', () => {
+test('failed modules are grouped if their logs end with the same line', () => {
   const failure = (module: number, tail: string) => ({
     module,
     tail,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Squares } from '../../../src/web/run/squares.ts';
 
-test('in a dense grid, adjacent squares with the same style are merged', () => {
+test('a dense module grid draws adjacent squares of the same style as one rectangle', () => {
   const modules = Array.from({ length: 100_000 }, (_, module) => module);
   const squares = new Squares(modules, 1200);
   assert.equal(squares.isTight, true);
@@ -16,7 +16,7 @@ test('in a dense grid, adjacent squares with the same style are merged', () => {
   assert.equal(area, 99_999 * squares.side ** 2);
 });
 
-test('larger squares are painted one by one', () => {
+test('the module grid draws large squares individually', () => {
   const squares = new Squares([3, 5, 8], 1200);
   assert.equal(squares.isTight, false);
   assert.deepEqual(

@@ -15,7 +15,7 @@ function told(modules: readonly TestModule[]): string[] {
   );
 }
 
-test('modules form one step if their names differ only in numbers and their dependencies match', () => {
+test('the run graph groups modules if their names differ only in numbers and their dependencies match', () => {
   const chains = [1, 2, 3].flatMap((i): TestModule[] => [
     { name: `encode-${i}`, needs: ['split'] },
     { name: `check-${i}`, needs: [`encode-${i}`] },
@@ -30,7 +30,7 @@ test('modules form one step if their names differ only in numbers and their depe
   );
 });
 
-test('steps are distinguished by their set of dependencies', () => {
+test('the run graph does not group modules that have different dependencies', () => {
   const rows = [1, 2].flatMap((i): TestModule[] => [{ name: `left-${i}` }, { name: `right-${i}` }]);
   assert.deepEqual(
     told([
@@ -43,7 +43,7 @@ test('steps are distinguished by their set of dependencies', () => {
   );
 });
 
-test('items replace their foreach module in its step', () => {
+test('the run graph replaces a foreach module with its items in the same group', () => {
   const modules: TestModule[] = [
     { name: 'list' },
     { name: 'shrink', needs: ['list'] },
@@ -59,7 +59,7 @@ test('items replace their foreach module in its step', () => {
   assert.deepEqual(told([...modules, items[0]!])[1], 'shrink × 1 ← list');
 });
 
-test('steps with colliding names are named after their first and last modules', () => {
+test('module groups with colliding names are named after their first and last modules', () => {
   assert.deepEqual(
     told([
       { name: 'm0' },
@@ -72,14 +72,14 @@ test('steps with colliding names are named after their first and last modules', 
   );
 });
 
-test('group names omit numbers', () => {
+test("the name of a module group omits the numbers in its modules' names", () => {
   assert.deepEqual(
     ['encode-0412', 'left-3-of-9', 'shrink[7]', '17', 'merge', 'v1.2-build'].map(groupName),
     ['encode', 'left-…-of', 'shrink', '17', 'merge', 'v….…-build'],
   );
 });
 
-test('a hundred thousand modules in parallel chains form one step per chain position [full]', () => {
+test('the run graph groups 100,000 modules in parallel chains by their position in the chain [full]', () => {
   const modules = Array.from({ length: 25_000 }, (_, i) =>
     ['get', 'cut', 'draw', 'put'].map((step, at, steps) => ({
       name: `${step}-${i}`,
@@ -93,7 +93,7 @@ test('a hundred thousand modules in parallel chains form one step per chain posi
   );
 });
 
-test('a step reports its state counts and its median and slowest durations', () => {
+test('a module group reports the number of modules in each state and the median and longest durations', () => {
   const model = runOf([
     { name: 'a-1', from: 0, to: 10 },
     { name: 'a-2', from: 0, to: 500 },
@@ -117,7 +117,7 @@ test('around() returns a limited number of dependencies and dependents, nearest 
   assert.deepEqual(shown(2), ['four', 'three']);
 });
 
-test('instances of a reusable pipeline form one step per module', () => {
+test('the run graph groups corresponding modules from all instances of a reusable pipeline', () => {
   const copies = ['eu', 'us, west'].flatMap((item): TestModule[] => [
     { name: `deploy (${item})/push` },
     { name: `deploy (${item})/check`, needs: [`deploy (${item})/push`] },

@@ -30,18 +30,18 @@ const rows = (
 const sweep = sweepOf({ runId: 'run', itemKeys: ['lr', 'batch', 'seed'], rows }, '');
 const indexes = (list: readonly Row[]): number[] => list.map((row) => rows.indexOf(row));
 
-test('the best value comes first, and rows without a number come last', () => {
+test('parameter sweep results are sorted best first, with non-numeric values last', () => {
   assert.deepEqual(indexes(sorted(rows, orderOf(sweep, '', ''))), [3, 1, 0, 2]);
   assert.deepEqual(indexes(sorted(rows, orderOf(sweep, 'val_loss', 'desc'))), [1, 3, 0, 2]);
   assert.deepEqual(indexes(sorted(rows, orderOf(sweep, 'accuracy', ''))), [1, 3, 0, 2]);
 });
 
-test('a filter that names a column matches whole values', () => {
+test('filtering parameter sweep results by column matches only whole values', () => {
   assert.deepEqual(indexes(filtered(sweep, 'batch=8')), [0, 1]);
   assert.deepEqual(indexes(filtered(sweep, ' NaN batch=8')), [0]);
 });
 
-test('the plot groups series by the remaining non-constant keys', () => {
+test('a parameter sweep plot groups its series by the other parameters that vary', () => {
   const { values, series } = pivotOf(sweep.keys, rows, sweep.keys[0]!);
   assert.deepEqual(values, ['0.01', '0.1']);
   assert.deepEqual(
@@ -50,7 +50,7 @@ test('the plot groups series by the remaining non-constant keys', () => {
   );
 });
 
-test('an axis has round ticks and contains every value', () => {
+test('a plot axis has ticks at round numbers and covers every value', () => {
   assert.equal(scaleOf([0.96, 1.69]).ticks.map(tickText).join(' '), '0.8 1 1.2 1.4 1.6 1.8');
   assert.equal(scaleOf([1e-4, 0.1], true).ticks.map(tickText).join(' '), '1e-4 0.001 0.01 0.1');
   for (const values of [[0], [5, 5], [-3, 7], [1e-12, 2e-12], [-1e308, 1e308]]) {

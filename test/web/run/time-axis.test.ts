@@ -17,7 +17,7 @@ const spans = fc
     }));
   });
 
-test('the axis is monotonic, fills the width and is invertible', () => {
+test("the timeline's time scale is monotonic, fills the width and is invertible", () => {
   fc.assert(
     fc.property(spans, fc.integer({ min: 0, max: 50_000 }), (idle, from) => {
       const axis = new TimeAxis({ from, to: from + 40_000 }, 100, 1100, idle);
@@ -33,7 +33,7 @@ test('the axis is monotonic, fills the width and is invertible', () => {
   );
 });
 
-test('an idle hour is collapsed, but a short pause is not', () => {
+test('the run timeline collapses an idle hour but not a short pause', () => {
   const [from, to] = [
     [0, 70_000, 3_700_000],
     [60_000, 130_000, 3_760_000],
@@ -49,7 +49,7 @@ test('an idle hour is collapsed, but a short pause is not', () => {
   assert.ok(axis.xOf(60_000) > 250);
 });
 
-test('zooming keeps its anchor in place and stays within the run', () => {
+test("zooming the timeline keeps the focal point fixed and stays within the run's duration", () => {
   const whole = { from: 1000, to: 9000 };
   const near = zoomed(whole, whole, 4, 3000);
   assert.deepEqual(near, { from: 2500, to: 4500 });

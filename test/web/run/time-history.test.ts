@@ -22,7 +22,7 @@ const model = runOf([
 ]);
 const times = timesOf(model, now);
 
-test('a failed attempt does not also count as time in the queue', () => {
+test('time spent on a failed attempt is not also counted as queue time', () => {
   assert.deepEqual(totalsOf(model, times, now), {
     queued: 10,
     running: 125,
@@ -41,7 +41,7 @@ test("the event list shows a run's failures, restarts and node outages", () => {
   );
 });
 
-test('successful modules on the critical path fill spare rows in the event list', () => {
+test("a run's event list includes successful modules on the critical path if there is room", () => {
   const events = eventsOf(model, times, []);
   const kinds = (wanted: number): string[] =>
     withMilestones(events, model, times, [3, 0, 1], wanted).map(({ kind }) => kind);
@@ -70,7 +70,7 @@ test('an outage that interrupted executions is still listed after the node retur
   assert.deepEqual(outages({ onlineSince: 5000 }), [first, 'branta 70-100 unknown']);
 });
 
-test('the forecast uses only estimates reported by the node', () => {
+test("a run's time forecast uses only the estimates reported by the node", () => {
   const forecast = (etaMs: number | null): unknown =>
     forecastOf(
       model,

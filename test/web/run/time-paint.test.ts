@@ -9,7 +9,7 @@ import { TimeAxis } from '../../../src/web/run/timeline/time-axis.ts';
 import { paintBars } from '../../../src/web/run/timeline/time-paint.ts';
 import { runOf, submittedAt } from '../support/run.ts';
 
-test('an execution that starts at the right edge does not abort painting', () => {
+test('the timeline still renders when an execution starts at its right edge', () => {
   const model = runOf([
     { name: 'new', node: 'anser', phase: 'running', from: 1000 },
     { name: 'old', node: 'branta', from: 0, to: 500 },

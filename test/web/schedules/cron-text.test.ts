@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cronText } from '../../../src/web/schedules/cron-text.ts';
 
-test('describes a cron expression only if a short phrase can express it exactly', () => {
+test('a cron expression is described in words only if a short phrase can express it exactly', () => {
   const cases = {
     '* * * * *': 'Every minute',
     '*/15 * * * *': 'Every 15 minutes',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withKey } from '../../../src/web/schedules/on-key.ts';
 
-test('a key is inserted at the top level, and never into JSON', () => {
+test('the `on` key is inserted at the top level of a YAML pipeline, but never into a JSON pipeline', () => {
   const head = 'description: |\n  modules: none\n';
   const modules = 'modules:\n  a: { run: date }';
   assert.equal(withKey(head + modules, 'on: {}\n'), `${head}on: {}\n${modules}`);

@@ -38,7 +38,7 @@ const film: readonly TestModule[] = [
 /** The current time in these tests is four seconds after the submission. */
 const nowMs = submittedAt + 4000;
 
-test('omits finished modules and estimates the remaining durations from similar modules', () => {
+test('simulating a live cluster omits finished modules and estimates durations from similar modules', () => {
   const { works, remarks, story } = copyCluster(nodes, [tableOf(film, live)], '', nowMs);
   assert.deepEqual(works, {
     'film #w3mk': [
@@ -52,7 +52,7 @@ test('omits finished modules and estimates the remaining durations from similar 
   assert.match(story, /&first=2,1,3$/);
 });
 
-test('slot, node and effectful requirements are carried over', () => {
+test("simulating a live cluster preserves each module's slots, eligible nodes and effectful flag", () => {
   const table = tableOf(film, live);
   const demands = [{ slots: 2, effectful: true, nodes: [table.nodes.indexOf('chen')] }];
   const modules = { ...table.modules, demand: [-1, -1, -1, -1, 0, -1] };
@@ -68,7 +68,7 @@ test('slot, node and effectful requirements are carried over', () => {
   assert.deepEqual(works['film #w3mk']![1], step);
 });
 
-test('estimates a duration from the elapsed time if no similar module has finished', () => {
+test("the simulator estimates a module's duration from its elapsed time if no similar module has finished", () => {
   const first: TestModule[] = [{ name: 'render', phase: 'claimed', node: 'chen', from: 0 }];
   const { works } = copyCluster(nodes, [tableOf(first, live)], '', submittedAt + 9000);
   assert.deepEqual(works['film #w3mk'], [
@@ -76,7 +76,7 @@ test('estimates a duration from the elapsed time if no similar module has finish
   ]);
 });
 
-test('long durations are scaled down, with a note', () => {
+test('the simulator scales down long module durations and tells the user', () => {
   const hour: TestModule[] = [
     { name: 'render-1', from: 0, to: 3_600_000 },
     { name: 'render-2', phase: 'ready' },
@@ -86,7 +86,7 @@ test('long durations are scaled down, with a note', () => {
   assert.deepEqual(remarks, ['Modules run 180 times faster than in reality.']);
 });
 
-test('the chosen node fails, and its modules restart elsewhere', () => {
+test('simulating the failure of a selected node restarts its modules on other nodes', () => {
   const table = tableOf(film, live);
   const { story, works } = copyCluster(nodes, [table], 'id-chen', nowMs);
   const session = new Session(decodeStory(story), works);
@@ -105,7 +105,7 @@ test('the chosen node fails, and its modules restart elsewhere', () => {
   assert.match(happened.map(({ text }) => text).join(' '), /chen is not responding, so 1 module /);
 });
 
-test('handles duplicate names, empty names, dead nodes and too many nodes', () => {
+test('a live cluster can be simulated despite duplicate or empty names, dead nodes or too many nodes', () => {
   const many = Array.from({ length: 40 }, (_, at) =>
     node(at < 2 ? 'pi' : at === 2 ? '' : `m${at}`, { role: at < 5 ? 'voter' : 'worker' }),
   );
@@ -127,7 +127,7 @@ test('handles duplicate names, empty names, dead nodes and too many nodes', () =
   assert.equal(remarks.length, 2);
 });
 
-test('a workload round-trips through a URL, and invalid input is rejected', async () => {
+test('a simulator workload round-trips through a URL, and invalid input is rejected', async () => {
   const steps = Array.from({ length: 2000 }, (_, at) => ({
     name: `encode-${at}`,
     needs: at < 500 ? [] : [at - 500],

@@ -5,7 +5,7 @@ import { nodePositions, sidesOf } from '../../../src/web/simulator/node-position
 
 const places = nodePositions(5);
 
-test('a short stroke is extended beyond its ends', () => {
+test('a short partition line drawn in the simulator is extended across the whole cluster', () => {
   const level = { from: { x: 0.4, y: 0.6 }, to: { x: 0.5, y: 0.6 } };
   assert.deepEqual(sidesOf(places, level), [
     [0, 1, 4],
@@ -15,7 +15,7 @@ test('a short stroke is extended beyond its ends', () => {
   assert.deepEqual(sidesOf(places, alone)?.[0], [0]);
 });
 
-test('a line that misses all nodes creates no partition', () => {
+test('a line drawn outside the cluster in the simulator creates no partition', () => {
   assert.equal(sidesOf(places, { from: { x: -0.1, y: 0 }, to: { x: -0.1, y: 1 } }), undefined);
   assert.equal(
     sidesOf(nodePositions(1), { from: { x: 0.1, y: 0 }, to: { x: 0.1, y: 1 } }),

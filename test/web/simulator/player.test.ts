@@ -46,7 +46,7 @@ async function watch(player: Player, realMs: number, fromMs = 0): Promise<number
   return fromMs + realMs;
 }
 
-test('playback follows the selected speed and stops when paused', async () => {
+test('simulator playback follows the selected speed and stops when paused', async () => {
   const player = await opened();
   let nowMs = await watch(player, 1600);
   assert.ok(Math.abs(player.view.value!.nowMs - 1600) <= FRAME_MS);
@@ -59,7 +59,7 @@ test('playback follows the selected speed and stops when paused', async () => {
   assert.equal(player.view.value!.nowMs, stood);
 });
 
-test('playback replays the recording after a rewind, then continues', async () => {
+test('after a rewind, the simulator replays the recorded events and then continues', async () => {
   const player = await opened('500ms+submit+thumbnails;2s+kill+leader');
   let nowMs = await watch(player, 4000);
   const isDead = (): boolean => player.view.value!.machines.some(({ state }) => state === 'down');
@@ -74,7 +74,7 @@ test('playback replays the recording after a rewind, then continues', async () =
   assert.equal(player.view.value!.address, address);
 });
 
-test('an action after a rewind starts a new branch', async () => {
+test('acting on a rewound simulation starts a new branch of its history', async () => {
   const player = await opened('500ms+submit+thumbnails;2s+kill+leader');
   await watch(player, 4000);
   await player.goTo(1000);

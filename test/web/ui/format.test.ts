@@ -22,7 +22,7 @@ test('durations are formatted with at most two units', () => {
   );
 });
 
-test('formats sizes and ages', () => {
+test('byte sizes and elapsed times are formatted in human-readable units', () => {
   assert.deepEqual([0, 999, 1024, 1_500_000, 123_456_789].map(shortSize), [
     '0 B',
     '999 B',

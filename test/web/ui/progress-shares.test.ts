@@ -4,7 +4,7 @@ import test from 'node:test';
 import { noCounts } from '../../../src/web/run/run-model.ts';
 import { sharesOf } from '../../../src/web/ui/progress-shares.ts';
 
-test('the bar fills from the left, and one failure among thousands is visible', () => {
+test('the progress bar fills from the left, and one failure among thousands is visible', () => {
   const shares = sharesOf({ ...noCounts(), waiting: 3000, running: 12, failed: 1, done: 5000 });
   assert.deepEqual(
     shares.map(({ state }) => state),

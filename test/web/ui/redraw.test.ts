@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { RedrawScheduler } from '../../../src/web/ui/redraw.ts';
 
-test('requests are coalesced, and a request during a redraw schedules another', (t) => {
+test('redraw requests are coalesced, and a request made during a redraw schedules another redraw', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let drawn = 0;
   const pace = new RedrawScheduler(() => {
