@@ -1,5 +1,6 @@
 /** Writes the text of pipeline expressions. */
 import { literal } from '../pipeline/expressions/renaming.ts';
+import { PRECEDENCE, printJunction } from './conditions/printer.ts';
 
 /** Returns `owner.name`, or `owner['name']` if the name is not an identifier. */
 export function property(owner: string, name: string): string {
@@ -13,9 +14,12 @@ export function needOf(module: string): string {
 
 /** Joins expressions with `&&`, adding parentheses where precedence requires them. */
 export function allOf(conditions: readonly string[]): string {
-  return conditions.length === 1
-    ? conditions[0]!
-    : conditions.map((text) => (hasOr(text) ? `(${text})` : text)).join(' && ');
+  if (conditions.length === 1) return conditions[0]!;
+  const parts = conditions.map((text) => ({
+    text,
+    precedence: PRECEDENCE[hasOr(text) ? '||' : '&&'],
+  }));
+  return printJunction('&&', parts).text;
 }
 
 /** Whether the expression has a `||` outside parentheses and string literals. */

@@ -231,6 +231,10 @@ const PROGRAM = new RegExp(
   'g',
 );
 
+/**
+ * The roles from `placesIn` would change what released versions import. They do not count the value
+ * in `timeout 5 python -c "VALUE"` or `VALUE/bin/tool` as code, but do count that in `sudo VALUE`.
+ */
 function isShellCode({ samples = [] }: Variable, before: string): boolean {
   if ([...before.matchAll(PROGRAM)].at(-1)?.includes('') === true) return true;
   const open = /['"]/.exec(

@@ -1,11 +1,18 @@
 /** Builds and simplifies the conditions of imported jobs, so that each `if` stays readable. */
 import { chargePipeline } from '../../pipeline/work-limit.ts';
 import { STEPS_PER_CHARACTER } from '../limits.ts';
+import {
+  PRECEDENCE,
+  primary,
+  printJunction,
+  printNegation,
+  type Operator,
+  type Printed,
+} from './printer.ts';
 
 /** A boolean is a result that is known at import time. */
 export type Condition = boolean | Formula;
 type Formula = Test | Opaque | Negation | Junction;
-export type Operator = '&&' | '||';
 
 interface Test {
   readonly kind: 'test';
@@ -39,9 +46,8 @@ interface Negation {
   readonly of: Test;
 }
 
-interface Junction {
+interface Junction extends Printed {
   readonly kind: Operator;
-  readonly text: string;
   readonly parts: readonly Formula[];
   readonly isOpaque: boolean;
 }
@@ -68,7 +74,7 @@ function negated(formula: Formula): Formula {
   if (kind === 'test') return { kind: 'not', text: formula.opposite ?? `!${text}`, of: formula };
   if (kind === 'not') return formula.of;
   if (kind === 'opaque') return opaque(formula.opposite, text);
-  if (formula.isOpaque) return opaque(`!(${text})`, `(${text})`);
+  if (formula.isOpaque) return opaque(printNegation(formula).text, `(${text})`);
   chargePipeline(STEPS_PER_PART * formula.parts.length, ACTIVITY);
   return junction(kind === '&&' ? '||' : '&&', formula.parts.map(negated));
 }
@@ -103,8 +109,9 @@ function junction(kind: Operator, parts: readonly Formula[]): Junction {
   const length = parts.reduce((sum, { text }) => sum + text.length, 0);
   // Opaque conditions contain those of earlier tasks, so they can grow exponentially.
   chargePipeline(isOpaque ? STEPS_PER_CHARACTER * length : length >> 3, ACTIVITY);
-  const texts = parts.map((part) => ('parts' in part ? `(${part.text})` : part.text));
-  return { kind, text: texts.join(` ${kind} `), parts, isOpaque };
+  const operands = parts.map((part) => ('parts' in part ? part : primary(part.text)));
+  // Generated conditions are easier to read with parentheses around `&&` inside `||`.
+  return { kind, ...printJunction(kind, operands, PRECEDENCE.comparison), parts, isOpaque };
 }
 
 /** Splits a condition at an operator. */

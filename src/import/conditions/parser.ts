@@ -1,5 +1,5 @@
 /** Parses the operators that all vendors' conditions share. A grammar supplies their meaning. */
-import type { Operator } from './condition.ts';
+import type { Operator } from './printer.ts';
 
 const NESTING_MAX = 500;
 

@@ -1,10 +1,23 @@
 /**
  * A translated expression, with what is known about its value. The known values decide whether it
  * may become shell code, so every operator must keep all values that it can produce.
+ *
+ * Terms are not simplified like a `Condition`, because GitHub's `&&` and `||` return an operand
+ * rather than a boolean: `a || true` is not `true`, and `!!a` is not `a`.
  */
 import { formatString, literal, namesIn } from '../../../pipeline/expressions/renaming.ts';
 import type { InputNode } from '../../../pipeline/text/input.ts';
 import { chargePipeline } from '../../../pipeline/work-limit.ts';
+import {
+  operand,
+  PRECEDENCE,
+  primary,
+  printComparison,
+  printJunction,
+  printNegation,
+  type Operator,
+  type Printed,
+} from '../../conditions/printer.ts';
 import { property } from '../../expression-text.ts';
 import { Untranslatable } from '../../untranslatable.ts';
 import type { YamlValue } from '../../yaml-access.ts';
@@ -25,10 +38,7 @@ export interface Known {
   readonly origin: Origin;
 }
 
-export interface Term extends Known {
-  /** The pipeline expression. */
-  readonly text: string;
-  readonly precedence: number;
+export interface Term extends Known, Printed {
   readonly isLiteral?: boolean;
   /** Whether the value is always a string. */
   readonly isText?: boolean;
@@ -45,19 +55,15 @@ export const BOOLEAN: Known = { values: [true, false], origin: 'file' };
 
 /** The most values that are tracked for one expression. With more, it counts as unknown. */
 const VALUES_MAX = 1024;
-const PRECEDENCE: Readonly<Record<string, number>> = { '||': 0, '&&': 1, '==': 2, '!=': 2 };
-const COMPARISON = 3;
-const NEGATION = 4;
-const PRIMARY = 5;
 
 export function constant(value: string | number | boolean | null): Term {
-  const term = combined(literal(value), PRIMARY, { values: [value], origin: 'file' }, []);
+  const term = combined(primary(literal(value)), { values: [value], origin: 'file' }, []);
   return { ...term, isLiteral: true, isText: typeof value === 'string' };
 }
 
 /** Returns the term for a reference such as `params.name`. */
 export function reference(text: string, known: Known = UNKNOWN): Term {
-  return { ...combined(text, PRIMARY, known, []), reads: new Set([/^\w*/.exec(text)![0]]) };
+  return { ...combined(primary(text), known, []), reads: new Set([/^\w*/.exec(text)![0]]) };
 }
 
 export function textReference(text: string, known: Known = UNKNOWN): Term {
@@ -98,7 +104,7 @@ function mapped(args: readonly Known[], compute: (...values: YamlValue[]) => Yam
 
 const ACTIVITY = 'translating its expressions';
 
-function combined(text: string, precedence: number, known: Known, parts: readonly Term[]): Term {
+function combined({ text, precedence }: Printed, known: Known, parts: readonly Term[]): Term {
   const effects = new Map<Effect, boolean>();
   for (const part of parts)
     for (const [effect, isTested] of part.effects)
@@ -118,45 +124,36 @@ export function tested(term: Term): Term {
   return { ...term, effects: new Map(Array.from(term.effects.keys(), (each) => [each, true])) };
 }
 
-function operand({ text, precedence }: Term, least: number): string {
-  return precedence < least ? `(${text})` : text;
-}
-
 export function not(term: Term): Term {
-  return combined(`!${operand(term, NEGATION)}`, NEGATION, BOOLEAN, [tested(term)]);
+  return combined(printNegation(term), BOOLEAN, [tested(term)]);
 }
 
 export function compared(left: Term, operator: string, right: Term): Term {
-  const precedence = PRECEDENCE[operator] ?? COMPARISON;
-  const text = `${operand(left, NEGATION)} ${operator} ${operand(right, NEGATION)}`;
-  return combined(text, precedence, BOOLEAN, [tested(left), tested(right)]);
+  return combined(printComparison(left, operator, right), BOOLEAN, [tested(left), tested(right)]);
 }
 
 /** `&&` and `||` return one of their operands: the first that is falsy or truthy, or the last. */
-export function logical(operator: '&&' | '||', terms: readonly Term[]): Term {
+export function logical(operator: Operator, terms: readonly Term[]): Term {
   const results = terms.map(({ values, origin }, index): Known => {
     if (index === terms.length - 1) return { values, origin };
     if (operator === '||') return { values: values.filter(Boolean), origin };
     const falsy = origin === 'file' ? values.filter((value) => !value) : [null, '', false, 0];
     return { values: falsy, origin: 'file' };
   });
-  const precedence = PRECEDENCE[operator]!;
-  // The parentheses around `&&` inside `||` are optional, so `a && b || c` keeps its usual form.
-  const text = terms.map((term) => operand(term, precedence)).join(` ${operator} `);
   const parts = terms.map((term, index) =>
     operator === '&&' && index < terms.length - 1 ? tested(term) : term,
   );
-  return combined(text, precedence, either(...results), parts);
+  return combined(printJunction(operator, terms), either(...results), parts);
 }
 
 /** @param index Undefined stands for the filter `*`. */
 export function indexed(base: Term, index: Term | undefined): Term {
-  const start = base.isLiteral ? `(${base.text})` : operand(base, PRIMARY);
-  if (index === undefined) return combined(`${start}.*`, PRIMARY, UNKNOWN, [base]);
+  const start = base.isLiteral ? `(${base.text})` : operand(base, PRECEDENCE.primary);
+  if (index === undefined) return combined(primary(`${start}.*`), UNKNOWN, [base]);
   const [name] = index.values;
   const isName = index.isLiteral && typeof name === 'string';
   const text = isName ? property(start, name) : `${start}[${index.text}]`;
-  return combined(text, PRIMARY, membersOf(base, index), [base, index]);
+  return combined(primary(text), membersOf(base, index), [base, index]);
 }
 
 function membersOf(base: Known, index: Known): Known {
@@ -192,8 +189,8 @@ export const STATUS_FUNCTIONS: readonly string[] = ['success', 'failure', 'alway
 export function call(name: string, ...args: readonly Term[]): Term {
   const written = name === 'hashFiles' ? args.map(withLiteralBraces) : args;
   const text = `${name}(${written.map((arg) => arg.text).join(', ')})`;
-  if (TESTS.includes(name)) return combined(text, PRIMARY, BOOLEAN, args.map(tested));
-  const term = combined(text, PRIMARY, resultOf(name, args), args);
+  if (TESTS.includes(name)) return combined(primary(text), BOOLEAN, args.map(tested));
+  const term = combined(primary(text), resultOf(name, args), args);
   if (STATUS_FUNCTIONS.includes(name)) return { ...term, reads: new Set(['status']) };
   if (name === 'hashFiles') return { ...term, reads: new Set([...term.reads, name]), isText: true };
   if (name === 'format' && args.every((arg) => arg.isLiteral))
@@ -271,7 +268,8 @@ export function pipelineTerm(text: string, known: Known = UNKNOWN): Term {
   const names = namesIn(text);
   const isReference = names[0]?.start === 0 && names[0].ends.at(-1) === text.length;
   const reads = new Set(names.map(({ context }) => context));
-  return { ...combined(text, isReference ? PRIMARY : -1, known, []), reads };
+  const precedence = isReference ? PRECEDENCE.primary : PRECEDENCE.unknown;
+  return { ...combined({ text, precedence }, known, []), reads };
 }
 
 /** Returns the text of a literal, so that a template does not need an expression for it. */
