@@ -34,6 +34,16 @@ export class PipePool {
     this.#folder = folder;
   }
 
+  /** Whether this system has named pipes. The first call finds out by creating some. */
+  isAvailable(): boolean {
+    try {
+      if (this.#made === 0 && this.#usable) this.#make();
+    } catch {
+      // The node is short of resources. `take` tries again, and reports the error.
+    }
+    return this.#usable;
+  }
+
   take(): string | undefined {
     if (this.#free.length === 0 && this.#usable) this.#make();
     return this.#free.pop();

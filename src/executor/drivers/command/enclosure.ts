@@ -36,9 +36,10 @@ export interface ShellInit extends CommandInit {
 /** Call this before `startShell`, like `Launchers.prepare`. An enclosure needs no launcher. */
 export function prepareShell(
   enclosure: Enclosure | undefined,
-  { launchers }: CommandTools,
+  { launchers, pipes }: CommandTools,
 ): Promise<void> | undefined {
-  return enclosure === undefined ? launchers.prepare() : undefined;
+  // A launcher opens the command's output by its path, so it needs a named pipe.
+  return enclosure === undefined && pipes.isAvailable() ? launchers.prepare() : undefined;
 }
 
 /** Starts a shell in its enclosure, or else directly on the node. */

@@ -407,3 +407,17 @@ test(
     assert.equal(printedBy(program.replace(/(x18 v', \$header\) == )\d+/, '$13')), '');
   },
 );
+
+test('starts no launcher if named pipes are unavailable [full]', { skip }, async (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'mkfifo'), '#!/bin/sh\nexit 1\n', { mode: 0o700 });
+  const path = process.env['PATH'];
+  t.after(() => void (process.env['PATH'] = path));
+  process.env['PATH'] = `${folder}:${path}`;
+  const { run, executor } = bench(t);
+  const script = 'test -S /dev/stdout';
+  for (const execution of [command(script), steps([script])]) {
+    assert.equal((await run(execution)).error, null);
+    assert.deepEqual(launchersOf(executor.supervisorPid), []);
+  }
+});
