@@ -35,8 +35,7 @@ export const errorCodes = {
   REQUEST_INVALID: 'The request body or a query parameter is invalid.',
   REQUEST_TOO_LARGE: 'The request, a module or a value exceeds a size limit.',
   KEY_EXPIRED: 'The request key is too old for the cluster to detect a duplicate request.',
-  REQUEST_KEY_USED:
-    'The request key was already used for a different run, or for a change that has been undone since.',
+  REQUEST_KEY_USED: 'The request key was already used for a different run.',
   LIMIT_EXCEEDED: 'The request would exceed a limit of the cluster (see docs/reference/limits.md).',
   SECRET_UNAVAILABLE:
     'A secret does not exist, shares its name with another one, or cannot be decrypted.',

@@ -15,7 +15,7 @@ import { waitForDrain } from '../client/wait-for-drain.ts';
 import { VOUCH_WARNING } from '../output/vouch-warning.ts';
 import { defineCommand, type Session } from '../command.ts';
 import { firstLines } from '../../core/text/list.ts';
-import { checkDrain } from '../client/undone-write.ts';
+import { warnIfDrainUndone } from '../client/undone-write.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -82,10 +82,10 @@ const drain = defineCommand({
   async run(session, name) {
     const { write, flags, print } = session;
     const node = await write('POST /api/v1/nodes/{node}:drain', { node: name });
-    await checkDrain(session, node, true);
+    const undone = await warnIfDrainUndone(session, node, true);
     if (flags.deadline !== undefined) return finishDrain(session, node, flags.deadline);
     const text = `${oneLine(node.name)} is draining: it finishes its running modules and receives no new ones`;
-    print(node, node.name, text);
+    print(node, node.name, undone ?? text);
     return exitCodes.ok;
   },
 });
@@ -95,10 +95,10 @@ const undrain = defineCommand({
   summary: 'Resume scheduling modules on a drained node',
   examples: [['Put a node back into service', 'skein node undrain anser']],
   options: writeOptions,
-  async run({ client, write, flags, print }, name) {
+  async run({ io, client, write, flags, print }, name) {
     const node = await write('POST /api/v1/nodes/{node}:undrain', { node: name });
-    await checkDrain({ client, flags }, node, false);
-    print(node, node.name, `${oneLine(node.name)} accepts modules again`);
+    const undone = await warnIfDrainUndone({ io, client, flags }, node, false);
+    print(node, node.name, undone ?? `${oneLine(node.name)} accepts modules again`);
   },
 });
 

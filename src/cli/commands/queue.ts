@@ -13,7 +13,7 @@ import { table, type Column } from '../output/table.ts';
 import { defineCommand } from '../command.ts';
 import { readOptions, writeOptions } from '../options.ts';
 import { isHumanReadable } from '../output/output.ts';
-import { failIfKeyGiven } from '../client/undone-write.ts';
+import { warnIfUndone } from '../client/undone-write.ts';
 
 const stats = defineCommand({
   usage: 'stats',
@@ -45,13 +45,17 @@ const pause = defineCommand({
   options: { '--reason <text>': 'Record a reason for the pause', ...writeOptions },
   async run({ io, write, flags, print }) {
     const queue = await write('POST /api/v1/queue:pause', { body: { reason: flags.reason } });
-    if (queue.paused === null) failIfKeyGiven(flags, 'the queue is not paused');
+    const undone = await warnIfUndone(
+      { io, flags },
+      'the queue is not paused',
+      () => queue.paused === null,
+    );
     const before =
       queue.changed || queue.paused === null
         ? ''
         : ` already, ${pausedText(queue.paused, io.now())}`;
     const text = `the queue is paused${before}: running modules continue, but no new ones start`;
-    print(queue, stateOf(queue), text);
+    print(queue, stateOf(queue), undone ?? text);
   },
 });
 
@@ -60,10 +64,18 @@ const resume = defineCommand({
   summary: 'Resume scheduling',
   examples: [['Resume after a pause', 'skein queue resume']],
   options: writeOptions,
-  async run({ write, flags, print }) {
+  async run({ io, write, flags, print }) {
     const queue = await write('POST /api/v1/queue:resume');
-    if (queue.paused !== null) failIfKeyGiven(flags, 'the queue is paused');
-    print(queue, stateOf(queue), `the queue was ${queue.changed ? 'resumed' : 'not paused'}`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      'the queue is paused',
+      () => queue.paused !== null,
+    );
+    print(
+      queue,
+      stateOf(queue),
+      undone ?? `the queue was ${queue.changed ? 'resumed' : 'not paused'}`,
+    );
   },
 });
 

@@ -32,7 +32,7 @@ import {
   writeOptions,
 } from '../options.ts';
 import { formats } from '../output/output.ts';
-import { failIfKeyGiven } from '../client/undone-write.ts';
+import { warnIfUndone } from '../client/undone-write.ts';
 
 const cancel = defineCommand({
   usage: 'cancel <run>',
@@ -70,14 +70,17 @@ const pause = defineCommand({
   async run({ io, write, flags, print }, run) {
     const body = { reason: flags.reason };
     const found = await write('POST /api/v1/runs/{run}:pause', { run, body });
-    if (found.paused === null && found.finishedAt === null)
-      failIfKeyGiven(flags, `${label(found)} is not paused`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `${label(found)} is not paused`,
+      () => found.paused === null && found.finishedAt === null,
+    );
     const before =
       found.changed || found.paused === null
         ? ''
         : ` already, ${pausedText(found.paused, io.now())}`;
     const text = `${label(found)} is paused${before}: running modules continue, but no new ones start`;
-    print(found, found.runId, text);
+    print(found, found.runId, undone ?? text);
   },
 });
 
@@ -86,10 +89,18 @@ const resume = defineCommand({
   summary: 'Resume a paused run',
   examples: [['Resume a run', 'skein runs resume 7f01']],
   options: writeOptions,
-  async run({ write, flags, print }, run) {
+  async run({ io, write, flags, print }, run) {
     const found = await write('POST /api/v1/runs/{run}:resume', { run });
-    if (found.paused !== null) failIfKeyGiven(flags, `${label(found)} is paused`);
-    print(found, found.runId, `${label(found)} was ${found.changed ? 'resumed' : 'not paused'}`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `${label(found)} is paused`,
+      () => found.paused !== null,
+    );
+    print(
+      found,
+      found.runId,
+      undone ?? `${label(found)} was ${found.changed ? 'resumed' : 'not paused'}`,
+    );
   },
 });
 

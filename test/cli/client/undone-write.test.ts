@@ -17,9 +17,9 @@ test('reusing the request key of a change that was undone [full]', async (t) => 
   const bed = new TestBed(t);
   const { name, httpPort } = await startNode(t, bed.env);
   const url = `http://127.0.0.1:${httpPort}`;
-  const skein = async (command: string, expected = 0, env = {}) => {
+  const skein = async (command: string, env = {}) => {
     const result = await bed.run(command.split(' '), { now: Date.now, stdin: 'a value', env });
-    assert.equal(result.code, expected, `${command}: ${result.stdout}${result.stderr}`);
+    assert.equal(result.code, 0, `${command}: ${result.stdout}${result.stderr}`);
     return result;
   };
   writeFileSync(join(bed.home, 'p.yaml'), PIPELINE);
@@ -41,13 +41,16 @@ test('reusing the request key of a change that was undone [full]', async (t) => 
     ...opposites,
     ...opposites.map(([first, second]) => [second, first] as const),
   ] as const)
-    await t.test(`${command.replace(name, 'NODE')} fails and changes nothing`, async () => {
+    await t.test(`${command.replace(name, 'NODE')} warns and changes nothing`, async () => {
       await skein(undo);
-      for (const _ of ['first', 'repeated']) await skein(`${command} --request-key old`);
+      for (const _ of ['first', 'repeated'])
+        assert.doesNotMatch((await skein(`${command} --request-key old`)).stderr, /warning/);
       await skein(undo);
-      const { stdout, stderr } = await skein(`${command} --request-key old`, 6);
-      assert.equal(stdout, '');
-      assert.match(stderr, /has been undone since.*new request key/s);
+      const { stdout, stderr } = await skein(`${command} --request-key old`);
+      assert.match(stdout, /(?:exists again|is (?:not )?(?:paused|draining))\n$/);
+      assert.match(stderr, /warning: .*has since been undone.*new request key/);
+      const json = await skein(`${command} --request-key old -o json`);
+      assert.deepEqual([typeof JSON.parse(json.stdout), json.stderr], ['object', stderr]);
       await skein(`${command} --request-key new`);
     });
 
@@ -65,7 +68,7 @@ test('reusing the request key of a change that was undone [full]', async (t) => 
 
   await t.test('a token can revoke itself, although it cannot check the result', async () => {
     const env = { SKEIN_API: url, SKEIN_HTTP_TOKEN: token };
-    const { stderr } = await skein('token revoke own --request-key old', 0, env);
+    const { stderr } = await skein('token revoke own --request-key old', env);
     assert.match(stderr, /could not check/);
   });
 });

@@ -122,10 +122,10 @@ test('`exec`, `runs rm` and `secret rm` are idempotent for the same request key 
   assert.deepEqual([await skein(remove), await skein(remove)], [runs, runs]);
   assert.deepEqual(await skein('runs list -o name'), []);
 
-  await skein('secret set A');
-  await skein('secret rm A --request-key d');
-  await skein('secret set A');
-  assert.equal((await bed.run(['secret', 'rm', 'A', '--request-key', 'd'])).code, 6);
+  for (let round = 0; round < 2; round++) {
+    await skein('secret set A');
+    await skein('secret rm A --request-key d');
+  }
   assert.deepEqual(await skein('secret list -o name'), ['A']);
 });
 

@@ -5,7 +5,7 @@ import { isHumanReadable } from '../../output/output.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, requestKey, writeOptions } from '../../options.ts';
-import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/undone-write.ts';
 
 /** Generates the token here and sends only its digest, so that the request is safe to repeat. */
 const create = defineCommand({
@@ -78,12 +78,11 @@ const revoke = defineCommand({
       token: name,
       query: { id: flags.id },
     });
-    const exists = await existsAgain(io, flags, async () => {
+    const undone = await warnIfUndone({ io, flags }, `The token ${name} exists again`, async () => {
       const { tokens } = await client.call('GET /api/v1/tokens');
       return tokens.some((one) => one.name === name && (!flags.id || one.id === flags.id));
     });
-    if (exists) failIfKeyGiven(flags, `the token ${name} exists`);
-    print(revoked, name, `Revoked the token ${name}`);
+    print(revoked, name, undone ?? `Revoked the token ${name}`);
   },
 });
 

@@ -6,7 +6,7 @@ import { exitCodes } from '../../exit-codes.ts';
 import { readSecretValue } from './read-secret.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, writeOptions } from '../../options.ts';
-import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/undone-write.ts';
 
 const NAME = 'The name of a receiver, as shown by `skein notify list`';
 
@@ -115,12 +115,15 @@ const remove = defineCommand({
   options: writeOptions,
   async run({ io, client, write, flags, print }, name) {
     const removed = await write('DELETE /api/v1/receivers/{receiver}', { receiver: name });
-    const exists = await existsAgain(io, flags, async () => {
-      const { receivers } = await client.call('GET /api/v1/receivers');
-      return receivers.some((one) => one.name === name);
-    });
-    if (exists) failIfKeyGiven(flags, `the receiver ${name} exists`);
-    print(removed, name, `Removed ${name}`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The receiver ${name} exists again`,
+      async () => {
+        const { receivers } = await client.call('GET /api/v1/receivers');
+        return receivers.some((one) => one.name === name);
+      },
+    );
+    print(removed, name, undone ?? `Removed ${name}`);
   },
 });
 

@@ -8,7 +8,7 @@ import { readSecretValue } from './read-secret.ts';
 import { ageCell } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, writeOptions } from '../../options.ts';
-import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/undone-write.ts';
 
 /** Values below this size are reported as too short to mask. */
 const SHORT_BYTES = 6;
@@ -78,13 +78,16 @@ const remove = defineCommand({
       secret: name,
       query: { id: flags.id },
     });
-    const exists = await existsAgain(io, flags, async () => {
-      const { secrets } = await client.call('GET /api/v1/secrets');
-      return secrets.some((one) => one.name === name && (!flags.id || one.id === flags.id));
-    });
-    if (exists) failIfKeyGiven(flags, `the secret ${name} exists`);
-    print(changed, name, `Removed the secret ${name}`);
-    if (changed.usedBy !== undefined)
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The secret ${name} exists again`,
+      async () => {
+        const { secrets } = await client.call('GET /api/v1/secrets');
+        return secrets.some((one) => one.name === name && (!flags.id || one.id === flags.id));
+      },
+    );
+    print(changed, name, undone ?? `Removed the secret ${name}`);
+    if (undone === undefined && changed.usedBy !== undefined)
       line(
         io.stderr,
         `These triggers use ${name}, and cannot start runs until you set it again: ${changed.usedBy.join(', ')}`,

@@ -13,7 +13,7 @@ import { describeTrigger, nextSentence, triggerColumns } from './trigger-text.ts
 import { defineCommand } from '../../command.ts';
 import { followOptions, paramOptions, readOptions, writeOptions } from '../../options.ts';
 import { uploading } from '../../client/remote-blobs.ts';
-import { existsAgain, failIfKeyGiven } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/undone-write.ts';
 
 const TRIGGER_ARGUMENT = { trigger: 'The name or ID of a trigger' };
 
@@ -79,12 +79,15 @@ const remove = defineCommand({
   options: writeOptions,
   async run({ io, client, write, flags, print }, trigger) {
     const removed = await write('DELETE /api/v1/triggers/{trigger}', { trigger });
-    const exists = await existsAgain(io, flags, async () => {
-      const { triggers } = await client.call('GET /api/v1/triggers');
-      return triggers.some((one) => one.name === trigger);
-    });
-    if (exists) failIfKeyGiven(flags, `the trigger ${trigger} exists`);
-    print(removed, trigger, `Removed the trigger ${oneLine(trigger)}`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The trigger ${trigger} exists again`,
+      async () => {
+        const { triggers } = await client.call('GET /api/v1/triggers');
+        return triggers.some((one) => one.name === trigger);
+      },
+    );
+    print(removed, trigger, undone ?? `Removed the trigger ${oneLine(trigger)}`);
   },
 });
 
@@ -152,13 +155,17 @@ const pause = defineCommand({
   arguments: TRIGGER_ARGUMENT,
   examples: [['Pause a trigger', 'skein trigger pause backup --reason "new disk"']],
   options: { '--reason <text>': 'Record why the trigger is paused', ...writeOptions },
-  async run({ write, flags, print }, trigger) {
+  async run({ io, write, flags, print }, trigger) {
     const paused = await write('POST /api/v1/triggers/{trigger}:pause', {
       trigger,
       body: { reason: flags.reason },
     });
-    if (paused.paused === null) failIfKeyGiven(flags, `the trigger ${paused.name} is not paused`);
-    print(paused, paused.name, `Paused the trigger ${paused.name}`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The trigger ${paused.name} is not paused`,
+      () => paused.paused === null,
+    );
+    print(paused, paused.name, undone ?? `Paused the trigger ${paused.name}`);
   },
 });
 
@@ -168,11 +175,15 @@ const resume = defineCommand({
   arguments: TRIGGER_ARGUMENT,
   examples: [['Resume a trigger', 'skein trigger resume backup']],
   options: writeOptions,
-  async run({ write, flags, print }, trigger) {
+  async run({ io, write, flags, print }, trigger) {
     const resumed = await write('POST /api/v1/triggers/{trigger}:resume', { trigger });
-    if (resumed.paused !== null) failIfKeyGiven(flags, `the trigger ${resumed.name} is paused`);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The trigger ${resumed.name} is paused`,
+      () => resumed.paused !== null,
+    );
     const text = `Resumed the trigger ${resumed.name}. ${nextSentence(resumed)}`;
-    print(resumed, resumed.name, text);
+    print(resumed, resumed.name, undone ?? text);
   },
 });
 

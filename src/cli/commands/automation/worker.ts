@@ -5,7 +5,7 @@ import { timeOf } from '../../output/format.ts';
 import type { Column } from '../../output/table.ts';
 import { defineCommand } from '../../command.ts';
 import { readOptions, writeOptions } from '../../options.ts';
-import { existsAgain } from '../../client/undone-write.ts';
+import { warnIfUndone } from '../../client/undone-write.ts';
 
 const list = defineCommand({
   usage: 'list',
@@ -35,15 +35,15 @@ const remove = defineCommand({
   options: writeOptions,
   async run({ io, client, write, flags, print }, id) {
     const removed = await write('DELETE /api/v1/workers/{worker}', { worker: id });
-    const exists = await existsAgain(io, flags, async () => {
-      const { workers } = await client.call('GET /api/v1/workers');
-      return workers.some((one) => one.workerId === id);
-    });
-    // A live worker may register again at once, so that is not a failure.
-    const text = exists
-      ? `The worker ${id} has registered again since this request key removed it`
-      : `Removed the worker ${id}`;
-    print(removed, id, text);
+    const undone = await warnIfUndone(
+      { io, flags },
+      `The worker ${id} has registered again`,
+      async () => {
+        const { workers } = await client.call('GET /api/v1/workers');
+        return workers.some((one) => one.workerId === id);
+      },
+    );
+    print(removed, id, undone ?? `Removed the worker ${id}`);
   },
 });
 
