@@ -150,7 +150,7 @@ test('an imported Argo script validates interpolated values before running', asy
   assert.equal(later.module['todo'], undefined);
 });
 
-test('an Argo condition that matches Errored but not Failed is imported as a TODO', async () => {
+test('an Argo condition that matches Errored but not Failed is marked as needing attention', async () => {
   const cases = [
     [{ depends: 'x.Errored' }, true],
     [{ depends: 'x.Failed && !x.Errored' }, true],
@@ -177,7 +177,7 @@ test('an Argo deadline is imported only for single-pod workflows and excludes th
   assert.deepEqual([pipeline['todo'], timeouts], [undefined, ['1m', 0]]);
 });
 
-test('an unsupported Argo feature is marked as a TODO on the affected module', async () => {
+test('an unsupported Argo feature is marked as needing attention on the affected module', async () => {
   const shell = (script: string): Keys => ({
     container: { image: 'alpine', command: ['sh', '-c', script] },
   });

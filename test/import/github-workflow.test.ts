@@ -334,7 +334,7 @@ test("each call to a reusable workflow passes its own secrets and the run's ref 
   assert.match(modules[2]!.env['URL']!, /needs\['live\/go'\]\.outputs\.url/);
 });
 
-test('an unsupported GitHub feature is marked as a TODO, and the imported pipeline still loads [full]', async () => {
+test('an unsupported GitHub feature is marked as needing attention, and the imported pipeline still loads [full]', async () => {
   const deploy = (name: string): string =>
     `${name}: { runs-on: x, environment: ${name}, steps: [{ run: 'go \${{ secrets.KEY }}' }] }`;
   const planned = (matrix: string): string =>

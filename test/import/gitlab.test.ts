@@ -179,7 +179,7 @@ manual: { extends: .deploy, rules: [{ when: manual }] }`);
   });
 });
 
-test('a secret used in several GitLab environments is marked as a TODO on import', () => {
+test('a secret used in several GitLab environments is marked as needing attention on import', () => {
   const stops = (other: string, name: string): boolean =>
     'todo' in
     imported(`a: { script: deploy $${name}, environment: live }

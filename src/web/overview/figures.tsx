@@ -25,7 +25,7 @@ export function Figures({ day }: { day: RunListJson | undefined }) {
       ) : (
         <Gauge label="Nodes online" used={online.length} total={nodes.value.length} tone="ok" />
       )}
-      <Figure label="Queued" value={queued} unit={pluralize(queued, 'module')} />
+      <Figure label="Queued" value={queued} unit={pluralize(queued ?? 0, 'module')} />
       <Figure
         label="Last 24 hours"
         value={day?.count}
