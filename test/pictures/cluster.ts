@@ -8,9 +8,9 @@ import { NodeProcess } from '../../examples/demo/node-process.ts';
 const program = fileURLToPath(new URL('../../dist/node.js', import.meta.url));
 
 const NODES = {
-  workstation: ['--slots=8', '--gpu=RTX 4090:memory=24GB', '--label=site=office'],
+  workstation: ['--slots=8', '--gpu=RTX 4090:memory=24GiB', '--label=site=office'],
   'rack-01': ['--slots=8', '--label=site=basement', '--label=nas'],
-  'gpu-box': ['--slots=4', '--gpu=A100:memory=80GB', '--gpu=A100:memory=80GB'],
+  'gpu-box': ['--slots=4', '--gpu=A100:memory=80GiB', '--gpu=A100:memory=80GiB'],
 };
 
 export interface SampleCluster {

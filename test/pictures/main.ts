@@ -1,6 +1,6 @@
 /**
  * Regenerates the pictures of the web UI in `docs/images` from three real nodes. It needs a build,
- * bash, git and Chromium.
+ * bash, git and Chromium. The published pictures have Inter and JetBrains Mono as system fonts.
  *
  *   npm run pictures                 takes all pictures
  *   npm run pictures -- --keep DIR   only runs the cluster, until Ctrl-C, with its data in DIR

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { chromium, type Browser, type Page } from 'playwright-core';
+import { chromium, type BrowserContext, type Page } from 'playwright-core';
 import { findChromium } from '../sim/html/support/chromium.ts';
 import type { SampleCluster } from './cluster.ts';
 import type { SampleRuns } from './work.ts';
@@ -71,14 +71,27 @@ export async function takePictures(cluster: SampleCluster, runs: SampleRuns): Pr
   await succeeded(cluster, runs.sweep, 10);
   const browser = await chromium.launch({ executablePath, args: QUIET });
   try {
+    const context = await browser.newContext({
+      viewport: { width: 1440, height: 900 },
+      locale: 'en-US',
+    });
+    await logIn(context, cluster);
     for (const [name, picture] of Object.entries(healthyPictures(runs)))
-      await take(browser, cluster.url, name, picture);
+      await take(context, cluster.url, name, picture);
     cluster.nodes.at(-1)!.kill('SIGKILL');
     for (const [name, picture] of Object.entries(offlinePictures))
-      await take(browser, cluster.url, name, picture);
+      await take(context, cluster.url, name, picture);
   } finally {
     await browser.close();
   }
+}
+
+/** Follows a login link, because the sample nodes require a token from every HTTP client. */
+async function logIn(context: BrowserContext, cluster: SampleCluster): Promise<void> {
+  const page = await context.newPage();
+  await page.goto(await cluster.skein(['open', '--print']));
+  await page.getByText('resnet-sweep').filter({ visible: true }).first().waitFor();
+  await page.close();
 }
 
 /** Waits until `count` modules of a run have succeeded. */
@@ -93,11 +106,13 @@ async function succeeded(cluster: SampleCluster, runId: string, count: number): 
 }
 
 /** Takes one picture. If it fails, the old file stays and the exit code is 1. */
-async function take(browser: Browser, url: string, name: string, picture: Picture): Promise<void> {
-  const page = await browser.newPage({
-    viewport: { width: 1440, height: 900 },
-    locale: 'en-US',
-  });
+async function take(
+  context: BrowserContext,
+  url: string,
+  name: string,
+  picture: Picture,
+): Promise<void> {
+  const page = await context.newPage();
   const errors: Error[] = [];
   page.on('pageerror', (error) => errors.push(error));
   try {
