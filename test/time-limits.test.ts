@@ -28,7 +28,7 @@ test('a test file that blocks the event loop is killed and reported as failed', 
   assert.equal(status, 1);
 });
 
-test("child processes still trust the machine's certificate authority", (t) => {
+test('child processes in tests inherit the certificate authority settings', (t) => {
   t.mock.property(process, 'env', {
     NODE_EXTRA_CA_CERTS: 'ca.pem',
     NODE_OPTIONS: '--use-openssl-ca',

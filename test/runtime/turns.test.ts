@@ -36,7 +36,7 @@ test('a small blob transfer is not blocked by a large one', () => {
   assert.equal(served(turnsOf([1, 'a', 2], [2, 'b', 2])), '1 2 1 2');
 });
 
-test('a cancelled blob request is not served, regardless of its position in the queue', () => {
+test('a cancelled blob request is not served, even if it is in the middle of the queue', () => {
   const turns = turnsOf([1, 'a', 1], [2, 'a', 1], [3, 'b', 1]);
   turns.remove(2);
   turns.remove(9);

@@ -6,7 +6,7 @@ import type { SimNode } from '../../sim/sim-node.ts';
 
 const DAY_MS = 86_400_000;
 
-test('a restarted cluster tolerates a leader whose clock is eight days ahead', () => {
+test('a restarted cluster reports and tolerates a node whose clock is eight days ahead', () => {
   const lines: string[] = [];
   const stage = new Stage(
     { seed: 'wrong clock', mutants: new Set(), print: (line) => void lines.push(line) },

@@ -106,7 +106,7 @@ for (const scenario of scenarios) {
     });
   }
   if ('argument' in proof) continue;
-  test(`${name} fails without ${proof.mutants.join(' and ')} [full]`, () => {
+  test(`the ${name} scenario detects injected bugs: ${proof.mutants.join(' and ')} [full]`, () => {
     for (const seed of new Set([FIRST_MUTANT_SEED[name] ?? '1', ...MUTANT_SEEDS])) {
       const { violation } = playScenario(scenario, { seed, mutants: new Set(proof.mutants) });
       if (violation === undefined) continue;
@@ -168,7 +168,7 @@ test('simulator scenarios cover basic scheduling and the known failures of other
   for (const name of required) assert.equal(scenarioNamed(name).name, name);
 });
 
-test('every simulator scenario has its own file, is registered, and can fail', () => {
+test('every simulator scenario has its own file, is registered, and states how it can fail', () => {
   const stories = globSync('**/*.ts', { cwd: FOLDER }).filter((file) =>
     readFileSync(new URL(file, FOLDER), 'utf8').includes(': Scenario = {'),
   );

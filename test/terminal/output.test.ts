@@ -29,7 +29,7 @@ test("terminal output keeps Skein's own colours, but strips escape sequences fro
   );
 });
 
-test('control characters are removed from terminal output however the text is split', () => {
+test('control characters are removed from terminal output regardless of how the text is split', () => {
   const fragment = fc.constantFrom(
     ...'\u001b[]P\\01;m\u0007\u009b\u009c\u009d\r\n\u202e\u200fü'.split(''),
   );

@@ -114,7 +114,7 @@ test('the web UI describes each cluster problem and its effect on runs', () => {
   );
 });
 
-test('the banner of a degraded cluster shows node conditions beside other advice', () => {
+test("a degraded cluster's banner shows node conditions together with other problems", () => {
   const facts = { problems: ['a has a problem'], leftOut: ['c'] };
   const trouble = {
     nodeId: 'a',

@@ -19,7 +19,7 @@ async function documented(): Promise<ApiDocument> {
   return (await testServer().request({ url: '/api/v1/openapi.json' })).json<ApiDocument>();
 }
 
-test('a node accepts every example request body in the API reference [full]', async () => {
+test('every example request body in the API reference passes validation [full]', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const { request } = testServer();
@@ -38,7 +38,7 @@ test('a node accepts every example request body in the API reference [full]', as
   assert.ok(tried > 8);
 });
 
-test('every API operation has a curl command without placeholders', async () => {
+test('the API reference builds a curl command for every operation and fills in the run ID', async () => {
   const document = await documented();
   const schemas = new Schemas(document);
   const operations = operationsOf(document);

@@ -90,7 +90,7 @@ function groupOf(...reasons: NonNullable<Group['reasons']>): Group {
   return { summary, reasons, count: 1, runsCount: 1, runs: [run] };
 }
 
-test('the heading of a group of queued modules shows their wait reason', () => {
+test('each group of queued modules has a heading that says why they are waiting', () => {
   const { reasons: _, ...ofOlderLeader } = groupOf(gpu);
   const unfit = { ...groupOf({ code: 'unfit', text: 'requires label tape' }), stuck: true };
   const paused = groupOf({ code: 'queue-paused', text: 'the queue has been paused' }, mutex);

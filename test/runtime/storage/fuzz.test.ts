@@ -103,7 +103,7 @@ function damage(
   else files.set(file, Uint8Array.of(...bytes, ...bytes.subarray(place)));
 }
 
-test('log recovery reports random data with valid checksums as corruption instead of crashing', () => {
+test('log recovery does not mistake random data with valid checksums for a torn write', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.boolean(), (payload, first) => {
       const frame = new Uint8Array(FRAME_HEADER_BYTES + payload.length);

@@ -24,7 +24,7 @@ function write(node: LogNode, identity: StorageIdentity, done: () => void): void
   writeIdentity(node.disk, new DiskGuard(assert.fail, node.process), identity, done);
 }
 
-test("a node's identity is persisted and replaced atomically", () => {
+test("a node's identity is persisted and can be replaced", () => {
   const node = new LogNode();
   assert.equal(readIdentity(node.disk), undefined);
   let written = 0;

@@ -82,7 +82,7 @@ test('a sole voter uses its log even if its identity file is missing or damaged'
   }
 });
 
-test('the startup check truncates and reports a torn write at the end of the log', () => {
+test('the startup check discards and reports a torn write at the end of the log', () => {
   const bytes = withoutPadding(plain.get(segment)!);
   const node = new DiskNode(new Map(plain).set(segment, bytes.slice(0, -3))).start();
   node.fake.pass(5000);
@@ -90,7 +90,7 @@ test('the startup check truncates and reports a torn write at the end of the log
   assert.equal(node.fake.notes.filter(({ event }) => event === 'log-cut').length, 1);
 });
 
-test('a node preserves but does not use a log that belongs to another node', () => {
+test("the startup check treats another node's log as damaged", () => {
   for (const image of [plain, without(plain, 'identity')]) {
     const found = inspectStorage(nodeId('other'), imageReader(image));
     assert.ok(found.type === 'damaged' && !found.empty);
@@ -132,7 +132,7 @@ test('data from a newer version prevents startup and is left unchanged', () => {
   }
 });
 
-test('an unreadable log file is preserved and stops the node with an error that names the file', () => {
+test("the startup check fails with the file's name if a log file cannot be read", () => {
   const reader = imageReader(plain);
   const refused = {
     ...reader,

@@ -12,7 +12,7 @@ test('an empty disk opens as an empty log', () => {
   assert.deepEqual(node.recovered.entries, []);
 });
 
-test('the term, vote and ordered entries survive a restart', () => {
+test('the term, the vote and the log entries survive a restart', () => {
   const node = new LogNode();
   node.persist({ hard: vote(3), entries: commands(1, 5, 2) });
   node.persist({ entries: commands(6, 5, 3) });
@@ -200,7 +200,7 @@ test('the log store keeps the two newest snapshots, or only one after a log rese
   sameEntries(entries, commands(101, 1));
 });
 
-test('saving an outdated snapshot succeeds without writing anything', () => {
+test('saving an outdated snapshot has no effect', () => {
   const node = new LogNode();
   node.persist({ entries: commands(1, 50) });
   node.save(meta(40));

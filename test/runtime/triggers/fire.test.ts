@@ -23,7 +23,7 @@ function reasonOf(reply: Reply): string {
   return reply.type === 'skipped' ? reply.reason : reply.type;
 }
 
-test('a resent webhook delivery starts no second run, even after a trigger edit or request key eviction', () => {
+test('a resent webhook delivery starts no second run, even if the trigger was edited or the request key has expired', () => {
   const clock = new Schedules(START);
   for (const name of ['t', 'u']) clock.put({}, undefined, name);
   const { runId, spec: made } = runOf(clock, clock.fire('d'));
@@ -84,7 +84,7 @@ test('a trigger with the `replace` overlap policy cancels its previous run', () 
   assert.equal(runProblem(clock.cell.state, b), '');
 });
 
-test('rejects a run that reads trigger data while an older node cannot provide that data', () => {
+test('a trigger refuses to start a run that needs trigger data if an older node cannot provide it', () => {
   const clock = new Schedules(START);
   clock.put({}, undefined, 'u');
   clock.put(
@@ -97,7 +97,7 @@ test('rejects a run that reads trigger data while an older node cannot provide t
 });
 
 for (const direction of ['into the survivor', 'into the old cell'])
-  test(`a merge prefers a successful run to its unfinished duplicate despite a pipeline edit (${direction})`, () => {
+  test(`a merge prefers a successful run to its unfinished duplicate, even if the pipeline was edited (${direction})`, () => {
     const old = new Schedules(START);
     old.put(cron('* * * * *'));
     const survivor = new Schedules(START, copyOf(old.cell));

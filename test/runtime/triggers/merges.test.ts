@@ -100,7 +100,7 @@ test('a merge keeps a run that started after its trigger was resumed, despite a 
   assertBothWays(office, laptop, ['queued']);
 });
 
-test('a merge recognises a scheduled time that was shifted by daylight saving', () => {
+test('a time that daylight saving has shifted still counts as a scheduled time', () => {
   const next = (after: number) => nextTime(cron('30 2 * * *', 'Europe/Berlin').schedule!, after);
   const time = next(Date.parse('2026-03-28T12:00Z'))!;
   assert.deepEqual([isScheduled(next, time), isScheduled(next, time + HOUR)], [true, false]);

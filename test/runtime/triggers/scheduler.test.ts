@@ -183,7 +183,7 @@ test("a schedule's history still includes its last run after a long pause", () =
   isWhole(clock.cell);
 });
 
-test('scheduled times skipped during a partition are recorded once and marked as fired after the merge', () => {
+test('scheduled times that a minority skips are recorded once, and show as fired after the merge', () => {
   const majority = new Schedules('2026-05-01T00:00');
   majority.put(cron('* * * * *'));
   const minority = new Schedules('2026-05-01T00:00', copyOf(majority.cell));

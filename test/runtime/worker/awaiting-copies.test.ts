@@ -68,7 +68,7 @@ class Bench {
   }
 }
 
-test('the list of nodes with full disks in a result is capped so that the result can be decoded', () => {
+test('a result lists a limited number of nodes with full disks, so that it can still be decoded', () => {
   const bench = new Bench(UNABLE_MAX + 40, () => 'full');
   bench.awaitingCopies.add(item, 2, ORIGIN);
   bench.fake.pass(1000);

@@ -62,7 +62,7 @@ test('the minimum free space on a small disk is 5% of its size', () => {
   assert.deepEqual(fixture.with(4 * MIB), ['closed', 'free']);
 });
 
-test('when a full disk blocks log writes, the modules using the most space are stopped one at a time', () => {
+test('a node stops modules one at a time while a full disk blocks its log writes', () => {
   const fixture = new Fixture();
   assert.deepEqual(fixture.with(0, 10_000), ['closed', 'free']);
   fixture.logWaits = true;

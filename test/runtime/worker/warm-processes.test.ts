@@ -119,7 +119,7 @@ test('at level 5, runs submitted with the same token have distinct submitters', 
   assert.notEqual(submitterOf(cell.state, first), submitterOf(cell.state, second));
 });
 
-test('a worker uses the run ID as the submitter if an older leader does not send one', () => {
+test('a worker uses the run ID as the submitter if an older leader sends no submitter', () => {
   const { cell, submit } = cluster();
   const run = submit('ci');
   const items = [assignItemOf(cell.state, run.modules[0]!, 1)];
@@ -133,7 +133,7 @@ test('a worker uses the run ID as the submitter if an older leader does not send
   assert.deepEqual(received, [submitterOf(cell.state, run), run.runId]);
 });
 
-test('a reused process keeps its GPU, and other modules prefer a different GPU of the same size', () => {
+test('a reused process gets the same GPU again, and other modules prefer a different one of the same size', () => {
   const gpuDevices = [8, 8, 8, 80].map(
     (memory, at) =>
       ({ name: '', memory, vendor: 'nvidia', id: `${at}`, uuid: '', path: '' }) as const,

@@ -475,7 +475,7 @@ test('an assigned module starts when its run specification arrives, unless the s
   assert.deepEqual(other.started, [], 'somebody else may have it now');
 });
 
-test('running modules carry over to the next session, and results are kept until recorded', () => {
+test('a worker carries its running modules and unrecorded results over to its next session', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -497,7 +497,7 @@ test('running modules carry over to the next session, and results are kept until
   assert.deepEqual(fixture.started, [1, 2]);
 });
 
-test('a module stopped by its node is requeued and not restarted under the same fence', () => {
+test('a module that its node stops is requeued and never restarted with the same fence', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(1, 0);
@@ -570,7 +570,7 @@ test('a node backs off exponentially and offers no free slots when a problem rec
 });
 
 for (const code of ['NODE_STOPPING', 'MODULE_FENCED', 'NODE_EXHAUSTED']) {
-  test(`a module requeued with ${code} reports a result only if it produced output`, () => {
+  test(`a worker that requeues a module with ${code} sends a result only if the module produced output`, () => {
     const fixture = new Fixture();
     fixture.open();
     fixture.assign(1, 0);
@@ -663,7 +663,7 @@ test('a worker resends a pending result as soon as it hears from a new leader', 
   assert.equal(fixture.take('results').length, 0);
 });
 
-test('a stop request makes a worker terminate a running module or decline one that has not started', () => {
+test('a worker declines a module if the stop request arrives before the assignment', () => {
   const fixture = new Fixture();
   fixture.open();
   fixture.assign(4, 0);
@@ -688,7 +688,7 @@ test('a stop request makes a worker terminate a running module or decline one th
   );
 });
 
-test('an exclusive module whose inputs arrive after the leader is lost does not start when contact resumes', () => {
+test('an exclusive module does not start if contact with the leader lapsed while its inputs were being fetched', () => {
   const fixture = new Fixture();
   const files = { inputs: [{ variable: 'IN', module: 0, output: 'o' }], outputs: [] };
   fixture.spec = spec([

@@ -19,7 +19,7 @@ function told(deeds: string): string[] {
     );
 }
 
-test("the simulator's event list reports a leader crashing during a run and rejoining", () => {
+test("the simulator's event list shows that a leader crashed during a run and then rejoined", () => {
   assert.deepEqual(told('500ms+submit+thumbnails;3500ms+kill+leader;14000ms+start+all'), [
     'thumbnails starts with 14 modules.',
     'X is killed.',
@@ -32,7 +32,7 @@ test("the simulator's event list reports a leader crashing during a run and rejo
   ]);
 });
 
-test("the simulator's event list reports a stale leader discovering that it was replaced [full]", () => {
+test("the simulator's event list shows that a partitioned leader stepped down and was replaced [full]", () => {
   const [, cut, ...rest] = told('500ms+submit+film;4000ms+cut+leader,follower;16000ms+heal');
   assert.match(cut ?? '', /^The network is partitioned: X X( X)? \| X X( X)?\.$/);
   assert.equal(rest[0], 'X steps down as leader because it reaches too few nodes.');

@@ -371,7 +371,7 @@ test('S20: reports concurrent executions of an effectful module', () => {
   assert.equal(second.end, 'running');
 });
 
-test('S20: overlapping executions caused by clock drift or a system suspend are counted but allowed', () => {
+test('S20: executions may overlap if clock drift or a system suspend is the cause', () => {
   const execution = {
     node: nodeId('a'),
     runId: RUN,

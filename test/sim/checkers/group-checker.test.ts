@@ -66,7 +66,7 @@ function idOf(run: number): RunId {
   return `r${run}-x` as RunId;
 }
 
-test('S41: reports a claim while another run in the same concurrency group is in progress', () => {
+test('S41: reports a claim that is made while another run in its concurrency group is in progress', () => {
   const story = new Story();
   story.run(5, 'deploy');
   story.run(6, 'Deploy');

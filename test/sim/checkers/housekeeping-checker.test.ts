@@ -70,7 +70,7 @@ test('S32: pinned blobs and blobs referenced by an active run must not be delete
   assert.deepEqual([ended.checker.sweeps, ended.checker.removed], [1, 1]);
 });
 
-test("S32: a blob may be deleted if it is corrupt or the node's cell was not known to need it", () => {
+test('S32: a node may delete a blob that is corrupt or was not known to be needed', () => {
   const later = new Story();
   later.run(1, 'running');
   later.checker.sweeping(later.node);

@@ -203,7 +203,7 @@ test('S8: reports replies that are not backed by synced data', () => {
   reports.only('S8');
 });
 
-test('S8: reports an uncommitted entry acknowledged to a client', () => {
+test('S8: reports an entry that is acknowledged to a client before it is committed', () => {
   const { reports, logs, a, b, c } = lab();
   const checker = new SyncChecker(reports.report, logs, (id) =>
     [a, b, c].find((node) => node.id === id),

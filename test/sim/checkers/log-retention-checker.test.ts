@@ -40,7 +40,7 @@ test('S37: a disk without the newest run does not count as a copy of the log', (
   reports.only('S37');
 });
 
-test('S37: checks a disk against the log that was copied to it, and ignores an empty disk', () => {
+test("S37: a cloned disk counts as a copy of the original's log, and an empty disk does not", () => {
   const { reports, checker, a, b } = accepted();
   const stranger = new FakeNode('c');
   const other = cellId('d'.repeat(32));

@@ -22,7 +22,7 @@ const interrupted: Scenario = {
   },
 };
 
-test('L12: reports when a node that left during a merge prevents the majority from making progress [full]', () => {
+test('L12: reports a majority that is blocked because a node left during a merge [full]', () => {
   const play = (...mutants: string[]): string | undefined =>
     playScenario(interrupted, { seed: '1', mutants: new Set(mutants) }).violation?.message;
   assert.equal(play(), undefined);

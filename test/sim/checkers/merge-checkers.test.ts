@@ -193,7 +193,7 @@ test('S104: reports a merge that fails a module while the other cell is still ru
   }
 });
 
-test('S43: a module may run twice after its node is confirmed as off, but not once the cells have merged', () => {
+test('S43: a module may run twice if its node was confirmed to be off, but not after the cells have merged', () => {
   for (const isBack of [false, true]) {
     const { server, laptop, reports, vouch } = partition(true);
     server.execute(succeeded());

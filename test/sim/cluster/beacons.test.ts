@@ -26,7 +26,7 @@ function busyCell(seed: string): Stage {
   return stage;
 }
 
-test('nodes gossip rarely, unless another node is silent or unreachable [full]', (t) => {
+test('nodes rarely gossip unless another node is silent or unreachable [full]', (t) => {
   const stage = busyCell('beacons');
   const { network, init } = stage.cluster;
   const { beaconMs } = init.timing;

@@ -141,7 +141,7 @@ test('a partitioned node creates a new cell to accept a webhook delivery', async
 });
 
 for (const role of ['laptop', 'logless'] as const)
-  test(`an effectful run forwarded just before a partition is not accepted again (${role})`, async () => {
+  test(`a node refuses to resubmit an effectful run that it may have forwarded across a partition (${role})`, async () => {
     const office = new Office();
     const node = office[role];
     const modules = modulesOf(1, { kind: 'ok', durationMs: 10 }, { effectful: true });

@@ -72,7 +72,7 @@ test('a cell that has closed for a merge does not advertise a leader', () => {
   assert.ok(cluster.runUntil(() => second.runtime?.cell === first.runtime?.cell, 60_000));
 });
 
-test('twelve nodes that start together form one cell, and each receives a beacon', () => {
+test('twelve nodes that start together form one cell', () => {
   for (const seed of ['twelve', 'dozen']) {
     const cluster = new Cluster({
       seed,
@@ -134,7 +134,7 @@ test('a new node waits for an election, and creates its own cell only if the exi
   assert.equal(lines.filter((line) => line.includes('cell-founded')).length, 2);
 });
 
-test('a node without a log waits for its previous cell if it starts before the other nodes', () => {
+test('a node without a log that restarts first waits for the rest of its cell', () => {
   const { stalledMs, seekMs, seekStepMs } = timingProfiles.default;
   const cluster = new Cluster({
     seed: 'known cell',

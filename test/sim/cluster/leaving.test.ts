@@ -102,7 +102,7 @@ function leaveStubborn(now: boolean): { readonly endedMs: number; readonly leftM
   return { endedMs: (first!.endedAt ?? 0) - from, leftMs };
 }
 
-test("a leaving node honours each module's grace period, but uses the default when forced to stop", () => {
+test("a leaving node honours a module's grace period, but uses the default period when forced to stop", () => {
   const patient = leaveStubborn(false);
   assert.ok(patient.endedMs >= 90_000 && patient.leftMs < 95_000, JSON.stringify(patient));
   const hurried = leaveStubborn(true);

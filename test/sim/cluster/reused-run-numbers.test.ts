@@ -6,7 +6,7 @@ import { Scene } from '../../../sim/scenarios/scene.ts';
 const RUNS = 30;
 const MODULES = 4;
 
-test('after a takeover, a worker does not mistake a new run for one with the same number [full]', () => {
+test('after a takeover, a worker does not confuse a new run with an old one that had the same number [full]', () => {
   const scene = new Scene(
     { seed: 'run numbers', mutants: new Set() },
     { nodes: 4, absent: 1, slots: 1, takeover: 'two' },

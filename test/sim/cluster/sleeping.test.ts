@@ -23,7 +23,7 @@ function play(scene: Scene): void {
   scene.until('the node to vote again', () => voters() === 3, 10_000, 100);
 }
 
-test('a node whose sleep command has no effect becomes a voter again after a minute [full]', () => {
+test('a node becomes a voter again after a minute if its sleep command has no effect [full]', () => {
   const { violation } = playScenario(
     {
       name: 'stays-awake',

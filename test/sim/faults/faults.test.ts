@@ -235,7 +235,7 @@ test('the simulator destroys a disk only while a majority of nodes can repair th
   assert.equal(canLose(cluster, second), false);
 });
 
-test('the simulator tolerates invariant violations after a disk rollback, but not unexpected disk failures', () => {
+test('a disk rollback excuses invariant violations in the simulator, but not a fault that was never injected', () => {
   const cluster = steadyCluster({ seed: 'excuse', nodes: 3 });
   cluster.excuse = 'a disk was rolled back';
   cluster.report('S3', 'something is gone');
@@ -253,7 +253,7 @@ test('the simulator tolerates invariant violations after a disk rollback, but no
   assert.equal(other.violation?.excuse, undefined);
 });
 
-test('the checker allows a second cell only if a node had an empty disk [full]', () => {
+test('the simulator allows a second cell only if it knows that a disk was lost [full]', () => {
   for (const told of [false, true]) {
     const args = { seed: 'second cell', nodes: 3, minutes: 1, faults: false };
     const simulation = new Simulation(args, drawOptions(args));

@@ -127,7 +127,7 @@ test('partition simulations include disk wipes, upgrades, late joins and roaming
   }
 });
 
-test('the command printed for replaying a simulation includes the --parting value', () => {
+test("a simulation's replay command includes the --parting value", () => {
   for (const option of ['--parting', '--parting=basic'])
     assert.ok(replayCommand(parseArguments([option]), '1').endsWith(option));
   assert.throws(() => parseArguments(['--parting=all']), /expected --parting or --parting=basic/);

@@ -117,13 +117,13 @@ test('the history checker detects a run created twice, or two runs with the same
   passes(story().whole(submit(), { ...made, run: 'efgh-othercell' } as typeof made));
 });
 
-test('a submission with an unknown outcome may have created the run that is later reported as a duplicate', () => {
+test('a submission may be reported as a duplicate of one whose outcome is unknown', () => {
   passes(new Story().lost(submit()).whole(submit(), known));
   passes(new Story().lost(submit()).whole(submit(), made));
   passes(new Story().whole(submit(), known));
 });
 
-test('the history checker verifies that concurrent submissions are linearizable', () => {
+test('of two concurrent submissions, the duplicate may return first', () => {
   const history = new Story();
   const first = history.begin(submit(), 'c1');
   history.whole(submit(), known, 'c2');

@@ -43,7 +43,7 @@ test('an operation with an unknown outcome takes effect at most once, at any lat
   assert.equal(verdict(read(1, 0, 1), write(1, 2)), 'violation', 'not before it began');
 });
 
-test('a linearizability violation report shows the longest valid order, its final state and the blocked operations', () => {
+test('a linearizability violation shows the longest valid order, its final state and the blocked operation', () => {
   const result = checkLinearizable(register, [
     write(1, 0, 1),
     write(2, 2, 3),

@@ -37,7 +37,7 @@ test('a trimmed simulation recording matches the full recording for the period t
   );
 });
 
-test('recorded network traffic totals stay correct however long the simulation runs', () => {
+test('the recorded traffic total stays correct in a long simulation', () => {
   const traffic = new Traffic(3);
   for (let time = 0; time < 1_000_000; time += 500) traffic.count(time, 0, 1);
   traffic.count(999_999, 2, 1);

@@ -60,7 +60,7 @@ test('a simulated process runs no callbacks after it is killed', () => {
   assert.equal(kernel.queued, 0);
 });
 
-test('a paused process receives its pending events on resuming and can still cancel timers', () => {
+test('a paused process receives its pending events when it resumes, and can still cancel them', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: [string, number][] = [];
@@ -198,7 +198,7 @@ test('a slow simulated node runs callbacks late but in order, and skips cancelle
   ]);
 });
 
-test('work on a slow simulated node takes the same time whether or not it is done incrementally', () => {
+test('a slow simulated node adds less delay to the later steps of incremental work', () => {
   const kernel = new Kernel();
   const process = new Process(kernel, 'a');
   const seen: number[] = [];

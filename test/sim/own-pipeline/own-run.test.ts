@@ -102,7 +102,7 @@ test('the simulator expands a literal foreach list, but treats a computed list a
   assert.equal(row('modules'), '6 of 6 recorded, none twice; 5 executions, none repeated');
 });
 
-test('the simulator creates one item per submitted file without reading its content', async (t) => {
+test('the simulator creates one item per submitted file', async (t) => {
   const text =
     'name: files\nparams: { src: { type: files }, one: { type: file } }\nmodules:\n  each: { foreach: "${{ params.src }}", inputs: { ONE: "${{ params.one }}" }, run: convert }\n';
   const { exitCode, row, lines } = await runText(t, text, [

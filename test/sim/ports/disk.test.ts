@@ -113,7 +113,7 @@ test('a simulated disk runs no callbacks and writes nothing after a crash', () =
   assert.deepEqual(next().disk.list(), []);
 });
 
-test('simulated torn writes take every possible form and affect only their own byte range', () => {
+test('simulated torn writes take several forms and never damage synced data', () => {
   const seen = { whole: 0, none: 0, shorter: 0, holes: 0, garbage: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {

@@ -152,7 +152,7 @@ test('a partition that heals before it is detected delays messages without losin
   assert.deepEqual(lab.take(b), ['up a boot1']);
 });
 
-test('a one-way partition passes reverse traffic until the connection times out', () => {
+test('a one-way partition lets traffic through in the other direction until the connection times out', () => {
   const lab = settled();
   lab.network.cut(a, b);
   lab.send(a, b, 'stuck');
@@ -183,7 +183,7 @@ test('connections close after a process crash, but time out after a power failur
   assert.deepEqual(lab.take(a), ['down c']);
 });
 
-test('reconnecting to a restarted peer reports its new boot ID', () => {
+test('reconnecting to a peer reveals that it has restarted', () => {
   const lab = settled();
   lab.down(b, 'power');
   lab.run(100);
@@ -220,7 +220,7 @@ test('a paused process is unreachable, and receives queued messages when it resu
   assert.deepEqual(lab.take(b), ['raft a held']);
 });
 
-test('beacons reach indirectly connected nodes, but do not cross a partition', () => {
+test('beacons reach a node that is connected only indirectly', () => {
   const lab = settled({}, 4);
   lab.network.cut(a, c);
   lab.network.cut(c, a);

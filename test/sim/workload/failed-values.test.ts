@@ -88,7 +88,7 @@ test('a level 5 cluster stores and fires a trigger, omitting optional fields add
   }
 });
 
-test('a level 5 schedule stops passing failed items to dependents after an upgrade', async () => {
+test('after an upgrade from level 5, scheduled runs no longer pass failed items to dependents', async () => {
   const scene = stage({ nodes: 1, level: 5 });
   const node = scene.leader;
   const published = (): boolean[] =>

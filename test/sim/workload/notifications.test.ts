@@ -150,7 +150,7 @@ test('a level 4 cluster rejects notification receivers', async () => {
   await assert.rejects(wait(api().notifications.add(ops)), { code: 'VERSION_MISMATCH' });
 });
 
-test('a laptop is reported as offline every night, even after the server restarts [full]', async () => {
+test('a laptop is reported as offline each time it disconnects, even if the server restarts [full]', async () => {
   const { scene, api, wait, heard } = stage(TWO_NODES);
   const [server, laptop] = pairOf(scene);
   await wait(api().notifications.add(ops));

@@ -37,7 +37,7 @@ function stage(setup: StageSetup) {
 }
 
 for (const side of ['old leader', 'standby'] as const)
-  test(`a token revoked on the ${side} remains revoked after a merge, a repeated create request and a restart [full]`, async () => {
+  test(`a token that is revoked on the ${side} stays revoked after a merge, a resent request and a restart [full]`, async () => {
     const { scene, on, create, tokens } = stage(TWO_NODES);
     const [first, second] = pairOf(scene);
     const [here, there] = side === 'standby' ? [second, first] : [first, second];

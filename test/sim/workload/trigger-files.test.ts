@@ -66,7 +66,7 @@ test("a schedule's files outlast the retention period and the node that first st
   outliveRetention([]));
 
 for (const mutant of ['needs-ignored', 'no-repair'])
-  test(`detects missing replicas of trigger files under the ${mutant} mutant [full]`, () =>
+  test(`the retention check detects a bug that loses replicas of trigger files (${mutant}) [full]`, () =>
     assert.rejects(outliveRetention([mutant]), /holders after the retention/));
 
 test('a trigger conflict appears in the cluster status and trigger details until an edit resolves it [full]', async () => {

@@ -90,7 +90,7 @@ test("a schedule does not fire early when the leader's clock jumps an hour ahead
   assert.deepEqual(await minutes(scene.leader), ['1 fired']);
 });
 
-test('a schedule committed during a takeover takes effect from when it was first written [full]', () => {
+test('a schedule that is committed during a takeover applies from the time it was first written [full]', () => {
   const { scene } = stage({ nodes: 5 });
   const [leader, , ...others] = scene.five();
   for (const node of others) scene.crash(node);

@@ -55,7 +55,7 @@ test("the log viewer's sections cover the output of all attempts without duplica
   assert.deepEqual(outlineOf([execution(1)]).sections, []);
 });
 
-test('the log viewer opens at the linked line, falling back to the failed step and then the last step', () => {
+test('the log viewer opens at the linked line, or else at the failed step, or else at the last step', () => {
   assert.equal(sectionToOpen(sections, '2.8', 'test')?.name, 'build');
   assert.equal(sectionToOpen(sections, '2.10', undefined)?.name, 'test');
   assert.equal(sectionToOpen(sections, '', 'test')?.name, 'test');

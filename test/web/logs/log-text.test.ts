@@ -22,7 +22,7 @@ test('the log viewer converts ANSI colours to CSS classes and resets them at the
   ]);
 });
 
-test('the log viewer shows markup and control characters literally', () => {
+test('the log viewer shows markup as text and control characters as symbols', () => {
   assert.deepEqual(texts('<img src=x onerror=alert(1)>'), ['<img src=x onerror=alert(1)>']);
   assert.deepEqual(texts('a\u0007b\u0000c'), ['a\u2407b\u2400c']);
   for (const { look } of linesOf('\u001b[38;2;1;2;3mx\u001b[38;5;200my').flat())

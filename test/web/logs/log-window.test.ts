@@ -27,7 +27,7 @@ const shown = (log: LogWindow): string[] =>
     lines.map(({ offset, text }) => `${logPositionOf(fence, offset)} ${text}`),
   );
 
-test('the log viewer computes correct line offsets however the output is split or loaded', () => {
+test("the log viewer's line offsets are correct regardless of how the output is split or loaded", () => {
   fc.assert(
     fc.property(
       fc.array(fc.constantFrom('a', 'ü', '😀', '\n'), { maxLength: 40 }),

@@ -16,7 +16,7 @@ function told(modules: readonly TestModule[], nowMs = 0): readonly [path: string
   ];
 }
 
-test('a module that runs alone dominates the critical path', () => {
+test('the critical path summary names the module that took most of the time', () => {
   const frames = [1, 2, 3, 4].map((i) => ({
     name: `encode-${i}`,
     needs: ['split'],
@@ -69,7 +69,7 @@ test('the critical path summary reports the length of a wait without guessing it
   );
 });
 
-test('the critical path summary does not suggest speeding up a module if another takes just as long', () => {
+test('the critical path summary of an unfinished run describes the path so far', () => {
   assert.equal(
     told([
       { name: 'lint', from: 0, to: 99 },

@@ -104,7 +104,7 @@ test('each bar in the run timeline can be selected with the pointer or the arrow
   assert.equal(bars.next(1, 'ArrowLeft'), 1);
 });
 
-test('the module grid fits 10,000 modules in its target height and keeps 100,000 modules visible', () => {
+test('the module grid fits up to 100,000 modules into a limited height', () => {
   const all = Array.from({ length: 10_000 }, (_, module) => module);
   for (const width of [330, 1100]) {
     const squares = new Squares(all, width);

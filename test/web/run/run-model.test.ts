@@ -50,7 +50,7 @@ function event(more: Partial<RunEventJson>): RunEventJson {
   };
 }
 
-test('the run page labels an item with its value and finds it by label or index', () => {
+test('the run page labels an item with its value, and search matches its label or index', () => {
   const itemNames = [{ of: 1, names: ['one.jpg, 3.10', ''] }];
   const model = new RunModel(table({ itemNames }));
   assert.deepEqual(model.titles, [
@@ -82,7 +82,7 @@ test('a foreach module is replaced by its items in counts and lists', () => {
   assert.deepEqual(model.matching({ text: 'shrink', state: 'failed' }), [4]);
 });
 
-test('the web UI refetches a run that has no results only when its first item succeeds', () => {
+test('the web UI refetches a run without results when its first item succeeds, but not for later items', () => {
   const success = event({ phase: 'succeeded' });
   assert.equal(new RunModel(table({ hasResults: false })).apply(success), true);
   assert.equal(new RunModel(table({ hasResults: true })).apply(success), false);
@@ -94,7 +94,7 @@ test('the web UI refetches a run that has no results only when its first item su
   assert.equal(new RunModel(later).apply(success), false);
 });
 
-test('refreshing a run reuses the module name index unless items were added', () => {
+test('looking up a module by name finds items that were added by a refresh', () => {
   const { modules } = table();
   const first = (count: number) =>
     Object.fromEntries(
@@ -117,7 +117,7 @@ test('the run page defaults missing module times to 0', () => {
   assert.deepEqual([...model.readyAt, ...model.beganMs], Array(10).fill(0));
 });
 
-test('the run page applies new module events and ignores those that it already reflects', () => {
+test('the run page applies new module events and ignores stale ones', () => {
   const model = new RunModel(table());
   const done = { phase: 'succeeded', node: 'branta', durationMs: 700 } as const;
   assert.equal(model.apply(event({ ...done, sequence: 10 })), false);
@@ -138,7 +138,7 @@ test('the web UI refetches a run when modules or failure logs are missing from i
   );
 });
 
-test('the web UI does not refetch a run for failures beyond the number that a node reports', () => {
+test('further failures do not make the web UI refetch a run whose failure list is full', () => {
   const failures = Array.from({ length: 50 }, () => ({
     module: 4,
     tail: '',

@@ -43,7 +43,7 @@ test('the run graph does not group modules that have different dependencies', ()
   );
 });
 
-test('the run graph replaces a foreach module with its items in the same group', () => {
+test('the run graph replaces a foreach module with a group of its items', () => {
   const modules: TestModule[] = [
     { name: 'list' },
     { name: 'shrink', needs: ['list'] },

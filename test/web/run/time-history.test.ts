@@ -41,7 +41,7 @@ test("the event list shows a run's failures, restarts and node outages", () => {
   );
 });
 
-test("a run's event list includes successful modules on the critical path if there is room", () => {
+test("a run's event list is filled up to its limit with successful modules from the critical path", () => {
   const events = eventsOf(model, times, []);
   const kinds = (wanted: number): string[] =>
     withMilestones(events, model, times, [3, 0, 1], wanted).map(({ kind }) => kind);

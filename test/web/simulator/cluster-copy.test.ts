@@ -86,7 +86,7 @@ test('the simulator scales down long module durations and tells the user', () =>
   assert.deepEqual(remarks, ['Modules run 180 times faster than in reality.']);
 });
 
-test('simulating the failure of a selected node restarts its modules on other nodes', () => {
+test('simulating the failure of a selected node requeues its module, and the run succeeds', () => {
   const table = tableOf(film, live);
   const { story, works } = copyCluster(nodes, [table], 'id-chen', nowMs);
   const session = new Session(decodeStory(story), works);
