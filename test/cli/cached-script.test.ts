@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { runCachedScript } from '../../src/cli/cached-script.ts';
 
-test('the code cache is rewritten if it is damaged, outdated or was written by a failed process', (t) => {
+test('the code cache is rewritten after a failed process, or if it is damaged or outdated', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'skein-cached-script-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const [file, entry] = [join(directory, 'one.js'), join(directory, 'one.js.code')];

@@ -290,7 +290,7 @@ test('does not retry a blob removal on another node if the first response is los
   assert.equal(asked, 1);
 });
 
-test('a write uses the fallback endpoint only if no other node was reached', async (t) => {
+test('a write does not use the fallback endpoint once another node has been reached', async (t) => {
   const received: unknown[] = [];
   const local = await serve(t, (request, response) => {
     received.push(request.url);
@@ -313,7 +313,7 @@ test('a write uses the fallback endpoint only if no other node was reached', asy
   assert.deepEqual(received, ['/read', '/first']);
 });
 
-test('a rejected write has an unknown outcome only if some node may have recorded it', async (t) => {
+test('a failed write has an unknown outcome if any node may have recorded it', async (t) => {
   const body = JSON.stringify({ code: 'NO_QUORUM', detail: 'waiting', unrecorded: true });
   const waiting = await serve(t, (_request, response) => void response.writeHead(503).end(body));
   const broken = await serve(t, (request) => void request.socket.destroy());

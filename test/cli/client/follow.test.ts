@@ -248,7 +248,7 @@ test('--place-timeout exits with 5 and explains why nothing was scheduled', asyn
   assert.match(stderr, /No module could be scheduled: FetchData: no node has the label gpu/);
 });
 
-test("the CLI waits for a slow node's response before requesting wait reasons again", async (t) => {
+test('the CLI does not send overlapping requests when it asks a slow node why modules are waiting', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());

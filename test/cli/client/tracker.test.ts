@@ -95,7 +95,7 @@ test('the progress tracker accepts several state events with the same sequence n
   assert.equal(present.flatMap((event) => tracker.apply(event) ?? []).length, 0);
 });
 
-test("measures a module's running time from its assignment, even if the event is late", async () => {
+test('the progress tracker measures running time from the first event of each execution', async () => {
   const { first, events } = await finishedRun();
   const tracker = new RunTracker(first);
   const heard = {

@@ -73,7 +73,7 @@ test('reusing the request key of a change that was undone [full]', async (t) => 
   });
 });
 
-test('node drain accepts a request key on a node without tables', async (t) => {
+test('node drain accepts a request key on a node that does not support replicated tables', async (t) => {
   const bed = new TestBed(t);
   await bed.serve();
   const { code, stderr } = await bed.run(['node', 'drain', 'node1', '--request-key', 'k']);

@@ -167,7 +167,7 @@ test('`run -d` submits one run per request key and prints the run ID', async (t)
   assert.equal(api.submitted.length, 2);
 });
 
-test('reads the pipeline or its parameters from standard input', async (t) => {
+test('the pipeline and its parameters cannot both come from standard input', async (t) => {
   const { code, stderr } = await new TestBed(t).run(['run', '-', '--params-file', '-'], {
     stdin: fourModulesYaml,
   });
@@ -513,7 +513,7 @@ test('a mistyped command exits with 2 and suggests a correction', async (t) => {
   }
 });
 
-test('names that are empty or consist of dots are reported as unknown over both Unix sockets and TCP', async (t) => {
+test('the names "", "." and ".." are rejected over both Unix sockets and TCP', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   for (const name of ['', '.', '..']) {
@@ -601,7 +601,7 @@ test('finds nodes through local sockets, --data-dir, --api and SKEIN_API', async
   );
 });
 
-test('`runs download` reports that a run has no artifacts, and whether any are pending', async (t) => {
+test('`runs download` reports that a run or module has no artifacts', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
   const { runId } = await api.submit(fakeSpec());
@@ -676,7 +676,7 @@ test('repeating a parameter builds a file list, but conflicting scalar values ar
   assert.match(other.stderr, /parameter `title` takes one value, not 2/);
 });
 
-test('paths in environment variables and after = are expanded, and env-file quotes are stripped', async (t) => {
+test('option values expand ~, and quotes around environment variable values are stripped', async (t) => {
   const bed = new TestBed(t);
   const key = 'A'.repeat(43);
   writeFileSync(join(bed.home, 'cluster.key'), `${key}\n`);

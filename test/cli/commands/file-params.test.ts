@@ -82,7 +82,7 @@ test('file parameters can be given in --params-file or as a CID', async (t) => {
   );
 });
 
-test('a failed file upload exits with 2 and submits nothing', async (t) => {
+test('an invalid file parameter gives exit code 2, and no run is submitted', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   for (const [given, says] of [
@@ -104,7 +104,7 @@ test('a failed file upload exits with 2 and submits nothing', async (t) => {
   assert.equal(api.submitted.length, 0);
 });
 
-test('the CLI uploads files again if the node holding them goes offline before submission', async (t) => {
+test('the CLI retries a submission if the node cannot find an uploaded file', async (t) => {
   const bed = withFiles(new TestBed(t));
   const { api } = await bed.serve();
   const submit = api.submit.bind(api);

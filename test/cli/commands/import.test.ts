@@ -241,7 +241,7 @@ test('importing with --out never overwrites a workflow file, and warns if the ta
   assert.doesNotMatch(await into('ci.yaml'), /warning/);
 });
 
-test('an import fails on possible differences in behaviour only with --strict', async (t) => {
+test('an import warns about possible differences in behaviour, and --strict makes them an error', async (t) => {
   const bed = new TestBed(t);
   for (const job of [
     { script: '[ -z "$http_proxy" ] || echo proxied' },

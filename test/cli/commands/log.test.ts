@@ -239,7 +239,7 @@ test('log recovery lists webhooks whose redelivery could repeat a side effect', 
   assert.deepEqual(stdout.match(/\w+(?= cannot recognise webhook deliveries)/g), ['deploy']);
 });
 
-test('log recovery does not modify the log of a running node, or a log without runs', async (t) => {
+test('log recovery refuses to modify the log of a running node', async (t) => {
   const machine = await Machine.make(t);
   const image = damaged(machine.accepted(2));
   machine.store(image);

@@ -150,7 +150,7 @@ test('a cluster plan assumes that unchecked tools are installed, but reports a m
   );
 });
 
-test('an unschedulable matrix combination waits for a node, but a skipped module does not', async (t) => {
+test("a cluster plan reports an unschedulable matrix combination, but ignores a skipped module's requirements", async (t) => {
   const bed = await filmBed(t, false);
   const text = `params: { os: { default: linux } }
 modules:

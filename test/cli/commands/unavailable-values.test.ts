@@ -49,7 +49,7 @@ for (const command of ['wait', 'watch'])
     assert.equal(code, 1);
   });
 
-test("a node can remove a run even if it lacks the disk space to fetch the run's output values", async (t) => {
+test("`runs rm` works even if the node lacks the disk space to fetch the run's output values", async (t) => {
   const cli = new TestBed(t);
   const { api } = await cli.serve();
   const { runId } = await api.submit(fakeSpec({ fit: [] }));

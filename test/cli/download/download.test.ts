@@ -184,7 +184,7 @@ test('a download handles maximum-length file names, and keeps progress on one li
   );
 });
 
-test('falls back to individual downloads when a batch times out', async (t) => {
+test('falls back to individual downloads when a batch fails', async (t) => {
   const bed = await finished(t, 'a', 'b', 'c');
   t.mock.method(sharedBlobs(), 'readPack', () =>
     Promise.reject(new SkeinError('NODE_STOPPING', 'the node stops')),

@@ -71,7 +71,7 @@ function namesOf(
   return results.map((result) => names.nameOf(result));
 }
 
-test('downloads prefix potentially colliding file names with the module name, even if only one file exists', () => {
+test('a download adds the module name to any file name that could collide with another output', () => {
   const film = ['encode', 'film', 'film.mkv'] as const;
   assert.deepEqual(namesOf({ 'encode.film': 'film.mkv' }, [film]), ['film.mkv']);
   const two = { 'encode.film': 'film.mkv', 'small.film': 'out/Film.mkv' };
@@ -165,7 +165,7 @@ test('downloads the final artifacts of a partly failed run, and keeps existing f
   assert.deepEqual(readdirSync(join(third.bed.home, 'got')), ['film.mkv'], 'the same is no other');
 });
 
-test('--out preserves symlinks, empty directories, permissions and timestamps at any destination', async (t) => {
+test('--out preserves symlinks, empty directories, permissions and timestamps', async (t) => {
   const bed = new TestBed(t);
   const { api }: { api: FakeNode } = await bed.serve();
   const outputs = '{ site: site }';

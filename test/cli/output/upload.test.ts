@@ -120,7 +120,7 @@ test('a slow upload updates one progress line on a terminal, and prints periodic
   assert.equal((await bed.run(put)).stderr, '', 'what is quick is not spoken of');
 });
 
-test("uploading a run's files shows progress [full]", async (t) => {
+test('`skein run` resumes a file upload after the connection breaks [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   writeFileSync(
     join(bed.home, 'p.yaml'),
@@ -140,7 +140,7 @@ test("uploading a run's files shows progress [full]", async (t) => {
   assert.deepEqual([line.cuts, line.bytes < 2 * SIZE], [1, true]);
 });
 
-test('a file modified during upload is never sent as a mix of old and new content [full]', async (t) => {
+test('an upload fails if the file changes while it is being sent [full]', async (t) => {
   const { bed, url, file } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, () => appendFileSync(file, 'more'));
   const { code, stdout, stderr } = await bed.run(['blob', 'put', 'large', '--api', line.url]);
@@ -151,7 +151,7 @@ test('a file modified during upload is never sent as a mix of old and new conten
   );
 });
 
-test('reports a full disk even if the node disconnects during the upload', async (t) => {
+test('an upload distinguishes a full disk from a broken connection', async (t) => {
   const { bed, url } = await withLarge(t);
   const blobs = sharedBlobs();
   t.mock.method(blobs.uploads, 'put', () =>
@@ -209,7 +209,7 @@ test('if no node is reachable, an upload fails immediately without reporting a b
   assert.ok(performance.now() - before < 20_000);
 });
 
-test('an upload resumes from the last byte the node received, and reports each interruption once [full]', async (t) => {
+test('an upload resumes after a brief outage, and reports the interruption once [full]', async (t) => {
   const { bed, url } = await withLarge(t);
   const line = await badLine(t, url, 2 * BLOB_CHUNK_BYTES, 1, (server) => {
     const { port } = server.address() as AddressInfo;
@@ -222,7 +222,7 @@ test('an upload resumes from the last byte the node received, and reports each i
   assert.ok(line.bytes < SIZE + 2 * 2 * BLOB_CHUNK_BYTES, String(line.bytes));
 });
 
-test('upload progress does not report already uploaded source files as missing', () => {
+test('upload progress shows how many source files have been scanned', () => {
   const said: string[] = [];
   let now = 0;
   const stderr = { write: (text: string) => said.push(text) };

@@ -246,7 +246,7 @@ test('`run --logs` emits run and log events, and rejects output formats that can
   }
 });
 
-test('shows the logs of started modules in a cancelled run', async (t) => {
+test('`skein logs` shows the output of modules that started before the run was cancelled', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.module(runId, 'split', 'cancelled', { attempt: 1, earlierExecutions: 1 });
   api.module(runId, 'encode', 'cancelled');
@@ -256,7 +256,7 @@ test('shows the logs of started modules in a cancelled run', async (t) => {
   assert.equal((await cli.run(['logs', runId])).stdout, 'split  | split was here\n');
 });
 
-test('an unreadable log does not abort the run or hide other logs', async (t) => {
+test('an unreadable log does not fail `runs watch` or hide other logs', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   for (const name of ['split', 'encode']) api.module(runId, name, 'succeeded', { tail: 'x' });
   api.finish(runId, 'succeeded');

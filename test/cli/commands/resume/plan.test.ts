@@ -86,7 +86,7 @@ test('resuming matches each item by value to at most one item of the earlier run
   assert.deepEqual((await plan('[1, 2, 3]', '[3, 2, 4, 1, 1]'))[1]!.entry?.items, [3, 0, 0, 1, 0]);
 });
 
-test('a reordered item that reads its index is not reused, and blocks resuming if effectful', async () => {
+test('a reordered item that reads its index is not reused, and prevents a resume if it is effectful', async () => {
   const text = TEXT.replace('${{ item }}', '${{ item.index }}');
   const moved = await plan('[1, 2, 3]', '[1, 3]', none, text);
   assert.deepEqual(moved[1]!.entry?.items, [1, 0]);

@@ -75,7 +75,7 @@ test("the `runs results` table has key columns for items generated from another 
   ]);
 });
 
-test('`runs results` reports output values that an older Skein version discarded', async (t) => {
+test('`runs results` reports how many rows lost their output values under an older Skein version', async (t) => {
   const items = Array.from({ length: 80 }, (_, at) => at);
   const values = Object.fromEntries(items.map((at) => [at + 1, { text: 'x'.repeat(4000) }]));
   const modules = [module('wide', [], over(list(...items)))];

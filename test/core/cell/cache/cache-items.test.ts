@@ -40,7 +40,7 @@ test('every module and run field is either part of the cache key or explicitly e
   assert.deepEqual(Object.keys(runRest.fields).toSorted(), unhashedRunFields.toSorted());
 });
 
-test('changing a field in the cache key causes a cache miss whose explanation names the field', () => {
+test('changing a field in the cache key causes a cache miss, and the explanation names the field', () => {
   const output = { name: 'o', pattern: 'o' };
   const files = { o: { kind: 'file', cid: cids[0]!, name: 'o', size: 1, count: 1 } } as const;
   const base = { files: { inputs: [], outputs: [output] } };
@@ -82,7 +82,7 @@ test('the cache key accounts for every field of a `foreach` source', () => {
   assert.deepEqual([...new Set(fields)].toSorted(), known.split(' '));
 });
 
-test('at level 5, a list parameter affects the cache key if the module may have read it', () => {
+test('at level 5, a parameter affects the cache key if the module may have read it', () => {
   const uses = (text: string): ModuleSketch => ({ env: { A: `\${{ ${text} }}` } });
   const code = { type: 'bundle', bundle: 'f'.repeat(64), export: 'f', sourceName: 'f.ts' } as const;
   const table: readonly (readonly [ModuleSketch, number, boolean])[] = [
@@ -283,7 +283,7 @@ test('at level 5, a cached module runs exactly once for each distinct set of inp
   fc.assert(property, { numRuns: byTier(40, 600), seed: 1 });
 });
 
-test('a result reused on resume is not cached or used to explain later cache misses', () => {
+test('a result that is reused on resume is not added to the cache', () => {
   const bed = new Bed();
   const [before, after] = [{ env: { A: '1' } }, { env: { A: '2' } }];
   bed.run([cached('a')], before);

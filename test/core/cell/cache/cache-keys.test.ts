@@ -168,7 +168,7 @@ test('a result cached at an earlier level is reused only if its cache key covere
   }
 });
 
-test('does not reuse a result cached at an earlier level with a larger resource request', () => {
+test('a result that was cached before an upgrade is not reused if its module requested more resources', () => {
   const table: readonly [level: number, ModuleSketch, ModuleSketch][] = [
     [4, {}, { requires: { memory: 64 } }],
     [5, {}, { requires: { memory: 64 } }],

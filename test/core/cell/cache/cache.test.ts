@@ -96,7 +96,7 @@ test('every input of a module affects its cache key', () => {
   }
 });
 
-test('a command can access only the submitted files that it uses, and only those affect its cache key', () => {
+test('a module sees only the file parameters that it uses, and only those affect its cache key', () => {
   const cids = [
     'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy',
     'bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq',
@@ -462,7 +462,7 @@ test('a rerun does not reuse results with lost artifacts unless the module is ef
   }
 });
 
-test('a rerun with `barrier: wave` continues from the wave where the original run stopped', () => {
+test('a rerun with `barrier: wave` continues from the first wave that had a failure', () => {
   const cell = new TestCell();
   const session = cell.open('a');
   const before = cell.submit(
@@ -520,7 +520,7 @@ test('rerun requests are idempotent, and are rejected for unknown, unfinished or
   );
 });
 
-test('every replica evicts the specifications of the oldest finished runs when a size limit is exceeded', () => {
+test('the specifications of the oldest finished runs are evicted when a size limit is exceeded', () => {
   const cell = new TestCell();
   cell.state = {
     ...cell.state,

@@ -72,7 +72,7 @@ function partitioned(modules: readonly ModuleSpec[]) {
   return { source, target, run, merge };
 }
 
-test('a run keeps the first container image pinned for each name and architecture, even after a snapshot', () => {
+test('a run keeps the first container image that it pins for each name and architecture', () => {
   const { cell } = new Bed();
   const run = cell.submit([inApp('a')]);
   for (const images of [[app('1'), app('')], [app('2'), app('3', 'arm64')], [app('1')]])
@@ -89,7 +89,7 @@ test('limits the number of container images pinned per run', () => {
   assert.equal(cell.refusal({ type: 'pin', run, images: [app('2', 'arch0')] }), '');
 });
 
-test('changing the container image causes a cache miss whose explanation names the image', () => {
+test('changing the container image causes a cache miss, and the explanation names the image', () => {
   const bed = new Bed();
   const modules = [inApp('a', [], { cache: true })];
   let run = 0;

@@ -67,7 +67,7 @@ function threeParts(level = featureLevels.tables): {
   return { late, merged, twinId };
 }
 
-test('a merge cancels a run whose duplicate was removed in the other cell', () => {
+test('a merge cancels a duplicate run that the other cell has removed', () => {
   const { late, merged, twinId } = threeParts();
   handOver(merged.state, late);
   assert.equal(findRun(late.state, twinId)?.phase, 'cancelled');
@@ -91,7 +91,7 @@ test('a removed duplicate run does not reappear', () => {
   isWhole(merged);
 });
 
-test('a cell with level 3 members uses level 3 retention for request keys', () => {
+test('a level 3 cell keeps no extra request key for a removed duplicate run', () => {
   assert.deepEqual([...threeParts(3).merged.state.requests.keys()], [key]);
 });
 
@@ -156,7 +156,7 @@ test("a duplicate run's successful outcome overrides its failed outcome, even af
   assert.equal(findRun(next.state, runId)?.phase, 'succeeded');
 });
 
-test('a duplicate run kept by a level 3 cell survives the next merge', () => {
+test('the duplicate run that a level 3 cell chose to keep survives the next merge', () => {
   const [first, merged] = twoParts(3);
   // A cell of a later level waits until its merge target has been upgraded.
   merged.apply({ type: 'level', level: 4 });

@@ -422,7 +422,7 @@ for (const [title, [history, phases, ...mutants]] of Object.entries(reruns))
       assert.equal(phasesOf(cell), phases, order);
   });
 
-test('a run paused by a merge finishes its running effectful module and can be resumed', () => {
+test('when a merge pauses a run, its running effectful module finishes and the run can be resumed', () => {
   const spec = specOf([...release.modules, module('announce', [1])]);
   const [cell] = mergesOf(spec, '|ok 0, start 1|fail 0, rerun|').next().value as [TestCell];
   const { number: run, modules } = runOf(cell);
@@ -448,7 +448,7 @@ for (const [title, history, pick, position] of [
   ['a rerun', '|fail 0, ok 2, rerun, start 0|ok 0, ok 1', newestOf, 0],
 ] as const)
   testRule(
-    `${title} that a merge paused does not roll back until it is resumed`,
+    `if a merge pauses ${title}, it does not roll back until it is resumed`,
     ['paused-rerun-cleans-up'],
     () => {
       const spec = specOf([...release.modules, module('rollback', [0, 1], when(2))]);
@@ -486,7 +486,7 @@ test('a merge pauses a run and its rerun even if their request keys were used be
 });
 
 testRule(
-  'a run reopened by a merge must confirm again that its reused artifacts exist',
+  'when a merge reopens a run, its reused artifacts must be verified again',
   ['reopened-files-trusted'],
   () => {
     const made = module('made', [], {
@@ -503,7 +503,7 @@ const grouped: RunSpec = {
   concurrency: { group: 'production', cancelInProgress: false, queue: 'max' },
 };
 
-test('a run reopened by a merge is queued before a newer, unstarted run of its concurrency group', () => {
+test('when a merge reopens a run, it is queued ahead of a newer, unstarted run in its concurrency group', () => {
   for (const [cell, order] of mergesOf(grouped, '|fail 0, submit|ok 0|'))
     for (const one of [cell, copyOf(cell)])
       assert.deepEqual(
@@ -513,7 +513,7 @@ test('a run reopened by a merge is queued before a newer, unstarted run of its c
       );
 });
 
-test('a run reopened by a merge is cancelled if a newer run in its concurrency group has made progress', () => {
+test('a merge cancels a reopened run if a newer run in its concurrency group has made progress', () => {
   for (const [cell, order] of mergesOf(grouped, '|fail 0, submit, ok 0|ok 0|'))
     assert.equal(phasesOf(cell), 'cancelled,running', order);
 });

@@ -79,7 +79,7 @@ function sides(level = LEVEL, modules = chain) {
   };
 }
 
-test('a run suspended in favour of its duplicate is cancelled when the duplicate succeeds', () => {
+test('a suspended run is cancelled when its duplicate succeeds', () => {
   const { here, there, ours, theirs } = sides();
   does(here, ours, 'start 0');
   does(there, theirs, 'succeed 0');
@@ -291,7 +291,7 @@ test('a cell with a full request key table still recognises a duplicate run', ()
   }
 });
 
-test('a cancellation imported without its run applies when the request is retried', () => {
+test('a retried request is cancelled if a merge imported its cancellation but not its run', () => {
   const { there, third, theirs } = sides();
   there.apply({ type: 'cancel', run: runOf(there, theirs).number, reason: '😀\0'.repeat(9000) });
   merge(there, third, 2);
@@ -299,7 +299,7 @@ test('a cancellation imported without its run applies when the request is retrie
 });
 
 testRule(
-  'at the limit on pause records, the oldest record that does not belong to an active run is evicted',
+  'a full table of pause records evicts the oldest record that no active run needs',
   ['facts-never-evicted', 'live-fact-evicted'],
   () => {
     const cell = founded();

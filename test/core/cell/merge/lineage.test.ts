@@ -71,7 +71,7 @@ test('an exclusive module waits until no other cell can assign it', () => {
   isWhole(copy);
 });
 
-test('a cell that leaves existing runs to the other side of a partition schedules them only if forced', () => {
+test('a cell that yields its runs to the other side of a partition does not schedule them unless forced', () => {
   const cell = new TestCell();
   const [, b] = [cell.open('a'), cell.open('b')];
   const run = cell.submit([module('plain')]);
@@ -183,7 +183,7 @@ test('runs from two clusters in the same concurrency group both clean up when su
   isWhole(here);
 });
 
-test('a cell closes only when the merge target has the current state of all its runs', () => {
+test('a cell cannot close until the merge target has the current state of all its runs', () => {
   const cell = new TestCell();
   const a = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -207,7 +207,7 @@ test('a cell closes only when the merge target has the current state of all its 
   assert.equal(other.phase(other.submit([module('x')])), 'queued');
 });
 
-test('the history of ancestor cells stays bounded when two nodes start one after the other every day', () => {
+test('a cell prunes its list of ancestor cells once no run refers to them', () => {
   const cell = new TestCell();
   const run = cell.submit([module('x')], 'kept');
   const { runId } = cell.state.runs.get(run)!;

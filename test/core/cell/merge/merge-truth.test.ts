@@ -180,7 +180,7 @@ function submitTo(
   cell.apply({ type: 'submit', requestKey, spec: { ...spec(modules), concurrency } });
 }
 
-test('a run superseded while queued cleans up the work it did on the other side of a partition', () => {
+test('a queued run that is superseded still cleans up the work it did on the other side of a partition', () => {
   const { there, here } = parted((cell) => {
     submitTo(cell, 'first', [module('x')]);
     submitTo(cell, 'k', [module('lock'), module('work', [0]), module('unlock', [1], always)]);

@@ -142,7 +142,7 @@ test('a merge does not duplicate a run that the diverged cell did not know was c
   isWhole(there);
 });
 
-test('an uncommitted run continued on both sides of a partition merges into one run', () => {
+test('if both sides of a partition continue an uncommitted run, the merge produces one run', () => {
   const first = new TestCell();
   first.open('a');
   const agreed = first.index;
@@ -161,7 +161,7 @@ test('an uncommitted run continued on both sides of a partition merges into one 
   isWhole(first);
 });
 
-test('a stale session does not make the previous leader count as having rejoined the cell', () => {
+test('the previous leader is still listed as absent despite its stale session', () => {
   const { here } = parted([module('x')]);
   here.open('b');
   announce(here, cellName, ['a', 'b']);
@@ -201,7 +201,7 @@ test('a merge does not repeat an exclusive module that had different inputs, fai
   assert.equal(removed.here.phase(removed.run), 'cancelled');
 });
 
-test('a cell that starts a merge and disappears blocks only its own runs', () => {
+test("a cell that disappears during a merge does not block the target cell's runs", () => {
   const here = elsewhere();
   const z = here.open('z');
   const policy = { limits: [{ key: 'nas', max: 1 }] };

@@ -229,7 +229,7 @@ function merged(target: TestCell, source: TestCell): TestCell {
   return cell;
 }
 
-test('a random run shared by several cells has the expected outcome in any merge order or grouping [both]', () => {
+test('a random run that several cells share has the same outcome in any merge order [both]', () => {
   const seed = Number(process.env['MERGE_SEED'] ?? 1);
   const histories = fc.tuple(fc.nat(539), steps(20), steps(50), steps(50), steps(50));
   const problems: string[] = [];

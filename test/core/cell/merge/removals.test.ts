@@ -103,7 +103,7 @@ test("a merge keeps a finished run that has expired only according to the other 
 });
 
 testRule(
-  'an expired run restored by a merge does not supersede a newer run in its concurrency group',
+  'when a merge restores an expired run, it does not supersede a newer run in its concurrency group',
   ['returned-run-ordered-by-clock'],
   () => {
     const concurrency = { group: 'deploy', cancelInProgress: false, queue: 'single' } as const;
@@ -126,7 +126,7 @@ testRule(
   },
 );
 
-test('a merge pauses a run once if its copy failed in an effectful module and has since expired', () => {
+test('a merge pauses a run, at most once, if its expired copy failed in an effectful module', () => {
   const office = officeAt();
   const run = submit(office);
   const laptop = laptopOf(office);
@@ -223,7 +223,7 @@ testRule(
   },
 );
 
-test('a merge pauses a run once if only one cell has it and it predates all removal records', () => {
+test('a merge pauses a run, at most once, if the other cell lacks it and has no removal records that old', () => {
   const office = officeAt();
   submit(office, 'known to both');
   const laptop = laptopOf(office);

@@ -114,7 +114,7 @@ test('moving run data to blobs and restarting does not change query results, unl
   assert.ok(answers(cell).every((answer) => isSkeinError(answer, 'BLOB_NOT_FOUND')));
 });
 
-test('the details of a run flag unavailable output values and omitted logs, and include all other data', () => {
+test('a run view marks unavailable output values and omitted logs, and still shows the rest', () => {
   for (const [lost, logsBytes, expected] of [
     ['values', 1, [{}, true, 693, undefined]],
     ['logs', 1, [values, undefined, 0, true]],
@@ -164,7 +164,7 @@ test("a rerun is rejected until the original run's output values are loaded from
   assert.deepEqual(cell.module(cell.index, 0).outcome?.values, values);
 });
 
-test('blobs of run data are backed up, repaired and protected from eviction until the run is removed', () => {
+test("a run's data blobs are retained and protected from eviction until the run is removed", () => {
   const { cell, run, record, finishAndPack } = started();
   finishAndPack();
   const isProtected = (): boolean => {
@@ -179,7 +179,7 @@ test('blobs of run data are backed up, repaired and protected from eviction unti
   assert.ok(!isProtected());
 });
 
-test('a merge requires output values stored in blobs if unfinished modules depend on them', () => {
+test('a merge rejects a run without its output values if unfinished modules depend on them', () => {
   const { cell, run, record, packs, finishAndPack } = started();
   const target = copyOf(cell);
   goOn(target, ['a']);

@@ -130,7 +130,7 @@ test('a module awaiting artifact replication holds no resources after its node r
   assert.deepEqual(used(cell), [0, 0, 0, 0]);
 });
 
-test('a node frees no more slots for modules awaiting artifact replication than it has in total', () => {
+test('a node limits how many modules can release their slots while awaiting artifact replication', () => {
   const cell = new Rendered();
   const next = cell.claim(cell.run, 1, cell.sessions['a']!);
   cell.told(next, next);

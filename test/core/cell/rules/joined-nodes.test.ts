@@ -70,7 +70,7 @@ test('clients can remove only offline nodes, and cannot add nodes', () => {
   assert.deepEqual(offline(cell), []);
 });
 
-test('an embedded or non-voting node is removed from the node list only if it stops gracefully soon after joining', () => {
+test('an embedded or non-voting node is dropped from the node list if it stops gracefully soon after joining', () => {
   const cell = newCell();
   end(cell, cell.open('without a log'), 'left');
   const embedded = { functions: ['resize'] };

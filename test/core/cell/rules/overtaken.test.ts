@@ -90,7 +90,7 @@ test('discards a hedged execution with outdated inputs and lets the other finish
   assert.equal(cell.module(run, 1).phase, 'succeeded');
 });
 
-test('a result is cached only for the inputs that produced it', () => {
+test('a result is not cached if its inputs are being rebuilt or have changed', () => {
   for (const how of ['while it is made again', 'after that']) {
     const { cell, run, fence, hash } = overtaken({ cache: true });
     if (how === 'after that') cell.done(run, 0, 'c', another);

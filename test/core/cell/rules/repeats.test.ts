@@ -141,7 +141,7 @@ function replaceAndRemove(cell: TestCell): void {
   cell.state = copyOf(cell).state;
 }
 
-test('a replacement result survives a merge even if its run was removed during the partition', () => {
+test('a replaced cached result stays invalid after a merge, even if the replacing run was removed', () => {
   for (const replacing of [0, 1]) {
     const target = newCell();
     answer(target, 'old');
@@ -170,7 +170,7 @@ test('a merge keeps the later cache invalidation, even after both no-cache runs 
   }
 });
 
-test('a --no-cache run invalidates a level 5 result for a platform with no online node, even after the run is removed', () => {
+test('a --no-cache run permanently invalidates a level 5 result, even if its platform has no node online', () => {
   const cell = newCell(5);
   const arm = { capabilities: { arch: 'arm64' } };
   const session = cell.open('b', arm);
@@ -342,7 +342,7 @@ test('a rerun repeats effectful modules whose failed dependency now succeeds, ev
   }
 });
 
-test('an effectful module refused by `--resume` is rerun only when named explicitly', () => {
+test('an effectful module that `--resume` refused to repeat is not rerun unless it is named', () => {
   const cell = newCell();
   const modules = [module('build'), module('deploy', [0], { effectful: true })];
   const before = submit(cell, modules);

@@ -74,7 +74,7 @@ test('log timestamps in the future do not cause new requests to be rejected or o
   assert.equal(submitted(cell, key(start + limits.REQUEST_KEYS_MAX, 99_999)), '');
 });
 
-test('a request key accepted by a leader with a slow clock survives a leader change', () => {
+test("a request key is still recognised after the leader's clock jumps forward", () => {
   const cell = new TestCell();
   cell.now = start - month;
   const early = key(start, 1);
