@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
 
-test('sets the GC flag only if the Node.js version supports it', () => {
+test('tuning the garbage collector succeeds without printing a warning', () => {
   const { stderr, status } = spawnSync(
     process.execPath,
     [

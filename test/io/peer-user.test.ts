@@ -148,7 +148,7 @@ test('user lookup returns nothing if the socket tables are unavailable', async (
 });
 
 test(
-  'a node trusts its own OS user only on systems that can identify the connecting user',
+  'a node that trusts any OS users also trusts the user it runs as',
   { skip: elsewhere },
   async () => {
     const trusted = await trustedUsers();

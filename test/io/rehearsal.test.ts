@@ -6,7 +6,7 @@ import test from 'node:test';
 import { isRehearsalDir, markRehearsal } from '../../src/io/backup/rehearsal.ts';
 import { temporaryFolder } from '../executor/harness.ts';
 
-test('marking a subdirectory as a rehearsal directory does not affect the parent data directory', (t) => {
+test('marking a subdirectory for a rehearsal does not mark its parent data directory', (t) => {
   const real = temporaryFolder(t);
   const rehearsal = join(real, 'rehearsal');
   mkdirSync(rehearsal);

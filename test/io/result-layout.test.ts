@@ -23,7 +23,7 @@ function archived(pattern: string, trees: readonly OutputTree[]): string[] {
   return resultEntries('run', layOutResults(run, modules, artifacts)).map(({ path }) => path);
 }
 
-test('prefixes colliding file names with the module and item index', () => {
+test('colliding file names get the module name and item index as a prefix', () => {
   const paths = ['out/a/x.mp4', 'out/a/X.mp4', 'out/b/x.mp4'];
   const trees = paths.map((path) => ({ files: [file(path)], folders: [] }));
   assert.deepEqual(archived('out/${{ item.dir }}/${{ item.stem }}.mp4', trees), [

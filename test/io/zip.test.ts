@@ -68,33 +68,29 @@ const hasPython = ((): boolean => {
 })();
 const skip = hasPython ? false : 'there is no python3 here';
 
-test(
-  'a ZIP archive can contain files, executables and directories with any name',
-  { skip },
-  async (t) => {
-    const entries = [
-      entry('run/Füße 😀.txt', 'one\n'),
-      entry('run/tool', '#!/bin/sh\n', 0o100755),
-      entry('run/empty', ''),
-      entry('run/folder/', '', 0o040755),
-    ];
-    const archive = await bytesOf(entries);
-    assert.equal(archive.length, zipLength(entries));
-    const at = changed.getTime() / 1000;
-    assert.deepEqual(read(t, archive), {
-      bad: null,
-      count: 4,
-      files: [
-        ['run/Füße 😀.txt', 0o100644, at, 'one\n'],
-        ['run/tool', 0o100755, at, '#!/bin/sh\n'],
-        ['run/empty', 0o100644, at, ''],
-        ['run/folder/', 0o040755, at, ''],
-      ],
-    });
-  },
-);
+test('a ZIP archive preserves directories, permissions and Unicode names', { skip }, async (t) => {
+  const entries = [
+    entry('run/Füße 😀.txt', 'one\n'),
+    entry('run/tool', '#!/bin/sh\n', 0o100755),
+    entry('run/empty', ''),
+    entry('run/folder/', '', 0o040755),
+  ];
+  const archive = await bytesOf(entries);
+  assert.equal(archive.length, zipLength(entries));
+  const at = changed.getTime() / 1000;
+  assert.deepEqual(read(t, archive), {
+    bad: null,
+    count: 4,
+    files: [
+      ['run/Füße 😀.txt', 0o100644, at, 'one\n'],
+      ['run/tool', 0o100755, at, '#!/bin/sh\n'],
+      ['run/empty', 0o100644, at, ''],
+      ['run/folder/', 0o040755, at, ''],
+    ],
+  });
+});
 
-test('archives more files than the classic ZIP format allows [full]', { skip }, async (t) => {
+test('a ZIP archive can hold more than 65,535 files [full]', { skip }, async (t) => {
   const entries = Array.from({ length: 70_000 }, (_, at) => entry(`f${at}`, 'text'));
   const archive = await bytesOf(entries);
   assert.equal(archive.length, zipLength(entries));

@@ -18,7 +18,7 @@ function loads(text: string): boolean {
   }
 }
 
-test('the configuration schema and loader both accept the sample value for every key', () => {
+test('the configuration schema accepts every sample value that the loader accepts', () => {
   const samples = 'true yes 4 "4" 007 1.5s 12s 7d 50% 2GiB gpu [a,b] cpu=1 10.0.0.1 19-07 ""';
   for (const { flag, choices = [] } of configKeys) {
     const files = ['', ...samples.split(' '), ...choices].map((value) => `${flag}: ${value}`);

@@ -82,7 +82,7 @@ test('parses the options for file retention, storage quota and upload rate', () 
   );
 });
 
-test('secrets can be set only through environment variables', () => {
+test('reads the cluster key and the HTTP token from environment variables', () => {
   const { key, httpToken } = resolveOptions(
     {},
     { SKEIN_KEY: ' abc\n', SKEIN_HTTP_TOKEN: '0123456789abcdef' },
@@ -343,7 +343,7 @@ test('validates the names and types of options passed to the library', () => {
     assert.throws(() => checkLibraryOptions(wrong), { code: 'OPTION_INVALID', message: says });
 });
 
-test('the library accepts every command-line option', () => {
+test('the library accepts the default options and `httpAllowHost`', () => {
   const all = { ...defaultOptions(), httpAllowHost: ['skein.example.org'] };
   assert.deepEqual(checkLibraryOptions(all), all);
 });

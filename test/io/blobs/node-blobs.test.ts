@@ -69,7 +69,7 @@ for (const size of [0, 1, BLOB_CHUNK_BYTES, BLOB_CHUNK_BYTES + 1, 2 * BLOB_CHUNK
 }
 
 for (const deleted of ['.', 'whole', 'manifests', 'parts', 'pins', 'new']) {
-  test(`the blob store stores new blobs after blobs/${deleted} is deleted, and stops listing lost blobs`, async (t) => {
+  test(`the blob store keeps working after blobs/${deleted} is deleted, and stops listing lost blobs`, async (t) => {
     const path = join(folder(t), 'blobs');
     const { node, store, blobs } = testBlobs(path);
     const put = (size: number) => node.put(pieces(randomBytes(size), 100_000));
@@ -161,7 +161,7 @@ test('reports unrecognised files in the blob directory without touching them', a
   assert.ok(strays.every((stray) => existsSync(stray)));
 });
 
-test('a blob that was modified on disk is verified again and is not served', async (t) => {
+test('a blob that was modified on disk is verified again, and removed if its content differs', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(300_000), 100_000));
@@ -273,7 +273,7 @@ test('one failing file does not prevent the rest of a batch from being stored', 
   assert.equal(store.list().length, 7);
 });
 
-test('uploading a file again replaces a damaged copy, even for open readers', async (t) => {
+test('uploading a file again replaces a damaged copy', async (t) => {
   const { node, store } = testBlobs(folder(t));
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
@@ -345,7 +345,7 @@ test('removing a blob while it is being stored again deletes only the earlier co
   assert.equal(await node.verify(cid), true);
 });
 
-test("does not evict an already stored output to make space for the module's other outputs", async (t) => {
+test("a module's output is not evicted to free disk space while it is being stored again", async (t) => {
   const { node, store, blobs } = testBlobs(folder(t));
   const bytes = randomBytes(1000);
   const { cid } = await node.put(pieces(bytes, 1000));
@@ -379,7 +379,7 @@ test("a module's output replaces a damaged blob that is being verified", async (
   assert.ok(bytes.equals(readFileSync(file)));
 });
 
-test('a blob is unavailable during verification and is not marked as intact if it changes meanwhile', async (t) => {
+test('a blob loses its intact mark during verification, and does not regain it if it changes meanwhile', async (t) => {
   const path = folder(t);
   const { node, store } = testBlobs(path);
   const { cid } = await node.put(pieces(randomBytes(1000), 1000));
@@ -447,7 +447,7 @@ test("a module's output replaces a small blob that has not been synced to disk",
   assert.equal(store.isDurable(cid), true);
 });
 
-test('syncing many small blobs concurrently uses few file descriptors [full]', async (t) => {
+test('a thousand small blobs can be written and synced concurrently [full]', async (t) => {
   const { store } = testBlobs(folder(t));
   const all = Array.from({ length: 1000 }, (_, i) => Buffer.from(`blob ${i}`));
   const cids = all.map((bytes) => cidOf('raw', createHash('sha256').update(bytes).digest()));

@@ -132,7 +132,7 @@ test('only large batches of file operations are sent to the worker thread', asyn
   );
 });
 
-test('the caller takes over pending file operations when the worker thread is closed', async (t) => {
+test('pending writes still get an answer when the worker thread is closed', async (t) => {
   const { folder, through } = folders(t);
   const batches = new SmallBatches(folder, through);
   const all = Promise.all(

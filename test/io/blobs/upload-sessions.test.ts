@@ -125,7 +125,7 @@ test('querying or retrying an upload closes its stale connection', async (t) => 
   assert.equal(stored.cid, await nameOf(one, bytes));
 });
 
-test('a rejected upload keeps returning the same error and leaves no data behind', async (t) => {
+test('a rejected upload reports its error, leaves no data behind and can be retried', async (t) => {
   const one = lab(t);
   const { makeRoom } = one.store;
   one.store.makeRoom = () => Promise.reject(new SkeinError('BLOB_DISK_FULL', 'there is no room'));
@@ -159,7 +159,7 @@ test('evicts the oldest interrupted upload, but never an active one [full]', asy
   assert.equal((await one.sessions.put('more', 0, Readable.from([Buffer.from('x')]))).size, 1);
 });
 
-test('a resumed upload continues when its previous connection closes', async (t) => {
+test('a resumed upload does not expire after its previous connection closes', async (t) => {
   const one = lab(t);
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   const silent = new PassThrough();

@@ -71,16 +71,12 @@ test(
   },
 );
 
-test(
-  'compresses source code well, and reports incompressible and empty input',
-  { skip },
-  async () => {
-    const compressed = await compress(source);
-    assert.ok(compressed !== undefined && compressed.byteLength < source.byteLength / 2);
-    for (const length of [0, 1, 100, BLOB_PIECE_BYTES])
-      assert.equal(await compress(randomBytes(length)), undefined, `${length} random bytes`);
-  },
-);
+test('source code is compressed, but random or empty input is not', { skip }, async () => {
+  const compressed = await compress(source);
+  assert.ok(compressed !== undefined && compressed.byteLength < source.byteLength / 2);
+  for (const length of [0, 1, 100, BLOB_PIECE_BYTES])
+    assert.equal(await compress(randomBytes(length)), undefined, `${length} random bytes`);
+});
 
 test(
   'a corrupt compressed message either fails to decompress or yields exactly its declared size',

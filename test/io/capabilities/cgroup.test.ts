@@ -56,7 +56,7 @@ test('no resource limit is detected on a host without cgroups or quotas', () => 
   }
 });
 
-test('--reserve reduces the available slots and memory, but cannot reduce either to zero', () => {
+test('--reserve reduces the available slots and memory, but cannot take all of either', () => {
   const offered = (slots: number, ...reserve: string[]) =>
     offeredResources(slots, resolveOptions({ reserve }, {}).reserve, 8 * GIB);
   assert.deepEqual(offered(4, 'cpu=1,memory=2GiB'), { slots: 3, memory: 6 * GIB });

@@ -47,7 +47,7 @@ test(
 );
 
 test(
-  '`skein doctor` shows failed capability checks and recommends upgrading bash 3.2',
+  '`skein doctor` shows failed capability checks and warns about bash 3.2',
   { skip },
   async () => {
     const warnings = async (): Promise<string> =>

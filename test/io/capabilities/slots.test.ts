@@ -23,7 +23,7 @@ test('launcher processes are limited to the resources that module slots do not n
   assert.equal(launchersAllowed(8, 100, Infinity), 6);
 });
 
-test('reads the resource limits of this host', () => {
+test('the resource limits of this host allow at least one slot', () => {
   const { slots, why } = slotsAllowed(1);
   assert.deepEqual([slots, why], [1, '']);
 });

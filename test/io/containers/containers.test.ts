@@ -70,7 +70,7 @@ function optionsOf(engine: Partial<Engine>, options: string[], gpus?: GpuDevice[
     .join(' ');
 }
 
-test("the node user's groups are passed only to container engines that support them", () => {
+test("the OS user's groups are passed only to container engines that support them", () => {
   const rootless = { name: 'podman', isRootless: true } as const;
   assert.equal(optionsOf({}, []), '--group-add=6 --group-add=44');
   assert.equal(optionsOf(rootless, []), '--group-add=keep-groups');

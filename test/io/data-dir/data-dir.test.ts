@@ -236,7 +236,7 @@ const linux = only(process.platform === 'linux', 'elsewhere such a start is refu
 const root = only(process.geteuid?.() === 0, 'only root can give files away');
 
 test(
-  'the CLI still finds a node that has avoided an insecure socket directory',
+  'a node avoids an insecure socket directory, and the CLI still finds it',
   { skip: linux },
   async (t) => {
     const places = ['link', 'other'].slice(0, root === false ? 2 : 1);

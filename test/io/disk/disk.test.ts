@@ -66,7 +66,7 @@ test(
 );
 
 test(
-  'data is on disk when its write completes',
+  'a durable write uses O_DSYNC instead of a separate sync',
   { skip: process.platform !== 'linux' && 'reads in /proc how files are open' },
   async () => {
     const { disk, settle, dispose } = create();
@@ -105,7 +105,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('a full or broken disk is reported to the caller', async () => {
+test('a failed disk write is reported to the caller', async () => {
   const { disk, settle, dispose } = create();
   fs.mkdirSync(path.join(disk.path, 'occupied'));
   const error = await settle((done) => disk.writeAt('occupied', 0, bytes('x'), done));

@@ -164,7 +164,7 @@ test('only one of two concurrent key rotations takes effect', async (t) => {
   assert.deepEqual(a.keyring.earlierKeys, [OLD]);
 });
 
-test('a node on an older version blocks key rotation, even when it is forced', async (t) => {
+test('a node on an older version blocks even a forced key rotation', async (t) => {
   const world = new World(t);
   const a = await world.start('a');
   await connect(a, await world.start('old', 4));

@@ -67,7 +67,7 @@ test('Web Crypto can decrypt a stored value using AES-256-GCM and an HKDF-derive
   assert.equal(Buffer.from(plain).toString(), 'value');
 });
 
-test('a node can decrypt a secret with the new key of a pending rotation, without re-encrypting it', () => {
+test('a node can decrypt a secret with the new key of a pending rotation', () => {
   const pending = { key: second, requestKey: '', coordinator: '', nodes: [], leftOut: [] };
   const sealer = new KeyringSealer({ key: first, earlierKeys: [], pending });
   assert.equal(openText(sealer, place, sealText(real(second), place, 'value')), 'value');

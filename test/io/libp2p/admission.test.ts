@@ -43,7 +43,7 @@ test('refuses a peer with a different cluster key and logs how to fix it', async
   assert.deepEqual(ups, []);
 });
 
-test('peers with different cluster names reject each other without redialling excessively', async (t) => {
+test('peers with different cluster names reject each other, and both log why', async (t) => {
   const notes: Note[][] = [[], []];
   const a = await makeTransport({ clusterName: 'one' }, notes[0]);
   const b = await makeTransport({ clusterName: 'two' }, notes[1]);
@@ -162,7 +162,7 @@ test('invalid data from an authenticated peer closes its streams without crashin
   await until(() => heard === 1, 'and is heard');
 });
 
-test('rejects a peer with a newer protocol version, and reports both versions [full]', async (t) => {
+test('rejects a peer with a newer protocol version, and says what to install [full]', async (t) => {
   const notes: Note[] = [];
   const a = await makeTransport({}, notes);
   const newer = await stranger();

@@ -38,7 +38,7 @@ test('a relay at its connection limit refuses new connections until one closes [
   assert.equal(open(circuits).status, 'open');
 });
 
-test('a relay that buffers too much closes the connections with the largest buffers', () => {
+test('a relay that exceeds its buffer limit closes the connections with the largest buffers', () => {
   const circuits = new Circuits();
   const small = open(circuits, 1);
   const size = limits.RELAY_BUFFER_BYTES_MAX;

@@ -46,7 +46,7 @@ test('a node announces only the addresses it listens on', async (t) => {
   );
 });
 
-test('bootstraps from a multiaddr, host:port or DNS name, even if the peer starts later', async (t) => {
+test('a node bootstraps from a multiaddr, host:port or DNS name', async (t) => {
   const seed = await makeTransport();
   const port = seed.port;
   const forms = [

@@ -93,7 +93,7 @@ test('the frame decoder rejects invalid input without exceeding its buffer or me
   );
 });
 
-test('a flipped bit in a frame changes the decoded messages or causes an error, but never a crash', () => {
+test('a flipped bit in a frame never crashes the decoder', () => {
   fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 8 }),

@@ -67,7 +67,7 @@ test('uses the new connection after redialling an unresponsive peer', async (t) 
   );
 });
 
-test('answers every concurrent ping so that libp2p keeps the connection open', async (t) => {
+test('a node answers several concurrent pings from one peer', async (t) => {
   const start = async (): Promise<SkeinLibp2p> => {
     const { node } = await startLibp2p({
       privateKey: await generateKeyPair('Ed25519'),

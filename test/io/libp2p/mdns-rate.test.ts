@@ -34,7 +34,7 @@ test('a hundred idle nodes send a total of one mDNS query per interval', () => {
 });
 
 test(
-  'mDNS responses are limited to once per second and remain compatible with @libp2p/mdns [full]',
+  'mDNS responses are limited to one per second and remain compatible with @libp2p/mdns [full]',
   { skip: noOwnNetwork },
   () => {
     const { responses, seconds } = inOwnNetwork(
@@ -77,7 +77,7 @@ test(
 );
 
 test(
-  'an mDNS query sent early in startup shortens peer discovery unless another node responds [full]',
+  'an early mDNS query shortens peer discovery at startup unless another node responds [full]',
   { skip: noOwnNetwork },
   () => {
     const headStarts = inOwnNetwork(
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  'an mDNS query sent early in startup does not shorten peer discovery if the network changes [full]',
+  'an early mDNS query does not shorten peer discovery if the network changes [full]',
   { skip: noOwnNetwork },
   () => {
     const [before, after] = inOwnNetwork(

@@ -267,7 +267,7 @@ test('the backoff delay grows but stays between its minimum and maximum', () => 
   );
 });
 
-test('the delay before redialling a recovered peer is at most half its downtime, regardless of jitter', () => {
+test("the redial delay is at most half the peer's downtime plus the base delay", () => {
   fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: 20, maxLength: 20 }),

@@ -7,7 +7,7 @@ import { inOwnNetwork, noOwnNetwork } from './network-namespace.ts';
 const PUBLIC = ['192.0.1.7', '2a00:1450::7'] as const;
 
 test(
-  "a node's public address is listed first among the addresses for joining it [full]",
+  'a node lists its public addresses first among its join addresses [full]',
   { skip: noOwnNetwork },
   () => {
     const [addresses, port] = inOwnNetwork(

@@ -50,7 +50,7 @@ test('a receiver does not send a flow control update for every frame', async () 
   assert.ok((await answersTo(batchWindowUpdates)) < FRAMES / 20);
 });
 
-test('a long stream transfer needs only infrequent flow control updates', async () => {
+test('a long transfer completes when flow control updates are batched', async () => {
   const [near, far] = multiaddrConnectionPair();
   const muxer = yamux({ enableKeepAlive: false })();
   const [sender, receiver] = [muxer.createStreamMuxer(near), muxer.createStreamMuxer(far)];
@@ -129,7 +129,7 @@ test('a Raft message overtakes megabytes of bulk data', async (t) => {
   );
 });
 
-test("libp2p's log messages are forwarded at debug level only when enabled", () => {
+test("libp2p's log messages are forwarded at debug level, and can be disabled", () => {
   const notes: Note[] = [];
   const log = libp2pLogger({ notify: (note) => notes.push(note) }).forComponent('libp2p:x');
   log('dialling %a at %d with %o', { toString: () => '/ip4/1.2.3.4' }, 7, { a: 1 });

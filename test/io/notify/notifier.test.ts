@@ -82,7 +82,7 @@ test('notification delivery treats a redirect as an error and does not follow it
   assert.equal(received.length, 4);
 });
 
-test('a notification is retried after a temporary error, using the delay requested by the receiver', async (t) => {
+test("a temporary notification error asks for a retry after the receiver's Retry-After delay", async (t) => {
   let [status, delay] = [0, ''];
   const { host } = await startWebhook(t, (response) =>
     response.writeHead(status, { 'retry-after': delay }).end(),

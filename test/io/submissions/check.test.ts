@@ -152,7 +152,7 @@ test('pipeline validation gives the same result in a worker thread and rejects n
   }
 });
 
-test('pipeline validation uses parameter values to count items and predict which modules are skipped or wait', async () => {
+test('pipeline validation uses parameter values to count items and find skipped or unschedulable modules', async () => {
   const pipeline = `
 params: { ship: { type: boolean, default: false }, tag: {}, sizes: { default: '[1, 2]' } }
 concurrency: release

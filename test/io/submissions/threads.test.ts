@@ -72,7 +72,7 @@ const large = {
   pipeline: `modules:\n${Array.from({ length: 30_000 }, (_, i) => `  m${i}: { run: "true" }`).join('\n')}`,
 };
 
-test('the parser recovers after rejecting a submission that exceeds the time or memory limit [full]', async () => {
+test('the parser rejects a submission that exceeds the time or memory limit [full]', async () => {
   for (const [limits, why] of [
     [{ readMsMax: 300 }, /longer than 0\.3 s/],
     [{ memoryMibMax: 40 }, /more than 40 MiB of memory/],

@@ -55,7 +55,7 @@ test('a new leader exports traces only for runs that finished shortly before the
   assert.deepEqual(node.sends(), ['last']);
 });
 
-test('a leader still exports its queued traces after merging into another cell', () => {
+test('a former leader still exports its queued traces', () => {
   const node = new Member();
   node.finish('partitioned', START);
   node.observe('leader', START);

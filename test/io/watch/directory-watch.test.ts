@@ -142,7 +142,7 @@ test('after a restart, a watched file with a new ctime triggers a run only if it
   assert.deepEqual(fs.readdirSync(directory), []);
 });
 
-test('an edit detectable only by ctime triggers a run, or a warning if the watched file was never read', async (t) => {
+test('a change to only the ctime of a watched file causes a warning if the node never read the file', async (t) => {
   const bench = new WatchBench(t);
   bench.write('a');
   overwrite(bench.at('a'), 'x');
@@ -375,7 +375,7 @@ test('when the file tracking limit is reached, new files wait until deleted file
   assert.deepEqual([bench.runs, bench.problem, bench.seen.size], [['a=x', 'b=x'], '', 2]);
 });
 
-test('the cost of a directory scan is linear for new files and constant for known files [both]', async (t) => {
+test('the directory watcher makes no extra requests for files that it has already seen [both]', async (t) => {
   const count = byTier(120, 10_000);
   const bench = new WatchBench(t);
   for (let at = 0; at < count; at++) fs.writeFileSync(bench.at(`f${at}`), 'x');

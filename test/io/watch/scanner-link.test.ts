@@ -48,7 +48,7 @@ test('the scanner process runs only while a directory is being watched, and is r
   await until('the process ends', () => !isRunning(pid));
 });
 
-test('polling a network share does not prevent unmounting, and a hung share blocks nothing [full]', async (t) => {
+test('a hung network share does not block other watched directories, and can be unmounted afterwards [full]', async (t) => {
   if (spawnSync('bindfs', ['--version']).status !== 0) return t.skip('bindfs is not installed');
   const root = temporaryDirectory(t);
   const [server, share] = [join(root, 'server'), join(root, 'share')];

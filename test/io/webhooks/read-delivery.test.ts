@@ -124,7 +124,7 @@ test('decodes a form-encoded webhook payload', () => {
   });
 });
 
-test('a float such as 1.0 in a webhook payload keeps its type', () => {
+test('the number 1.0 in a webhook payload is not shortened to 1', () => {
   const wanted = readDelivery(
     { ...plain, params: { a: 'a', b: 'b' } },
     { headers: { 'x-github-event': 'issues' }, body: Buffer.from('{"a": 1.0, "b": 1}') },

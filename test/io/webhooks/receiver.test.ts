@@ -106,7 +106,7 @@ test('a missing webhook secret is logged, but the sender sees only a signature e
   assert.deepEqual(bench.warnings, ['trigger hook: there is no secret LOST']);
 });
 
-test('trigger history records the furthest stage of a webhook delivery, and a run starts only when the trigger fires', () => {
+test('trigger history keeps one entry per webhook delivery, with the furthest stage it reached', () => {
   const bench = new Bench();
   const { trigger } = bench;
   const after = (reason?: 'fetching' | 'failed'): unknown[] => {

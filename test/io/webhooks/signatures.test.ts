@@ -97,7 +97,7 @@ test('webhook deduplication ignores an unsigned delivery ID', () => {
   assert.notDeepEqual(gitlab('1'), gitlab('2'));
 });
 
-test('only Gitea signatures are verified against the decoded form payload', () => {
+test('Gitea signatures cover the decoded form payload, but GitHub signatures do not', () => {
   const form = { ...github, body: 'payload=Hello%2C+World%21' };
   const headers = {
     'content-type': 'application/x-www-form-urlencoded',

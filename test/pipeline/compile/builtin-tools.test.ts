@@ -11,7 +11,7 @@ import { compileRun } from '../../../src/pipeline/compile/compile.ts';
 import { capabilities } from '../../core/cell/support/cells.ts';
 import { load } from '../helpers.ts';
 
-test('older nodes are assigned only modules that they can run correctly', async () => {
+test('an older node does not meet the requirements of modules that use newer features', async () => {
   const { modules } = await compileRun(
     await load(`
 modules:

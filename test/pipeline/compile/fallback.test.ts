@@ -35,7 +35,7 @@ test('item selection falls back to inlined indexes on an older cluster, with a w
   assert.match(warnings, /^until every node is upgraded, .* of remote .*selected items$/);
 });
 
-test('an older cluster accepts `--rerun` only for a resumed run, with a warning', async () => {
+test('on an older cluster, `--rerun` is rejected for a new run and causes a warning for a resumed run', async () => {
   const spec = await compileRun(await load(text), {}, { rerun: ['cached'] });
   await assert.rejects(submit(spec), { code: 'VERSION_MISMATCH' });
   const resumes = { run: 'earlier', modules: [], checkpoints: [{ module: 0, earlier: 0 }] };

@@ -122,7 +122,7 @@ test('item selection is not validated until the list parameter has a value', asy
   await compileRun(pipeline, {}, { only: ['test (linux, 22)'], isOnlySeen: true });
 });
 
-test('items can be selected in a reusable pipeline, but the resulting pipeline cannot be stored', async (t) => {
+test('`--only` can select items in a reusable pipeline, and an item selection cannot be stored', async (t) => {
   assert.equal(pipelineToStore(await load(text), ['test[1]']), undefined);
   assert.equal(pipelineToStore(await load(text), ['test'])?.modules.length, 2);
   const folder = await folderWith(t, {

@@ -54,7 +54,7 @@ test('skips an item if every node reports the wrong tool version', async () => {
   assert.equal(skipUnplaceable(spec, [recent, bare]).unplaceable, undefined);
 });
 
-test('a module skipped because no node can run it counts as failed for its dependents [full]', async () => {
+test('skipping a module that no node can run also skips dependents that need it to succeed [full]', async () => {
   const text = `modules:
   sign: { run: a, requires: { os: win32 } }
   test:

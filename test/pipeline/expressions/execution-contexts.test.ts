@@ -48,7 +48,7 @@ test('rejects misplaced or invalid expressions and settings at compile time', as
     await assert.rejects(compiled(`modules: { a: { run: a, ${module} } }`), message);
 });
 
-test('expression features such as `module.name` affect compatibility and cache keys only when used', async () => {
+test('expression features such as `module.name` do not affect compatibility or cache keys unless they are used', async () => {
   const old = await compiled(`
 params: { node: { default: "\${{ paths.work }}" } }
 modules:

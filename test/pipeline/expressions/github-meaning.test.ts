@@ -69,7 +69,7 @@ test('matrix `include` extends partially matching combinations without overwriti
   ]);
 });
 
-test('a matrix built from an output uses partial matching, unless the run was submitted below level 5', async () => {
+test('a matrix from an output uses partial matching, except on a cluster below level 5', async () => {
   const spec = await compileRun(
     await load(`
 modules:
@@ -117,7 +117,7 @@ test('property lookup in expressions is case-insensitive, but prefers an exact m
   });
 });
 
-test('`--only` selects a map-valued matrix combination by its current or legacy name', async () => {
+test('`--only` selects a matrix combination that contains a map by its current or legacy name', async () => {
   const pipeline = await load(
     JSON.stringify({ modules: { a: { strategy: { matrix: { cc: [gcc, tcc] } }, run: 'x' } } }),
   );

@@ -134,7 +134,7 @@ test("reports an expression passed to a shell that lacks the module's environmen
     assert.equal(unexpandedExpressions(withExpression(`${shell} <<'E'\necho @\nE`)).length, 1);
 });
 
-test('envsubst expands an expression only when called without a list of variables', () => {
+test('an expression passed to envsubst is reported if envsubst has a variable list', () => {
   const count = (command: string): number =>
     unexpandedExpressions(withExpression(`${command} <<'E'\n@\nE`)).length;
   assert.deepEqual([count('envsubst > file'), count("envsubst '$HOME' > file")], [0, 1]);
@@ -200,7 +200,7 @@ test('does not warn about a module if all its expressions can be expanded', asyn
     }
 });
 
-test('an expression in a script written by a service causes a warning, not an error', async () => {
+test('an expression causes a warning, not an error, if a service writes it to a script', async () => {
   const module = { services: { a: { run: "echo 'echo @' > s" } }, run: 'sh s' };
   assert.equal((await load(pipelineOf(module))).origin.doubts.length, 1);
 });

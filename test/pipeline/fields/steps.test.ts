@@ -57,7 +57,7 @@ modules:
   assertReads(named('each'), 'item');
 });
 
-test('steps survive serialisation, and are not sent to older nodes or clusters', async () => {
+test('steps survive serialisation, and require a node and a cluster that support them', async () => {
   const pipeline = await load(`
 params: { n: { type: number, default: 1 } }
 defaults: { run: { shell: sh, working-directory: web } }

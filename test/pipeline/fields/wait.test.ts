@@ -19,7 +19,7 @@ modules:
   c: { wait: { event: scanned } }
   d: { wait: { duration: 90s } }`;
 
-test('every kind of `wait` module has no default timeout and survives serialisation', async () => {
+test('`wait` modules have no default timeout and survive serialisation', async () => {
   const pipeline = await loadPipeline({ text });
   const spec = await compileRun(pipeline);
   assert.deepEqual(

@@ -20,7 +20,7 @@ function directory(t: TestContext, files: Readonly<Record<string, string>>): str
   return root;
 }
 
-test('skips system files in a directory unless they are listed explicitly', async (t) => {
+test('system files in a directory are skipped unless they are listed explicitly', async (t) => {
   const paths = ['x.mov', '.env', '.DS_Store', 'a/._x.mov', 'a/THUMBS.DB', '__MACOSX/x.mov'];
   const root = directory(t, Object.fromEntries(paths.map((path) => [path, ''])));
   const found = async (...given: string[]): Promise<string[]> =>

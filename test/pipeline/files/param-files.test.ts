@@ -334,7 +334,7 @@ test('a file parameter follows a symlink that is named explicitly or points outs
   }
 });
 
-test('recreating identical files changes their recorded timestamps but not the uploaded file list', async (t) => {
+test('touching a file changes its recorded timestamp but not the uploaded file list', async (t) => {
   const { compile, folder } = await bed(t);
   const ref = async (): Promise<FilesRef> =>
     filesOfParam((await compile({ all: 'src' })).params, 'all')!;

@@ -15,7 +15,7 @@ function findsRepository(cwd: string, env: Readonly<Record<string, string>>): bo
 }
 
 test(
-  "git does not discover a repository in a parent of the node's directory [full]",
+  "git does not discover a repository above the node's working directory [full]",
   { skip },
   async (t) => {
     const parent = await home(t);

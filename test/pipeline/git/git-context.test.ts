@@ -101,7 +101,7 @@ modules:
   assert.match((await failure(list, 'PIPELINE_INVALID')).message, /`tags` is not one of/);
 });
 
-test('a new commit affects only the modules that reference the commit', async () => {
+test('a new commit changes the compiled modules only if they read `git.commit`', async () => {
   const after = { ...facts, commit: 'b'.repeat(40) };
   const both = (text: string): Promise<RunSpec[]> =>
     Promise.all([facts, after].map((each) => compiled(text, { git: each })));

@@ -121,7 +121,7 @@ test(
 );
 
 test(
-  'packaging a repository does not write to the checkout, and works across disks [full]',
+  "packaging a repository does not write to the checkout's pack directory [full]",
   { skip },
   async (t) => {
     const top = project(await home(t));
