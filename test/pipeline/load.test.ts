@@ -246,7 +246,7 @@ test('loading a directory loads the pipeline file inside it', async (t) => {
   assert.match(error.message, /the directory contains none of pipeline\.yaml, /);
 });
 
-test('rejects missing, binary and oversized pipeline files', async (t) => {
+test('rejects pipeline files that are missing, too large or not UTF-8', async (t) => {
   const folder = await folderWith(t, {
     'large.yaml': `# ${'x'.repeat(16 * 1024 * 1024)}`,
     'latin.yaml': '',
@@ -271,7 +271,7 @@ test('rejects missing, binary and oversized pipeline files', async (t) => {
   );
 });
 
-test('a pipeline loaded from text cannot refer to files without a base directory', async () => {
+test('a pipeline loaded from text needs a base directory to refer to files', async () => {
   const error = await failure(
     loadPipeline({ text: 'modules: { a: { uses: ./a.ts } }', directory: null }),
     'PIPELINE_INVALID',

@@ -30,7 +30,7 @@ export default definePipeline({ name: path.basename(import.meta.dirname) === '' 
   'wrong.ts': `import { definePipeline } from 'skein';\nexport default definePipeline({ modules: { build: { run: 'a', retri: 3, needs: ['fetch'] } } } as never);\n`,
 };
 
-test('loads a TypeScript pipeline with its own imports and files', async (t) => {
+test('loads a TypeScript pipeline that imports other files', async (t) => {
   const folder = await folderWith(t, files);
   const pipeline = await loadPipeline(folder);
   assert.equal(pipeline.name, 'looped');
@@ -44,7 +44,7 @@ test('loads a TypeScript pipeline with its own imports and files', async (t) => 
   );
 });
 
-test('loads a JavaScript pipeline that is exported directly or as a promise', async (t) => {
+test('loads a JavaScript pipeline that is exported as a promise', async (t) => {
   const folder = await folderWith(t, files);
   assert.equal((await loadPipeline(path.join(folder, 'later.js'))).modules.length, 1);
 });

@@ -66,7 +66,7 @@ test('log entries round-trip, and their encoded size is predicted correctly', ()
   );
 });
 
-test('a follower writes exactly the bytes it received', () => {
+test('decoded log entries are re-encoded to the same bytes', () => {
   fc.assert(
     fc.property(log, (entries) => {
       const bytes = encodeEntries(entries);

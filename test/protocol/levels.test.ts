@@ -62,14 +62,14 @@ const again: Record<string, (bytes: Uint8Array, level: number) => Uint8Array> = 
 
 for (const { commit, level, said } of releases) {
   for (const [kind, rewrite] of Object.entries(again)) {
-    test(`${kind}: the encoding is byte-for-byte compatible with commit ${commit}`, () => {
+    test(`${kind}: data written by an earlier version (commit ${commit}) is re-encoded to the same bytes`, () => {
       assert.ok(said[kind]!.length > 0);
       for (const text of said[kind]!)
         assert.equal(Buffer.from(rewrite(bytesOf(text), level)).toString('base64'), text);
     });
   }
 
-  test(`the handshake message from commit ${commit} is decoded as level ${level}`, () => {
+  test(`a handshake from an earlier version (commit ${commit}) is decoded as level ${level}`, () => {
     assert.equal(decodeHello(bytesOf(said['hello']![0]!)).level, level);
   });
 

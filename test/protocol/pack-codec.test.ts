@@ -23,7 +23,7 @@ test('a batch of files round-trips in order, including markers for missing files
   );
 });
 
-test('a truncated or corrupted batch of files is either rejected or decoded as a different batch', () => {
+test('a truncated or corrupted batch of files is either rejected or decoded within its bounds', () => {
   fc.assert(
     fc.property(files, fc.nat(), fc.nat(255), fc.boolean(), (given, at, byte, cut) => {
       const pack = encodePack(given);

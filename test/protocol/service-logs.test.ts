@@ -36,7 +36,7 @@ function received(level: number): Outcome | undefined {
   return message.type === 'results' ? message.items[0]?.outcome : undefined;
 }
 
-test('service logs are included in messages and snapshots, and their files are retained', () => {
+test("service logs round-trip through messages and snapshots, and are listed among a log's blobs", () => {
   assert.deepEqual(received(5), outcome);
   assert.deepEqual(readLogRef(encodeLogRef(log) as EncodedValue[]), log);
   assert.deepEqual(

@@ -45,7 +45,7 @@ test('key order does not affect the encoding of a run specification', () => {
   );
 });
 
-test('a replica restored in the middle of a run stores an identical record when the run finishes', () => {
+test('a replica that was restored during a run reaches the same state when the run is cancelled', () => {
   for (const each of valid) {
     const cell = new TestCell();
     cell.state = { ...cell.state, hooks: cellHooks };

@@ -39,7 +39,7 @@ const recorded = JSON.parse(
   readFileSync(new URL('released-64ead81.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, Recorded>>;
 
-test('run specifications are encoded and decoded exactly as in commit 64ead81', () => {
+test('run specifications are encoded and decoded exactly as an earlier version recorded them', () => {
   assert.deepEqual(Object.keys(specs), Object.keys(recorded));
   for (const [name, spec] of Object.entries(specs)) {
     const { wire, plain } = recorded[name]!;
@@ -81,7 +81,7 @@ test('a field added to a record is encoded only when set, and round-trips', () =
   }
 });
 
-test('a record field with a default value is always present after decoding', () => {
+test('a missing record field is decoded as its default value', () => {
   const told = struct({ name: text(10), wall: added(1, whole(0, 99), 0) });
   const codec = codecOf(told);
   assert.deepEqual(codec.fields({ name: 'a', wall: 0 }), ['a', 0]);

@@ -28,7 +28,7 @@ const LEVEL_MS = 15_000;
 
 const code = (expected: string) => (error: { code?: string }) => error.code === expected;
 
-test('every node accepts a run, answers queries about it and reports its completion', async () => {
+test('every node accepts a run, detects a duplicate submission and reports the result', async () => {
   const cluster = steadyCluster({ seed: 'api', nodes: 3 });
   const apis = cluster.nodes.map(apiOf);
   for (const api of apis) {
@@ -201,7 +201,7 @@ test('waiting for a run ends when the caller aborts or the node stops', async ()
   await assert.rejects(within(cluster, api.submit(takes(1))), code('NODE_STOPPING'));
 });
 
-test('a submission without a quorum reports an error, and a retry finds the run by its request key', async () => {
+test('a submission fails without a quorum, and a later retry results in exactly one run', async () => {
   const cluster = steadyCluster({ seed: 'no-quorum', nodes: 3 });
   const [node, ...others] = cluster.nodes;
   for (const other of others) cluster.crashNode(other, 'process');

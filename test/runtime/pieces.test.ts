@@ -46,7 +46,7 @@ test('Assembler: evicts the oldest of more than 256 incomplete messages', () => 
   assert.deepEqual(assembler.add('1', 1, 2, bytes(2)), bytes(1, 2));
 });
 
-test('SpecCache: accepts fragments only in order and decodes each run specification once', () => {
+test('SpecCache: accepts the fragments of a run specification only in order', () => {
   const cache = new SpecCache(new FakeContext().context, () =>
     assert.fail('it is small: it is there at once'),
   );
@@ -187,7 +187,7 @@ test('LogClock: jumps forward or pauses to follow a wall clock change while idle
   assert.equal(pass(500, true), 500);
 });
 
-test('LogClock: prefers the time on a majority of nodes to log timestamps and the local clock', () => {
+test('LogClock: follows the majority of nodes instead of the local clock while idle', () => {
   const machine = clocks(20_000 * DAY_MS);
   const clock = new LogClock(machine);
   clock.observe(30_000 * DAY_MS);
@@ -225,7 +225,7 @@ test('LogClock: never returns a time earlier than that of an entry applied after
   );
 });
 
-test('SuspendWatch: reports a blocked process only if the leader stalls for an election timeout', () => {
+test('SuspendWatch: reports a blocked process, but ignores pauses shorter than an election timeout', () => {
   const fake = new FakeContext();
   const told: string[] = [];
   new SuspendWatch(fake.context, {
@@ -248,7 +248,7 @@ test('SuspendWatch: reports a blocked process only if the leader stalls for an e
   assert.match(fake.notes[0]!.message, /was blocked for/);
 });
 
-test('SuspendWatch: reports a system suspend once, to the first caller', () => {
+test('SuspendWatch: reports a system suspend only once', () => {
   const fake = new FakeContext();
   let suspended = 0;
   const watch = new SuspendWatch(fake.context, {

@@ -96,7 +96,7 @@ test('numbers in items and parameters are typed according to the YAML core schem
   assert.deepEqual(received(await compile(fromParam, { x: `[${list.join()}]` })), list);
 });
 
-test('preserving number types requires an up-to-date node, and an older cell causes a warning', async (t) => {
+test('number types require an up-to-date node, and are dropped with a warning in an older cell', async (t) => {
   const compile = await compiler(t);
   const needsTool = ({ modules }: RunSpec): boolean =>
     NUMBER_TYPES_TOOL in modules[0]!.requires.tools;

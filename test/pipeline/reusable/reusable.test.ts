@@ -113,7 +113,7 @@ test('skipping a reusable pipeline also skips its cleanup modules', async (t) =>
   assert.match(conditions.get('b/tell') ?? '', /needs\['b\/pack'\]\.result == 'success'/);
 });
 
-test('item requirements in a reusable pipeline can depend on its parameters', async (t) => {
+test('`requires` in a reusable pipeline can use both its parameters and the current item', async (t) => {
   const pipeline = await loaded(
     t,
     'modules: { a: { uses: ./steps/each.yaml, with: { zone: attic } } }',

@@ -89,7 +89,7 @@ test('strips JSON comments instead of parsing them as YAML', async () => {
   assert.deepEqual(flow.modules[0]?.foreach?.source, { type: 'list', values: ['//host/a', 'b'] });
 });
 
-test('CRLF in a JSON pipeline is passed to the shell only if it is inside a string', async () => {
+test('a JSON pipeline converts CRLF line endings in a script, but keeps CRLF in a printf argument', async () => {
   const command = async (run: string): Promise<unknown> =>
     (await load(JSON.stringify({ modules: { a: { run } } }), 'p.json')).modules[0]?.action;
   assert.deepEqual(await command("set -e\r\necho 'a\r\nb'\r\n"), {

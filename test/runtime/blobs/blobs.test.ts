@@ -227,7 +227,7 @@ test('a replication request for an invalid file list is harmless', () => {
   assert.ok(b.runtime !== undefined);
 });
 
-test('stops reading early if a blob that should be a file list has another format', () => {
+test('refuses to read a huge blob into memory', () => {
   const lab = new Lab('large list', 1);
   const [a] = lab.cluster.nodes as [SimNode];
   const cid = cidOf('manifest', sha256(new Uint8Array(1)));
@@ -302,7 +302,7 @@ test('a background download gives way to an urgent download, then resumes [full]
   lab.until('the copies', () => kept.every((one) => b.blobs.whole.has(one.cid)), 60_000, 10);
 });
 
-test('an urgent download does not wait behind a thousand background downloads', () => {
+test('an urgent download does not wait behind hundreds of background downloads', () => {
   const lab = new Lab('queue', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   // No node has these blobs, so each occupies a fetch slot until it times out.
@@ -323,7 +323,7 @@ test('an urgent download does not wait behind a thousand background downloads', 
   assert.equal(fetch.error, undefined);
 });
 
-test('small blobs survive a power failure if acknowledged, and are discarded if not yet synced', () => {
+test('a small blob survives a power failure if it was synced, and is refetched otherwise', () => {
   for (const durable of [false, true]) {
     const lab = new Lab(`power ${durable}`, 2);
     const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

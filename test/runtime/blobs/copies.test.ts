@@ -225,7 +225,7 @@ test('final artifacts have two recorded replicas when their module succeeds', ()
   assert.equal(lab.cluster.checkers.copies.sentBack, 0, 'the worker knows how many it needs');
 });
 
-test('a node starts the next module while it reports that artifact replication is in progress', async () => {
+test("a node starts its next module while the previous module's artifacts are being replicated", async () => {
   const lab = new Lab('next', 3, 1);
   const { leader } = lab;
   const [one, other] = lab.others(leader);
@@ -339,7 +339,7 @@ test('a departing node transfers files that have no other replica, even for fini
   assert.ok(lab.lastRun.modules[0]!.holders.includes(third.id));
 });
 
-test('a node leaves even if no peer has disk space, and reports the files that are lost', () => {
+test('a node leaves even if no peer has disk space, and logs that its files were not transferred', () => {
   const lab = new Lab('leave now', 3);
   lab.submit(modulesOf(1, SHORT, leaves()));
   lab.until('the end', () => lab.lastRun?.phase === 'succeeded', 20_000);
@@ -537,7 +537,7 @@ for (const what of ['the leader', 'all who had them'] as const) {
   });
 }
 
-test('rebuilds a result reused from a failed run if its artifacts are lost [full]', () => {
+test('a rerun rebuilds a reused result if its artifacts are lost [full]', () => {
   const lab = new Lab('taken over', 3);
   const [source, second] = modulesOf(2, SHORT);
   lab.submit([

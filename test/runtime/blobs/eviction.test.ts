@@ -160,7 +160,7 @@ test('a clock that runs fast does not expire blobs early or prevent eviction to 
   assert.deepEqual(chosen(2 * 86_400_000, 5), ['quota']);
 });
 
-test('evicts caches before other blobs, however recently they were used', () => {
+test('evicts caches before other blobs, even if the caches were used more recently', () => {
   const one = (cid: string, age: number, isCache: boolean): BlobUsage => ({
     blob: { cid: cid as Cid, size: 10, usedAt: NOW - age * RECENT_MS, pinned: false },
     need: undefined,

@@ -116,7 +116,7 @@ test('a partitioned node evicts nothing, because it cannot check which blobs are
   assert.ok(b.blobs.whole.has(old.cid));
 });
 
-test('deletes expired blobs and abandoned downloads, even on a node that stores no log [full]', () => {
+test('deletes expired blobs and abandoned downloads, but keeps pinned blobs [full]', () => {
   const lab = new Lab('expired', 3, { blobRetentionMs: SWEEP_EVERY_MS / 2 });
   const [a] = lab.cluster.nodes as [SimNode];
   const [worker] = lab.cluster.nodes.filter((node) => node.runtime?.replica === undefined);

@@ -142,7 +142,7 @@ test('rejects a file parameter whose blob is missing or has the wrong size', () 
   assert.ok(isSkeinError(noTree.error, 'BLOB_INVALID'));
 });
 
-test("the hash of a module's inputs depends on the content of its files", () => {
+test('a module that reads a submitted file has an input hash', () => {
   const lab = new Lab('hash');
   const node = lab.leader;
   const asked = lab.ask(node, { ...fileRef(lab.put(node, bytes)) });
@@ -209,7 +209,7 @@ test('rejects a bundle that is missing or has the wrong size, and names its sour
   assert.match(wrong.error.message, /^the bundle of steps\.ts: the declared size is 5 bytes/);
 });
 
-test('a module whose input file is lost waits until the file is uploaded again', () => {
+test('a module whose bundle is lost waits until the bundle is uploaded again', () => {
   const lab = new Lab('bundle-lost');
   const cid = lab.put(lab.leader, bytes);
   const spec = calling(cid);

@@ -161,7 +161,7 @@ test('a removed cache stays removed when an offline node returns with a copy', (
   assert.equal(lab.find(b, 'k'), `k on ${c.name}`);
 });
 
-test('a cache lookup waits at most a second for a hung node, and treats a missing file as a miss', () => {
+test('a cache lookup skips an unreachable node, and treats a missing file as a miss', () => {
   const {
     lab,
     nodes: [a, b, c],

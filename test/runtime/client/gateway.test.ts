@@ -149,7 +149,7 @@ test('a write is redirected to the new leader and completes only once', () => {
   assert.deepEqual(fixture.done, [answerOk]);
 });
 
-test('an unanswered write request is resent, and its outcome is reported as unknown on timeout', () => {
+test('an unanswered write is resent, then fails with NO_LEADER or NO_QUORUM', () => {
   const fixture = new Fixture();
   fixture.submit();
   fixture.fake.pass(2200);
@@ -380,7 +380,7 @@ test('removes unknown fields from a large submission before appending it to the 
   assert.ok(Buffer.concat(parts).equals(bytes));
 });
 
-test('scans a large submission incrementally in a mixed-version cluster', () => {
+test('a large submission is converted for older nodes without blocking the event loop', () => {
   const fixture = new Fixture();
   const commands: Command[] = [];
   fixture.leader = {
@@ -546,7 +546,7 @@ test('a node answers a read request in several parts, or replies that it is not 
   );
 });
 
-test('a slow read request is resent, but is answered only once', () => {
+test('a repeated read request is ignored while its reply is still being sent', () => {
   const fixture = new Fixture();
   fixture.fake.holdsMessages = true;
   fixture.answer = 'x'.repeat(2.5 * SLICE_BYTES);

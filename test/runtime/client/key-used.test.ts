@@ -33,7 +33,7 @@ test('duplicate request detection ignores the pipeline file, which early version
   assert.ok(!isSame(kept, await specOf('modules: { a: { run: make all } }')));
 });
 
-test('duplicate request detection distinguishes runs with different conditions', async () => {
+test('duplicate request detection compares the commands of conditional modules', async () => {
   const text = 'modules: { a: { run: make, if: true } }';
   assert.ok(isSame(await specOf(text), await specOf(text)));
   assert.ok(!isSame(await specOf(text), await specOf(text.replace('make', 'test'))));

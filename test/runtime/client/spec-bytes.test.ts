@@ -36,7 +36,7 @@ test('rejects `if` conditions and retry filters until all members support them',
   assert.ok(bytesAt(1, {}) instanceof Uint8Array);
 });
 
-test('rejects repeated reusable pipelines and inputs from several modules until all members support them', () => {
+test('rejects the features used by a matrix of reusable pipelines until all members support them', () => {
   const files = {
     inputs: [0, 1].map((from) => ({ variable: 'LOGS', module: from, output: 'log' })),
     outputs: [],

@@ -52,7 +52,7 @@ class Fixture {
   }
 }
 
-test('a discovered cell is announced immediately in a small cluster, but after a delay in a large cluster', () => {
+test('a node announces its cell immediately in a small cluster, and after a delay in a large one', () => {
   const few = new Fixture(100);
   few.cell = cell;
   few.discovery.publishIfChanged();

@@ -136,7 +136,7 @@ test('an API token cannot access HTTP workers that were registered with another 
   assert.deepEqual(await call((end) => other.list(end)), []);
 });
 
-test('a module that never reached its HTTP worker is requeued without being counted as lost [full]', async () => {
+test('a module that never reached its HTTP worker is requeued, but does not count as lost [full]', async () => {
   const { submit, register, poll, pass, workers, record, call, via } = setUp('closed');
   await register('w');
   const closed = workers().poll({ worker: 'w', waitMs: 20_000 }, () => assert.fail('answered'));

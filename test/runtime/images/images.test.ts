@@ -136,7 +136,7 @@ test('an image layer that was damaged on disk is fetched again [full]', () => {
   assert.equal(lab.ensure(lab.b, image).type, 'ready');
 });
 
-test('when over the limit, the least recently used container images are evicted after a grace period [full]', () => {
+test('excess container images are evicted after a grace period, least recently used first [full]', () => {
   const lab = new Engines();
   const images = Array.from({ length: IMAGE_COPIES_MAX + 2 }, (_, at) => {
     const image = lab.build(lab.a, [`layer ${at}`]);

@@ -79,7 +79,7 @@ class Bench {
   }
 }
 
-test('the leader records a checkpoint once it is replicated, then replicates the newest checkpoint', () => {
+test('the leader records a checkpoint once it is replicated, then skips to the newest one', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   for (const n of [1, 2, 3]) bench.came(claim!, n);
@@ -112,7 +112,7 @@ test('a checkpoint is accepted with one replica if no other node can store it', 
   assert.deepEqual([bench.asked.length, bench.kept], [0, [files(1), files(2)]]);
 });
 
-test('when an execution ends, its newest checkpoint is recorded first and replication stops', () => {
+test('when an execution ends, its newest checkpoint is recorded without waiting for replication', () => {
   const bench = new Bench();
   const [claim] = bench.begin();
   bench.came(claim!, 1);

@@ -33,7 +33,7 @@ function after(times: number): CellState {
   return { runs } as unknown as CellState;
 }
 
-test('fails a module after it runs out of resources on several nodes', () => {
+test('fails a module that repeatedly runs out of resources', () => {
   const result = item('NODE_EXHAUSTED', 1, 'head: no space left\n');
   for (let times = 0; times < EXHAUSTED_MAX - 1; times++)
     assert.equal(attributeExhaustion(after(times), result), result);
@@ -47,7 +47,7 @@ test('fails a module after it runs out of resources on several nodes', () => {
   );
 });
 
-test('resource exhaustion handling ignores unrelated failures and executions that never started', () => {
+test('the limit on out-of-resources requeues ignores other failures and executions that never started', () => {
   for (const result of [item('MODULE_EXIT', 1, 'x'), item('NODE_EXHAUSTED', null, '')])
     assert.equal(attributeExhaustion(after(EXHAUSTED_MAX), result), result);
 });

@@ -109,7 +109,7 @@ test('the leader stops requesting files that were lost when a node left', () => 
   assert.equal(background?.urgent, false);
 });
 
-test('when a node leaves, only files without another replica are copied urgently', () => {
+test('when a node leaves, its files are copied urgently, and other files in the background', () => {
   const bench = new Bench('a', 'b', 'c');
   const over = bench.cell.submit([module('m', [], leaves)]);
   bench.made(over, 'x', 'a');
@@ -282,7 +282,7 @@ test('rebuilds an artifact after a minute if no node can finish copying it', () 
   assert.equal(bench.cell.module(run, 0).phase, 'ready');
 });
 
-test('discards an unconfirmed replica only if its node is connected', () => {
+test('a holder that does not confirm its replica is dropped, unless it is disconnected', () => {
   const bench = new Bench('a', 'b');
   bench.made(bench.cell.submit(cached), 'x', 'a');
   const run = reuse(bench);

@@ -208,7 +208,7 @@ test('an assignment queued on a slow link is not sent if its claim has already e
   );
 });
 
-test('a module that one node rejects is immediately rescheduled on another node', () => {
+test('a module is rescheduled immediately if its node is drained before the claim commits', () => {
   const fixture = new Fixture();
   fixture.leader.sessions.get(fixture.sessions[1])!.load = 1;
   const held: { command: Command; done: ProposalDone | undefined }[] = [];
@@ -228,7 +228,7 @@ test('a module that one node rejects is immediately rescheduled on another node'
   );
 });
 
-test('the leader resends an assignment only if a later keepalive does not list its claim', () => {
+test('the leader resends an assignment if a later keepalive does not list its claim', () => {
   const { fixture, claim } = claimed();
   fixture.keepalive(fixture.sessions[0]);
   assert.equal(fixture.take('assign').length, 0, 'it may still be on its way');
@@ -240,7 +240,7 @@ test('the leader resends an assignment only if a later keepalive does not list i
   assert.equal(fixture.take('assign').length, 0);
 });
 
-test("the leader accepts a keepalive only from the session's node, and only while its own lease is valid", () => {
+test('the leader rejects a keepalive from the wrong node, and does not reply without a valid lease', () => {
   const { fixture } = claimed();
   fixture.keepalive(fixture.sessions[0], [], two);
   assert.deepEqual(
@@ -305,7 +305,7 @@ test('the leader tells a worker to stop if it requests the specification for a c
   );
 });
 
-test('the leader accepts a result from the node that holds the claim', () => {
+test('the leader accepts a result only from the node that holds the claim', () => {
   const { fixture, claim } = claimed();
   const item: ResultItem = {
     ...claim,
@@ -345,7 +345,7 @@ test('a session without keepalives expires after its TTL, excluding time when th
   assert.equal(fixture.commands('sessionExpire').length, 2);
 });
 
-test("a disconnected node's non-exclusive modules are requeued unless it responds within the grace period", () => {
+test("a disconnected node's module is requeued unless the node responds within the grace period", () => {
   const { fixture, claim } = claimed();
   const { socketGraceMs } = fixture.fake.context.timing;
   fixture.leader.peerDown(one);

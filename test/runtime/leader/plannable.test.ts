@@ -33,7 +33,7 @@ test("the planner prefers the leader's node when nodes are otherwise equal", () 
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'nobody'), 'a', 'the oldest session');
 });
 
-test('the planner prefers another node to the leader if it has more free capacity or much lower load', () => {
+test('the planner prefers a node with more free capacity or much lower load than the leader', () => {
   assert.equal(first({ a: 1, b: 1, c: 1 }, 'b', 'b'), 'a');
   assert.equal(first({ a: 2, b: 2, c: 0.3 }, 'b'), 'c');
   assert.equal(first({ a: 1.5, b: 2, c: 1.4 }, 'b'), 'c');
@@ -52,7 +52,7 @@ test('the planner skips nodes that are stopping, are offline or have had their c
   );
 });
 
-test('after a session from an earlier term ends, a new leader assigns work only to nodes that have responded', () => {
+test('once an inherited session ends, a new leader assigns work only to nodes that have responded', () => {
   const cell = new TestCell();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => cell.open(name));
   const sessions = new LeaderSessions();

@@ -96,7 +96,7 @@ test('a restarted worker ignores a reply addressed to its previous process', () 
   assert.ok(after.outbox.empty);
 });
 
-test('a worker resends results to a new leader immediately, but never to another cell', () => {
+test('a worker can resend its pending results immediately, or discard them', () => {
   const { fake, outbox, sent } = outboxes();
   outbox.add(item(1));
   fake.pass();
@@ -172,7 +172,7 @@ test('results that arrive together share one log entry, but each sender gets its
   assert.equal(told[1], 'settled 3');
 });
 
-test('a deposed or stopping leader does not acknowledge a result, so the worker resends it', () => {
+test('a deposed or stopping leader does not acknowledge results', () => {
   const { fake, intake, proposed } = intakes();
   const answers: (readonly ResultVerdict[])[] = [];
   intake.add([item(1)], (verdicts) => answers.push(verdicts));

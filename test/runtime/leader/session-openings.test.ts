@@ -161,7 +161,7 @@ test("the leader refuses a session request that uses another node's ID or comes 
   assert.equal(fixture.proposed.length, 0);
 });
 
-test('the leader does not confirm a session if it lacks or is releasing the planner lease', () => {
+test('the leader does not confirm a session if its own lease has expired or the session is expiring', () => {
   const fixture = new Fixture();
   fixture.ask(1);
   fixture.commit(0);

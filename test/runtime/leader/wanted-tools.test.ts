@@ -11,7 +11,7 @@ const needing = (
   more: ModuleSketch = {},
 ): ReturnType<typeof module> => module('a', [], { ...more, requires: { tools } });
 
-test('the leader lists each tool that a run requires once, until the run ends', () => {
+test('a required tool is listed once, and is removed when its run ends', () => {
   const cell = new TestCell();
   const wanted = (): string[] =>
     wantedTools(cell.state).map(({ name, withVersion }) => (withVersion ? `${name} ?` : name));

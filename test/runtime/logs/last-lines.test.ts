@@ -214,7 +214,7 @@ test('tailing a very long line returns its last MiB without splitting a characte
   assert.match(text, /^ü+$/);
 });
 
-test('following a module log streams new output after the tail and reports gaps', () => {
+test('tailing a module log reports every execution, including lost ones', () => {
   const lab = new Lab([
     { state: 'lost', text: '', cut: 0 },
     { state: 'ended', text: lines(3, 9), cut: 0 },

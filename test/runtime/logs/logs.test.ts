@@ -344,7 +344,7 @@ test("when a worker dies, a log reader sees a gap followed by the next execution
   for (const text of reader.texts()) expectedLines(text);
 });
 
-test('log streaming resumes after a reconnect and pauses while the reader is stalled', () => {
+test('log streaming pauses while the reader is stalled, and can resume from an offset on another node', () => {
   const lab = new Lab('resume', 3);
   const worker = lab.begin({ kind: 'ok', durationMs: 60_000 });
   const [watcher] = lab.others(worker);

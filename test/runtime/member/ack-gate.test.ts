@@ -63,7 +63,7 @@ function inSync(): {
   };
 }
 
-test('the leader does not delay replies for a standby that lags by an election timeout', () => {
+test('the leader stops waiting for a standby after an election timeout, until it catches up', () => {
   const { gate, match, released, commit } = inSync();
   commit(11);
   gate.check(E - 1);

@@ -163,7 +163,7 @@ test('the leader does not delay commit updates while a read is pending', () => {
   );
 });
 
-test('the leader briefly batches entries for a follower outside the commit quorum', () => {
+test('the leader briefly delays entries for a follower that is not needed for the quorum', () => {
   const leader = inChain();
   assert.deepEqual(leader.pass(leader.waitMs - 1), []);
   assert.deepEqual(leader.step(a), ['a 1']);
@@ -192,7 +192,7 @@ test('Raft messages are not batched when commits are rare, both followers are ne
   }
 });
 
-test('every member learns of a new run within a millisecond', () => {
+test('delayed entries are sent within a millisecond of a run being submitted', () => {
   const leader = inChain();
   leader.turn(() => leader.commit([a], [submitted]));
   assert.deepEqual(leader.step(a), ['a 1']);

@@ -66,7 +66,7 @@ test('a chunk request does not time out while it is queued behind another respon
   assert.deepEqual(one.ends, ['first stalled', 'second stalled']);
 });
 
-test('retries a lost chunk request even if the source node is busy', () => {
+test('a lost chunk request times out even while the source node is sending other chunks', () => {
   const one = new Fixture();
   one.ask('first');
   one.ask('lost');

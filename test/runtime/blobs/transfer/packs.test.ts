@@ -99,7 +99,7 @@ test('a batch download switches to another node when its source dies', () => {
   lab.assertAll(fetches, 60_000);
 });
 
-test('downloads files individually if a batch request fails, and tries batching again later', () => {
+test('downloads files individually if a batch request is not answered, and tries batching again later', () => {
   const lab = new PackLab('silent', [0]);
   const { blobs } = lab.cluster.nodes[0]!.runtime!;
   const receive = blobs.receive.bind(blobs);
@@ -118,7 +118,7 @@ test('downloads files individually if a batch request fails, and tries batching 
   assert.ok(lab.said.get('wantPack')! > asked);
 });
 
-test('stops sending batch requests to a node that does not have the files', () => {
+test('a download still uses batches if one of the listed holders does not have the files', () => {
   const lab = new PackLab('hearsay', [0], undefined, 3000);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
   let came = 0;
@@ -162,7 +162,7 @@ test('an urgent download does not wait for background batch downloads', () => {
   lab.until('what is waited for', () => came === waited.length, RESPONSE_STALL_MS / 2);
 });
 
-test('a node holds only one file batch or manifest in memory per requester', () => {
+test('a node does not load all requested file batches or manifests into memory at once', () => {
   const asker = nodeId('asker');
   const sent: Extract<BlobMessage, { type: 'piece' }>[] = [];
   const fake = new FakeContext();
@@ -204,7 +204,7 @@ test('a node holds only one file batch or manifest in memory per requester', () 
   assert.ok(loaded <= 2, `${loaded} manifests`);
 });
 
-test('a blob is not stored if its download is cancelled, but can be fetched again later', () => {
+test('cancelling downloads stops the transfer, and the blobs can be fetched again later', () => {
   const lab = new PackLab('back');
   const { blobs } = lab.wanter.runtime!;
   const takeBack = new Map<Cid, () => void>();

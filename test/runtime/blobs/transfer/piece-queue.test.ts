@@ -20,7 +20,7 @@ function pieceOf(id: number, rawBytes: number | null, bytes = Uint8Array.of(id &
   return { type: 'piece', id, offset: 0, total: BLOB_PIECE_BYTES, bytes, rawBytes };
 }
 
-test('compressed blob messages are delivered intact and in order, at most one per event loop iteration', () => {
+test('compressed blob messages are delivered in order, with a size limit per event loop iteration', () => {
   const raw = fc.oneof(
     fc.constant(null),
     fc.integer({ min: 2, max: BLOB_PIECE_BYTES }),

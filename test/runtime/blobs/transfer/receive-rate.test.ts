@@ -87,7 +87,7 @@ test('throughput measurement ignores short responses and stops timing abandoned 
   assert.equal(one.rate, RATE_SAMPLE_BYTES * 10);
 });
 
-test('the planner treats nodes on the same network as equally fast', () => {
+test('similar throughput estimates are rounded to the same value', () => {
   assert.deepEqual(
     [0, 1, 118_000_000, 112_000_000, 60_000_000].map(coarse),
     [0, 1, 117_440_512, 117_440_512, 58_720_256],

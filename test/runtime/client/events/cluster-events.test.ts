@@ -16,7 +16,7 @@ const words = (event: Told): string =>
     ? [event.type, event.change, ...event.nodes, event.note].join(' ').trim()
     : `${event.type} ${event.phase}`;
 
-test('cluster events are delivered in a consistent order, and can be filtered by run', () => {
+test('cluster events are delivered in order, and a subscriber can choose to receive only run events', () => {
   const cell = new TestCell();
   const feed = new EventFeed();
   const push = (): void => feed.push(cell.index, cell.events, cell.state);

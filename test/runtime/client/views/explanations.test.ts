@@ -76,7 +76,7 @@ test('a run paused on one node appears paused everywhere, and can be resumed on 
   await assert.rejects(within(cluster, apis[0]!.pause('nothing')), code('RUN_NOT_FOUND'));
 });
 
-test('a module of a cancelled run reports its remaining grace period', async () => {
+test('a module in a cancelled run reports its remaining grace period', async () => {
   const cluster = steadyCluster({ seed: 'grace', nodes: 3 });
   const api = apiOf(cluster.nodes[1]!);
   const stubborn = module('a', [], { action: { type: 'run', command: 'late 600000' } });
@@ -91,7 +91,7 @@ test('a module of a cancelled run reports its remaining grace period', async () 
   assert.equal((await within(cluster, api.explain(runId, 'a'))).summary, 'the run was cancelled');
 });
 
-test('pausing the queue blocks new work, survives a leader change and is shown in every status view', async () => {
+test('a queue pause blocks new work, survives a leader change and appears in the status', async () => {
   const cluster = steadyCluster({ seed: 'pause-queue', nodes: 3 });
   const [node] = cluster.nodes.filter((other) => other !== leaderOf(cluster));
   const api = apiOf(node!);
@@ -124,7 +124,7 @@ test('pausing the queue blocks new work, survives a leader change and is shown i
   assert.equal((await within(cluster, api.resumeQueue())).changed, false);
 });
 
-test('every node reports when a mutex or an unavailable node is blocking a module', async () => {
+test('every node explains that a module is blocked by a mutex or needs too many CPU slots', async () => {
   const cluster = steadyCluster({ seed: 'explain', nodes: 5 });
   const apis = cluster.nodes.map(apiOf);
   const { slots } = apis[0]!.nodes()[0]!.capabilities;
@@ -225,7 +225,7 @@ test('reports why a run is waiting even though all its results are cached', () =
   );
 });
 
-test('no nodes are listed in the explanation of why a `wait` module is pending', async () => {
+test('the explanation for a pending `wait` module lists no nodes', async () => {
   const cluster = steadyCluster({ seed: 'closed-wait', nodes: 1 });
   const api = apiOf(cluster.nodes[0]!);
   const wait = { kind: 'event', event: 'go', message: '', durationMs: 0 } as const;
