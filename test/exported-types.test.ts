@@ -40,7 +40,7 @@ const conflicts: Readonly<Record<string, Partial<Record<'creates' | 'receives', 
 };
 
 for (const [commit, expected] of Object.entries(conflicts))
-  test(`no exported member was removed or became required since ${commit} [full]`, (t) => {
+  test(`no exported member has been removed or made required since commit ${commit} [full]`, (t) => {
     const { folder, skip } = releasedSource(commit, 'src', 'package.json');
     if (skip !== undefined) return t.skip(skip);
     const files = [join(folder, 'src/index.ts'), join(root, 'src/index.ts')] as const;

@@ -67,7 +67,7 @@ async function keepsImages(t: TestContext): Promise<void> {
 
 if (boxEngine === undefined)
   test(
-    "the image tests pass with containerd's image store",
+    "keeps container images in containerd's image store",
     { skip: skipUnlessBox('containerd') },
     () => testInBox('containerd', import.meta.filename),
   );

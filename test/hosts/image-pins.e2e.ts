@@ -15,7 +15,7 @@ const build = (number: number): string =>
 const report = 'echo "build=$BUILD" >> "$SKEIN_OUTPUT"';
 
 if (boxEngine === undefined)
-  test('the image pinning tests pass on Docker', { skip: skipUnlessBox('docker') }, () =>
+  test('pins container images with Docker', { skip: skipUnlessBox('docker') }, () =>
     testInBox('docker', import.meta.filename),
   );
 else

@@ -94,7 +94,7 @@ test('images are transferred between Docker and podman', { skip }, async (t) => 
   });
 
   await t.test(
-    'a newer image built on another host is used without changing the local tag',
+    'a host uses a newer image from another host without changing its local tag',
     async () => {
       const idInDocker = (): Promise<string> => docker.run('docker images -q app:dev');
       const own = await idInDocker();

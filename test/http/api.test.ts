@@ -121,7 +121,7 @@ test('the submit endpoint accepts pipeline text, and reports error locations', a
 
 const blobName = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy';
 
-test('reports the path of every invalid field in a request body', async () => {
+test('reports the path of an invalid field in a request body', async () => {
   const { request } = testServer();
   const good = fakeSpec();
   const change = (at: number, patch: object): unknown => ({
@@ -396,7 +396,7 @@ test('counts runs by phase and groups them by pipeline', async () => {
   assert.equal((await request({ url: `${runs}?group=size` })).statusCode, 400);
 });
 
-test('the cancel and drain endpoints accept any form of empty request body', async () => {
+test('the cancel and drain endpoints accept an empty request body', async () => {
   const { api, request } = testServer();
   await api.submit(fakeSpec());
   assert.equal(
@@ -640,7 +640,7 @@ test('returns 400 for arbitrary text or binary bodies', async () => {
   );
 });
 
-test('every request body that matches the schema is a valid run specification', () => {
+test('the request schema accepts a valid run specification unchanged', () => {
   const checked: RunSpec = runSpecSchema.parse(fakeSpec());
   assert.deepEqual(checked, fakeSpec());
 });

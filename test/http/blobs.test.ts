@@ -186,7 +186,7 @@ test("a pipeline submitted as text can use uploaded files, but not the node's lo
   assert.equal(problemSchema.parse((await submit(`blob:${cid}x`)).json()).code, 'BLOB_INVALID');
 });
 
-test('a blob request returns 202 until the node has fetched the blob', async () => {
+test('fetching a blob returns 202 if the blob has not arrived yet', async () => {
   const { request } = testServer();
   const answer = await request({
     method: 'POST',
@@ -410,7 +410,7 @@ test('parses a batch upload regardless of chunk boundaries, and rejects truncate
   );
 });
 
-test('a batch download returns small files in order, and reports those that are too large', async () => {
+test('a batch download returns small files in order, and rejects large ones', async () => {
   const { request } = testServer();
   const files = ['three', '', 'one', 'three'].map((text) => Buffer.from(text));
   const { blobs } = blobPackSchema.parse(

@@ -96,7 +96,7 @@ test('reassigns the job of an unresponsive agent, and rejects its late result [f
   assert.deepEqual([beat.statusCode, beat.body], [200, '']);
 });
 
-test("the compatibility API prevents claiming a job accidentally or with another agent's token [full]", async () => {
+test("the compatibility API rejects accidental claims and requests with another agent's token [full]", async () => {
   const call = accessCluster('compat-guards', 1).servers[0]!;
   const [own, other] = [
     await createToken(call, 'own', 'worker'),

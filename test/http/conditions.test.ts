@@ -26,7 +26,7 @@ test('ignores a malformed Range header and rejects a range past the end of the f
     assert.equal(part(range), 'none', range);
 });
 
-test('any Range header yields a range within the file', () => {
+test('a parsed byte range never extends beyond the file', () => {
   fc.assert(
     fc.property(
       fc.oneof(fc.string(), fc.stringMatching(/^bytes=\d{0,4}-\d{0,4}$/)),

@@ -40,7 +40,7 @@ test('rejects an unknown Host header to prevent DNS rebinding', async () => {
   }
 });
 
-test("a Host header with the node's name in a local domain is accepted only with credentials", async () => {
+test('requests to a local domain name such as server.lan require a token', async () => {
   const { request } = testServer({
     allowedHosts: ['Server', 'nas.local', '127.0.0.1'],
     token: 'secret',

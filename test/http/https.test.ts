@@ -232,7 +232,7 @@ test('reads certificate fingerprints from the command line or the environment, a
     assert.throws(() => pinnedFingerprints([text], env), { code: 'OPTION_INVALID' });
 });
 
-test('reloads a renewed certificate only after its key is also replaced', async (t) => {
+test('a renewed certificate is not loaded until its key is also replaced', async (t) => {
   const [{ url, cert, key, pin, notes }, renewed] = [await listen(t), certificateIn(t)];
   copyFileSync(renewed.cert, cert);
   await clientOf([url], pin).request('GET', STATUS);

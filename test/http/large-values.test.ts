@@ -10,7 +10,7 @@ import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { accessCluster, OWNER } from './access-cluster.ts';
 
-test('stores a 1 MiB value from an HTTP worker, and reports when the value is lost [full]', async () => {
+test('stores a 1 MiB value from an HTTP worker, and reports an error if it is later lost [full]', async () => {
   const { cluster, servers } = accessCluster('large-values', 1);
   const get = (path: string) => servers[0]!(OWNER, `GET /api/v1/runs/latest${path}`);
   const post = (path: string, payload: object) =>

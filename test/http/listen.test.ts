@@ -135,7 +135,7 @@ test('serves HTTP on an already bound socket, and leaves the socket open on clos
   assert.equal(server.listenerCount('connection'), 0);
 });
 
-test('the event stream sends past events, live events, the final run and an end marker', async (t) => {
+test("a run's event stream sends past events, live events and the final state, and can be resumed", async (t) => {
   const { api, listener } = await listen(t);
   const { runId } = await api.submit(fakeSpec({ a: [] }));
   const stream = await open(`${listener.url}/api/v1/runs/7f/events?after=0`);
@@ -189,7 +189,7 @@ test('the event stream limits concurrent clients and cleans up after disconnecte
   for (const one of all) one.request.destroy();
 });
 
-test('closing the server ends event streams without waiting for idle connections', async (t) => {
+test('closing the server ends open event streams', async (t) => {
   const { listener } = await listen(t);
   const stream = await open(`${listener.url}/api/v1/events`);
   await listener.close();
@@ -229,7 +229,7 @@ test('an event stream client is disconnected if it reads nothing for a whole kee
   assert.equal(reason, 'slow');
 });
 
-test('keep-alive comments hold an idle event stream open', async () => {
+test('an idle event stream sends keep-alive comments', async () => {
   const through = new PassThrough();
   const response = Object.assign(through, {
     writeHead: () => through,

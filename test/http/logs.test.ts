@@ -287,7 +287,7 @@ test('rejects new log streams when too many are open', async (t) => {
   for (const response of open) response.destroy();
 });
 
-test('the progress response matches its schema, and an unknown run has no progress', async () => {
+test('the progress endpoint matches its schema, and returns 404 for an unknown run', async () => {
   const { api, request } = await withRun();
   api.progressNow = {
     etaMs: 250_000,

@@ -11,7 +11,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { load } from '../pipeline/helpers.ts';
 import { testServer } from './support.ts';
 
-test('a leader on an older version can run selected foreach items but does not support dry runs [full]', async () => {
+test('a leader on an older version accepts --only for foreach items, but rejects dry runs [full]', async () => {
   const scene = new Scene({ seed: 'older', mutants: new Set() }, { nodes: 3, level: 5 });
   scene.form();
   const upgraded = scene.cluster.nodes.find((node) => node !== scene.leader)!;

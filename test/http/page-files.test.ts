@@ -7,7 +7,7 @@ import fastify from 'fastify';
 import { webUiRoutes } from '../../src/http/server/web-files.ts';
 import { folderWith } from '../pipeline/helpers.ts';
 
-test('a request during a package update gets the new web UI shortly afterwards', async (t) => {
+test('the web UI recovers after it is requested in the middle of a package update', async (t) => {
   const folder = await folderWith(t, { 'files.json': '["index.html"]', 'index.html': 'old' });
   const app = fastify();
   t.after(() => app.close());

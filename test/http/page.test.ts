@@ -63,7 +63,7 @@ test("a run's page preloads its modules for authenticated users", async () => {
   assert.equal(await linkOf('/runs', { authorization }), undefined);
 });
 
-test('serves only web UI assets, with hashed names and immutable caching', async () => {
+test('serves web UI assets with immutable caching, and no other files', async () => {
   const { request } = testServer({ pageFolder: folder });
   const program = await request({ url: '/page/page-AB12.js' });
   assert.equal(program.body, 'program');

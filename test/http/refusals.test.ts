@@ -13,7 +13,7 @@ function poster() {
     call(OWNER, `POST ${path}`, { payload, headers: { 'content-type': 'application/json' } });
 }
 
-test('deeply nested JSON causes a client error unless the route ignores the request body', async () => {
+test('rejects deeply nested JSON unless it is in an ignored field', async () => {
   const post = poster();
   for (const depth of [3000, 7000, 100_000]) {
     const deep = `{"a":${'['.repeat(depth)}${']'.repeat(depth)}}`;

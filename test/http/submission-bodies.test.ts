@@ -55,7 +55,7 @@ test('a request body that times out in the queue is discarded with a retryable e
   assert.equal((await send(4 * MIB)).state, 'received');
 });
 
-test('a stalled upload loses its reserved capacity only when another upload is waiting', async (t) => {
+test('a stalled upload keeps its reserved capacity until another upload needs it', async (t) => {
   const send = uploads(t);
   await send(0, 4 * MIB);
   const stalled = await send(MIB, 4 * MIB);

@@ -36,7 +36,7 @@ for (const [level, written, policy] of [
   [6, /^200 {"policy":"packed"}/, 'packed'],
   [5, /^503 .*placement policies need protocol level 6/, 'least-loaded'],
 ] as const)
-  test(`requesting the pack placement policy at level ${level} results in ${policy}`, async () => {
+  test(`requesting packed placement at level ${level} results in the ${policy} policy`, async () => {
     const cluster = steadyCluster({ seed: 'placement', nodes: 1, level });
     const { request } = testServer({ api: createNodeApi(cluster.nodes[0]!.runtime!) });
     const send = async (method: 'GET' | 'PUT', payload?: object): Promise<string> => {

@@ -5,7 +5,7 @@ import { writtenCommand } from '../../src/http/views/written-command.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { load } from '../pipeline/helpers.ts';
 
-test("a module's displayed command does not include its working directory [full]", async () => {
+test("a module's command and working directory are displayed separately [full]", async () => {
   const pipeline = await load(`
 params: { app: { default: web } }
 modules:

@@ -146,7 +146,7 @@ test('an imported module stops at a GitHub action that cannot be translated exac
     assert.match(String(imported(steps).module.todo), reason);
 });
 
-test('a download of an artifact uploaded by several matrix jobs is marked as needing attention', () => {
+test('the importer flags an artifact download if several matrix jobs upload the artifact', () => {
   const steps = `${use('actions/upload-artifact', 'path: x')}, ${use('actions/download-artifact')}`;
   const { module } = imported(steps, 'strategy: { matrix: { os: [a, b] } },');
   assert.match(String(module.todo), /several combinations/);

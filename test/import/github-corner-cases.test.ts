@@ -41,7 +41,7 @@ function withAction(t: TestContext, caller: object, step: object): ReturnType<ty
   return imported(t, { jobs: { a: job } }, { 'act/action.yml': { inputs: { word: {} }, runs } });
 }
 
-test('skips a job that runs only on failure and has no dependencies', async (t) => {
+test('an imported job never runs if it requires a failure but has no dependencies', async (t) => {
   for (const condition of ['failure()', 'cancelled()', '!success()'])
     assert.match(
       (await imported(t, { jobs: { a: { ...JOB, if: condition } } })).yaml,

@@ -92,7 +92,7 @@ test('only values listed in the GitHub workflow can be interpolated as shell cod
   });
 });
 
-test('[full] an inexactly translated GitHub step is flagged, and the pipeline stays valid', async () => {
+test('[full] the importer flags a GitHub step that it cannot translate exactly, and the pipeline stays valid', async () => {
   const cases: [object, RegExp][] = [
     [{ run: '@{{ inputs.text }}' }, /would be run as code/],
     [{ run: 'a && @{{ steps.first.outputs.command }}' }, /would be run as code/],

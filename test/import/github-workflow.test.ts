@@ -61,7 +61,7 @@ test('an imported workflow runs only for refs that match its triggers [full]', (
   }
 });
 
-test('a workflow triggered by release deletion does not run for every tag', () => {
+test('the importer flags a workflow that is triggered by deleting a release', () => {
   const { attention } = imported(`on: { release: { types: [deleted] } }\n${job('name: A')}`);
   assert.match(attention, /`types` of `release`/);
 });
@@ -95,7 +95,7 @@ test('GITHUB_EVENT_NAME is derived from the branch even if no condition reads th
   assert.deepEqual(['main', 'topic'].map(eventOn), ['push', 'pull_request']);
 });
 
-test('an imported workflow derives its event from github_ref and rejects events without a required payload [full]', async () => {
+test("an imported workflow derives its event from github_ref, and fails if it needs that event's payload [full]", async () => {
   const on = 'on: { push: { branches: [main] }, pull_request: null, release: null }';
   const text = `${on}\n${job("if: github.event_name == 'push'")}`;
   for (const [branch, ref, event] of [
@@ -130,7 +130,7 @@ test('an event with a path filter requires the github_paths_match parameter [ful
   assert.equal(await matches({ github_ref: 'refs/tags/v1' }), true);
 });
 
-test("the webhook suggested on import matches the workflow's filters, fetch depth and event", async () => {
+test("the importer suggests a webhook that matches the workflow's filters, fetch depth and event", async () => {
   const { yaml } = imported(`on: { push: { branches-ignore: [wip] }, workflow_dispatch: null }
 jobs:
   a:
@@ -216,7 +216,7 @@ test('each matrix combination requires the OS, architecture and labels of its ru
   ]);
 });
 
-test('only jobs that run directly on GitHub-hosted runners are prevented from modifying the node', () => {
+test('the importer flags a `sudo` command unless the job is self-hosted or uses a container', () => {
   const of = (keys: string): [Json | undefined, boolean] => {
     const { a } = imported(`jobs: { a: { ${keys}, steps: [{ run: sudo apt-get install x }] } }`);
     return [a['home'], 'todo' in a];

@@ -179,7 +179,7 @@ manual: { extends: .deploy, rules: [{ when: manual }] }`);
   });
 });
 
-test('a secret used in several GitLab environments is marked as needing attention on import', () => {
+test('the importer flags a secret that is used in several GitLab environments', () => {
   const stops = (other: string, name: string): boolean =>
     'todo' in
     imported(`a: { script: deploy $${name}, environment: live }
@@ -202,7 +202,7 @@ test('.pre and .post jobs run only if another job runs', () => {
   assert.equal(imported(`${edges}\na: { script: ls }`).modules['workflow'], undefined);
 });
 
-test('an imported GitLab pipeline fails if a job depends on a job excluded by its rules', () => {
+test('an imported GitLab pipeline fails if `rules` exclude a job that another job needs', () => {
   const { modules } = imported(`a: { script: ls, rules: [{ if: $A }] }
 implied: { script: ls, needs: [a], rules: [{ if: $A == "x" }] }
 b: { script: ls, needs: [a] }`);
@@ -300,7 +300,7 @@ test('an unsupported GitLab feature blocks either the affected module or the who
     assert.ok('todo' in imported(`${keys}\na: { script: ls }`), keys);
 });
 
-test('a PowerShell script is not run in bash', () => {
+test('the GitLab importer flags a PowerShell script', () => {
   const stops = (script: string): boolean =>
     'todo' in imported(`a: { script: ${JSON.stringify(script)} }`).modules['a']!;
   assert.ok(stops('cmake -DNAME="$Env:NAME" .'));

@@ -286,7 +286,7 @@ test('a long imported task gets a timeout of twice its recorded run time', async
   );
 });
 
-test('--scale reduces run times, duration estimates and timeouts together', async () => {
+test('--scale multiplies run times and duration estimates', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', runtimeInSeconds: 12.5 },
@@ -306,7 +306,7 @@ test('--scale reduces run times, duration estimates and timeouts together', asyn
   );
 });
 
-test('--burn keeps the recorded number of cores busy, and cleans up afterwards', async () => {
+test('--burn requests the recorded cores, uses CPU time and then stops', async () => {
   const { spec } = await imported(
     document([
       { id: 'a', coreCount: 2, runtimeInSeconds: 0.05 },

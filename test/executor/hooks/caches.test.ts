@@ -95,7 +95,7 @@ test("a cache is saved only if the module's outcome is listed in `when` [full]",
   }
 });
 
-test('files matching a cache pattern are saved even if their directory also contains outputs [full]', async (t) => {
+test('a cache includes files that match its patterns, even if they are also outputs [full]', async (t) => {
   const { run } = caching(t);
   const files = { inputs: [], outputs: [{ name: 'o', pattern: 'deps/app' }] };
   const { outcome, archive } = await run(

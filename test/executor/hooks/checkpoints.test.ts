@@ -204,7 +204,7 @@ test('checkpointing does not start if the execution ends while its inputs are st
 });
 
 for (const code of ['NODE_STOPPING', 'MODULE_TIMEOUT', 'MODULE_CANCELLED'] as const)
-  test(`a checkpoint written on ${code} is saved, or reported as unsaved [full]`, async (t) => {
+  test(`after ${code}, the final checkpoint is either saved or reported as unsaved [full]`, async (t) => {
     const one = lab(t);
     const options = { spec: { checkpoint: { folder: 'state', everyMs: 3_600_000 } } };
     const write = 'printf last > state/n';

@@ -152,7 +152,7 @@ test('environment variables point to the inputs, and writing to an input never c
 });
 
 test(
-  'a module running as a privileged user gets a copy of its input, so the blob stays intact [full]',
+  'a module that runs as root cannot change a blob by writing to its input [full]',
   { skip: process.getuid?.() !== 0 && 'only root may' },
   async (t) => {
     const one = lab(t);
@@ -457,7 +457,7 @@ test('a failed module produces no artifacts [full]', async (t) => {
   assert.deepEqual(one.node.list(), []);
 });
 
-test('an input missing from the disk does not count as a module failure [full]', async (t) => {
+test('reports INPUT_MISSING if an input was deleted before the module started [full]', async (t) => {
   const one = lab(t);
   const gone = await put(one.store, 'gone', 'x');
   await one.node.remove(gone.cid);
@@ -473,7 +473,7 @@ test('an input missing from the disk does not count as a module failure [full]',
   );
 });
 
-test('does not give a module an input that was modified after it was fetched [full]', async (t) => {
+test('rejects an input that was modified after it was fetched [full]', async (t) => {
   for (const size of [10, 600_000]) {
     const one = lab(t);
     const input = await put(one.store, 'written', new Uint8Array(size).fill(7));
@@ -507,7 +507,7 @@ test('a module can have a thousand input and output files [full]', async (t) => 
   assert.equal(back.tail.replaceAll(' ', ''), '1000\n7\n');
 });
 
-test('large lists of input and checkpoint files are sent to the supervisor in batches [full]', async (t) => {
+test('commands and functions receive every file in long input and checkpoint lists [full]', async (t) => {
   const one = lab(t);
   const file = await put(one.store, 'x', 'x');
   const other = await put(one.store, 'y', 'yy');
@@ -545,7 +545,7 @@ test('large lists of input and checkpoint files are sent to the supervisor in ba
   assert.deepEqual(values, { many: 2 * FILES_PER_LINE + 1, one: 'yy', kept: FILES_PER_LINE });
 });
 
-test('an execution stopped while its inputs are being sent never starts [full]', async (t) => {
+test('an execution never starts if it is cancelled while its inputs are being sent [full]', async (t) => {
   const one = lab(t);
   const file = await put(one.store, 'x', 'x');
   const inputs: ExecutionInput[] = [
@@ -568,7 +568,7 @@ test('an execution stopped while its inputs are being sent never starts [full]',
   assert.deepEqual(one.executor.running(), []);
 });
 
-test('an effectful module whose deadline passes while its inputs are being sent never starts [full]', async (t) => {
+test('an effectful module never starts if the lease expires while its inputs are being sent [full]', async (t) => {
   const one = lab(t);
   await one.execute('true');
   const file = await put(one.store, 'x', 'x');
@@ -596,7 +596,7 @@ test('an effectful module whose deadline passes while its inputs are being sent 
   assert.deepEqual([error?.code, tail], ['MODULE_FENCED', '']);
 });
 
-test('resends all inputs to a new supervisor if the first dies while receiving them [full]', async (t) => {
+test('the next execution gets all its inputs after the supervisor dies while receiving them [full]', async (t) => {
   const one = lab(t);
   await one.execute('true');
   const file = await put(one.store, 'x', 'x');
@@ -686,7 +686,7 @@ test('a literal output path matches a file with special characters in its name [
   );
 });
 
-test('writes nothing to the working directory of a finished module', async (t) => {
+test('input staging stops when it is aborted', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-over-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const source = join(folder, 'source');

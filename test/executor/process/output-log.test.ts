@@ -68,7 +68,7 @@ test('a module log preserves short binary output byte for byte', async (t) => {
   assert.deepEqual(readFileSync(kept!.path), bytes);
 });
 
-test('streaming a module log never splits a character across log files', async (t) => {
+test('a live log can be streamed even if a character spans two log files', async (t) => {
   const { log, live } = bed(t);
   const bytes = Buffer.from('€'.repeat(2500));
   await write(log, bytes, 1000);
@@ -157,7 +157,7 @@ test("a running module's log can be read from any offset, and reports truncated 
   await log.finish();
 });
 
-test('output continues after a disk error stops writes to the log file', async (t) => {
+test('the log tail is kept even if the log file cannot be written', async (t) => {
   const log = new OutputLog(
     join(temporaryFolder(t), 'no', 'such', 'folder', 'l1'),
     () => undefined,

@@ -161,7 +161,7 @@ test('kills the orphans of a root process that just exited, then stops tracking 
   assert.equal(await kill(), true);
 });
 
-test('process termination falls back to taskkill and is reported as unconfirmed if listing processes fails', async () => {
+test('falls back to taskkill if processes cannot be listed, and reports the kill as unconfirmed', async () => {
   const { state, kill } = system([[10, 1, 1000]]);
   state.canList = false;
   assert.equal(await kill(), false);

@@ -171,7 +171,7 @@ test('jobs that arrive while an idle supervisor is exiting run exactly once [ful
   assert.equal(readFileSync(file, 'utf8'), `${numbers.join('\n')}\n`);
 });
 
-test('a lease deadline set while the node is idle applies to later jobs [full]', async (t) => {
+test('later jobs honour a lease deadline that was set while the node was idle [full]', async (t) => {
   for (const isRetired of [false, true]) {
     const { run, executor, retirement } = lab(t, isRetired ? {} : { supervisorIdleMs: 60_000 });
     await run(command('true'));
@@ -185,7 +185,7 @@ test('a lease deadline set while the node is idle applies to later jobs [full]',
   }
 });
 
-test('a pooled process keeps the supervisor alive, and code bundles are resent to a new supervisor [full]', async (t) => {
+test('a pooled process keeps the supervisor alive, and a new supervisor receives the code bundle again [full]', async (t) => {
   const { run, executor, retirement } = lab(t);
   const call = async (): Promise<number> =>
     Number(
@@ -251,7 +251,7 @@ test('reports a supervisor crash or version mismatch [full]', { skip }, async (t
   assert.match(errors.join('\n'), /\(SIGABRT\)\n.*was updated while this node was running/);
 });
 
-test('retries a failed deletion of a retained working directory only once an hour', async (t) => {
+test('waits an hour before trying again to delete a retained working directory', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const due = ['stuck'];
   t.mock.method(KeptDirectories.prototype, 'check', async () => due);

@@ -43,31 +43,27 @@ test('no effectful module starts after the lease deadline unless the lease is ex
   assert.ok((await run(command('true', { spec: { effectful: true } }))).ok);
 });
 
-test(
-  'a stalled supervisor honours only lease renewals that were sent in time',
-  { skip },
-  async (t) => {
-    const { run, executor } = bench(t);
-    executor.setFenceDeadline(performance.now() + 60_000);
-    for (const inTime of [true, false]) {
-      const pids = pidFile(t);
-      const script = `echo $$ >> ${pids}; while [ -e ${pids} ]; do sleep 0.05; done`;
-      const running = run(command(script, { spec: { effectful: true } }));
-      assert.ok(await until(() => pidsIn(pids).length === 1));
-      process.kill(executor.supervisorPid ?? 0, 'SIGSTOP');
-      const deadline = performance.now() + 200;
-      executor.setFenceDeadline(deadline);
-      if (inTime) executor.setFenceDeadline(deadline + 60_000);
-      assert.ok(await until(() => performance.now() > deadline));
-      executor.setFenceDeadline(deadline + 60_000);
-      process.kill(executor.supervisorPid ?? 0, 'SIGCONT');
-      // The supervisor reads the deadlines before it starts this command.
-      await run(command('true'));
-      rmSync(pids);
-      assert.equal((await running).error?.code, inTime ? undefined : 'MODULE_FENCED');
-    }
-  },
-);
+test('a stalled supervisor ignores lease renewals that were sent too late', { skip }, async (t) => {
+  const { run, executor } = bench(t);
+  executor.setFenceDeadline(performance.now() + 60_000);
+  for (const inTime of [true, false]) {
+    const pids = pidFile(t);
+    const script = `echo $$ >> ${pids}; while [ -e ${pids} ]; do sleep 0.05; done`;
+    const running = run(command(script, { spec: { effectful: true } }));
+    assert.ok(await until(() => pidsIn(pids).length === 1));
+    process.kill(executor.supervisorPid ?? 0, 'SIGSTOP');
+    const deadline = performance.now() + 200;
+    executor.setFenceDeadline(deadline);
+    if (inTime) executor.setFenceDeadline(deadline + 60_000);
+    assert.ok(await until(() => performance.now() > deadline));
+    executor.setFenceDeadline(deadline + 60_000);
+    process.kill(executor.supervisorPid ?? 0, 'SIGCONT');
+    // The supervisor reads the deadlines before it starts this command.
+    await run(command('true'));
+    rmSync(pids);
+    assert.equal((await running).error?.code, inTime ? undefined : 'MODULE_FENCED');
+  }
+});
 
 test(
   'killing the supervisor fails its modules, and the next module starts a new supervisor [full]',

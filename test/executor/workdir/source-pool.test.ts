@@ -88,7 +88,7 @@ test(
 );
 
 test(
-  'a pooled directory is reused for different sources unless its module was killed [full]',
+  'a pooled directory is reused for different source files unless its last module was killed [full]',
   { skip },
   async (t) => {
     const store = blobStore(t);

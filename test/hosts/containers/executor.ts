@@ -59,7 +59,7 @@ test('a traced execution passes TRACEPARENT into its container', async (t) => {
   assert.equal(tail, `${traceparentOf(traced.runId, traced.fence, 1)}\n`);
 });
 
-test('environment variables reach a containerised command without leaking to the container CLI, engine or disk', async (t) => {
+test('a container receives its environment variables, and secrets do not leak to the engine or disk', async (t) => {
   process.env['OF_THE_NODE'] = process.env['http_proxy'] = 'http://localhost:1';
   t.after(() => delete process.env['http_proxy']);
   const { run, container, written, shared, workDir } = lab(t);
@@ -97,7 +97,7 @@ test('environment variables reach a containerised command without leaking to the
   assert.deepEqual(containers(), []);
 });
 
-test('steps share a container and its background processes, and a timeout stops only its own step', async (t) => {
+test('steps share a container and its background processes, even after a step times out', async (t) => {
   const { run } = lab(t);
   const { error, tail } = await run({
     container: TEST_IMAGE,
@@ -159,7 +159,7 @@ test("a failure in a pipe fails the module if the image's sh has pipefail", asyn
   );
 });
 
-test('a program missing from the image is reported as an image problem, even if the node has it installed', async (t) => {
+test('the error for a missing program names the container image, even if the node has the program', async (t) => {
   const { run } = lab(t);
   const [program, interpreter] = await Promise.all([
     run({ container: TEST_IMAGE, run: 'bash -c true' }),
@@ -175,7 +175,7 @@ test('a program missing from the image is reported as an image problem, even if 
   );
 });
 
-test('logs a Docker warning about an ignored option only once', async (t) => {
+test("Docker's warning about an ignored option is logged once", async (t) => {
   const container = { image: TEST_IMAGE, options: '--publish 127.0.0.1:8000:80' };
   const { tail } = await lab(t).run({ container, steps: [{ run: 'true' }, { run: 'true' }] });
   assert.match(tail, /^docker: WARNING: Published ports are discarded.*\n$/);
@@ -279,7 +279,7 @@ test('a container left behind by a supervisor is removed at the next startup', a
   engine('rm', foreign.trim());
 });
 
-test('in a container module, a dead engine counts as a node failure, unless the module may have had side effects', async (t) => {
+test('a stopped container engine is a node failure, unless the module may have had side effects', async (t) => {
   const { run, container, written } = lab(t);
   // podman has no daemon, so its running containers do not depend on one.
   const running =
@@ -330,7 +330,7 @@ test("modules and services inherit the groups of the node's user", async (t) => 
 // This test comes last, because it gives up root.
 const skip = boxEngine === 'podman' && 'needs an engine that an ordinary user can use';
 test(
-  "the node's user is the owner of all files created in a container, even those created by root",
+  "the node's user owns all files that a container creates, even as root",
   { skip },
   async (t) => {
     if (boxEngine === 'docker') {

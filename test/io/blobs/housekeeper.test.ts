@@ -141,7 +141,7 @@ test('pinning a file list also pins every file in it', async (t) => {
   assert.equal((await first.again().node.gc(false)).removed.length, 2);
 });
 
-test('garbage collection keeps the files in a list that is pinned while collection is in progress', async (t) => {
+test("garbage collection keeps a list's files if the list is pinned during collection", async (t) => {
   let asked = (): void => undefined;
   const first = lab(t, {
     read: (_query, _argument, done) => (
@@ -175,7 +175,7 @@ test('garbage collection keeps the files in a list that is pinned while collecti
   );
 });
 
-test('garbage collection aborts if a file list is corrupt', async (t) => {
+test('garbage collection aborts if a required file list is missing', async (t) => {
   const first = lab(t);
   const member = await first.put('member', 2 * RETENTION_MS);
   const tree = await first.put(
@@ -216,7 +216,7 @@ test('evicts least recently used blobs, but never one that was just used', async
   assert.deepEqual(readdirSync(join(second.store.path, 'new')), []);
 });
 
-test('rejects new outputs instead of evicting blobs that runs need', async (t) => {
+test('a full blob store rejects new outputs instead of evicting blobs that are in use', async (t) => {
   const first = lab(t, { quota: { bytes: 1000 } });
   const live = await first.put(new Uint8Array(800).fill(1), 3 * RECENT_MS);
   first.needs.set(live, { live: true });

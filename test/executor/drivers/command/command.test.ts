@@ -154,7 +154,7 @@ test('passes oversized environment values as shell variables and files', async (
   assert.equal(outcome.tail, `${Buffer.byteLength(one)}\n120000 120000 ${line}`);
 });
 
-test('a command that cannot start fails with an error that explains why', async (t) => {
+test('reports a start error for an invalid environment or a duplicate execution', async (t) => {
   const { run, executor, workDir } = bench(t);
   // This name is not a valid shell variable, so the value cannot be passed through a file.
   const tooBig = await run(command('true', { env: { 'A-B': 'x'.repeat(200_000) } }));
@@ -200,7 +200,7 @@ test(
   },
 );
 
-test("reads all of a command's very large output but keeps only the end [full]", async (t) => {
+test('keeps only the end of a very large command output [full]', async (t) => {
   const { run, executor } = bench(t);
   await run(command('true'));
   const outcome = await run(

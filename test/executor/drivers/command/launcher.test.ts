@@ -205,7 +205,7 @@ test(
 );
 
 test(
-  'the command launcher kills leftover processes, even orphans that cleared their environment [full]',
+  'the command launcher kills leftover processes, even those that cleared their environment [full]',
   { skip },
   async (t) => {
     const lab = bench(t);
@@ -228,7 +228,7 @@ test(
 );
 
 test(
-  'a command can be stopped gracefully, immediately or by lease expiry [full]',
+  'a launched command stops gracefully when cancelled, and immediately when the lease expires [full]',
   { skip },
   async (t) => {
     const lab = bench(t, { graceMs: 60_000 });
@@ -272,7 +272,7 @@ test('stops a command whose process has not started yet [full]', { skip }, async
 
 for (const victim of ['supervisor', 'launcher'])
   test(
-    `when the ${victim} is killed, its commands report an error and no processes remain [full]`,
+    `killing the ${victim} terminates its commands and reports an error [full]`,
     { skip },
     async (t) => {
       const { run, executor } = bench(t);

@@ -60,7 +60,7 @@ test(
   },
 );
 
-test('a single-program command replaces the shell, so a fatal signal is reported', { skip }, () => {
+test('a command that runs a single program reports the signal that killed it', { skip }, () => {
   const program = join(folder, 'die');
   writeFileSync(program, '#!/bin/sh\nkill -KILL $$\n', { mode: 0o700 });
   const { args, signal } = compared(`${program} --now\n`);
@@ -108,7 +108,7 @@ test(
   },
 );
 
-test('runs a command of any length, and rejects one with a NUL byte', { skip }, () => {
+test('runs a very long command, and rejects one with a NUL byte', { skip }, () => {
   const long = `${'x=1\n'.repeat(50_000)}echo "$0 $LINENO"`;
   assert.equal(
     outcome(bash, shellArguments(bash, long, folder)).stdout,
@@ -118,7 +118,7 @@ test('runs a command of any length, and rejects one with a NUL byte', { skip }, 
 });
 
 test(
-  'falls back to sh if bash is unavailable',
+  'a command that runs in sh stops at the first error',
   { skip: process.platform === 'win32' && 'there is no sh' },
   () => {
     const sh: Shell = { name: 'sh', path: '/bin/sh', arguments: ['-e'] };

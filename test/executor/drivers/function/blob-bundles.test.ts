@@ -53,7 +53,7 @@ function lab(t: TestContext): Lab {
   };
 }
 
-test('loading a large code bundle delays only the functions that need it [full]', async (t) => {
+test('functions from a large and a small code bundle can run concurrently [full]', async (t) => {
   const { run, put, calls } = lab(t);
   const blob = await put(source('a'));
   const small = run(bundled('export const one = () => ({ n: 1 });', 'one'));
@@ -110,7 +110,7 @@ test('reports an error if a run lacks its code bundle or the node has no blob st
   assert.equal(unknown.error?.message, 'the run does not contain bundle f00 for ./steps.ts');
 });
 
-test('a partially copied code bundle is never left on disk [full]', async (t) => {
+test('copying a code bundle leaves no temporary file behind [full]', async (t) => {
   const { run, put, calls, workDir } = lab(t);
   const blob = await put(source('d'));
   await run(calls(blob, 'length'));

@@ -146,7 +146,7 @@ test('output files are complete even if a function does not await its writes [fu
   assert.ok(gunzipSync(await read('packed')).toString() === whole);
 });
 
-test("output collection waits for a function's pending writes, however long they take [full]", async (t) => {
+test("output collection waits for a function's slow writes [full]", async (t) => {
   const one = lab(t);
   const { error, files } = await one.execute('slow', {
     outputs: [{ name: 'pieces', pattern: 'pieces' }],

@@ -57,7 +57,7 @@ const thrown = JSON.stringify({
   durationMs: 1,
 });
 
-test("a function's own error is reported instead of a child's OOM kill, unless memory retries are on", async (t) => {
+test("a function's own error takes precedence over a child's OOM kill, unless memory retries are enabled", async (t) => {
   for (const [tellsMemory, code] of [
     [false, 'MODULE_THREW'],
     [true, 'MODULE_MEMORY'],
@@ -68,7 +68,7 @@ test("a function's own error is reported instead of a child's OOM kill, unless m
   }
 });
 
-test('reports the exit code of a function that exits its process', async (t) => {
+test('a function that exits after an OOM kill reports a memory error and its exit code', async (t) => {
   const end = await starved(t, {}, (job) => job.died('MODULE_EXIT', 'exit code 3', 3));
   assert.deepEqual([end.code, end.exitCode], ['MODULE_MEMORY', 3]);
 });

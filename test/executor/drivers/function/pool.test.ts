@@ -110,7 +110,7 @@ test('reports why a code bundle cannot be loaded [full]', async (t) => {
   );
 });
 
-test('requeues a module whose code bundle does not fit on disk, and runs it once there is space [full]', async (t) => {
+test('requeues a module if its code bundle cannot be written, and runs it on the next attempt [full]', async (t) => {
   const { run, workDir } = bench(t);
   assert.ok((await run(bundled(steps, 'nothing'))).ok);
   const [supervisor] = readdirSync(workDir).filter((name) => name.startsWith('s-'));

@@ -347,7 +347,7 @@ test('an import error reports the failing line [full]', { skip }, async (t) => {
 });
 
 test(
-  'a Python function can import packages and files named after standard library modules [full]',
+  'a Python function can be in a package, or in a file with an unusual name [full]',
   { skip },
   async (t) => {
     const { run } = bench(t);

@@ -29,7 +29,7 @@ def f(ctx): return ${result}
 }
 
 test(
-  'each set of inline Python dependencies gets its own environment, which survives code edits [full]',
+  'each set of inline Python dependencies gets its own environment, which is reused after code edits [full]',
   { skip: lacksPython || without('uv', '--version') },
   async (t) => {
     const [wheels, cache] = [temporaryFolder(t), temporaryFolder(t)];

@@ -139,7 +139,7 @@ test('reused function processes are isolated from each other [full]', async (t) 
   }
 
   await t.test(
-    'enforces the process limit when another pipeline has an idle process',
+    'an idle process from another pipeline does not let a pipeline exceed the process limit',
     { skip },
     async () => {
       const pidOf = async (runName: string) =>

@@ -63,20 +63,16 @@ test('a process that uses a GPU exits when its module ends [full]', { skip }, as
   assert.deepEqual(seen, ['1', '1', '1', null, '1']);
 });
 
-test(
-  'a Python file imported by a function is reloaded after it is edited [full]',
-  { skip },
-  async (t) => {
-    const { run } = bench(t);
-    for (const value of [1, 2, 1]) {
-      const files = {
-        'steps.py': 'from util import N\nf = lambda ctx: N',
-        'util.py': `N = ${value}`,
-      };
-      assert.deepEqual(outputsOf(await run(python(files, 'f'))), { value });
-    }
-  },
-);
+test('a Python function sees changes to the files that it imports [full]', { skip }, async (t) => {
+  const { run } = bench(t);
+  for (const value of [1, 2, 1]) {
+    const files = {
+      'steps.py': 'from util import N\nf = lambda ctx: N',
+      'util.py': `N = ${value}`,
+    };
+    assert.deepEqual(outputsOf(await run(python(files, 'f'))), { value });
+  }
+});
 
 test(
   'imported Python files stay loaded between calls until they change [full]',

@@ -87,7 +87,7 @@ test('reports the failures of registered functions', async (t) => {
   );
 });
 
-test('thousands of concurrent function calls each run once without starving the event loop', async (t) => {
+test('hundreds of concurrent function calls do not starve the event loop', async (t) => {
   const { run, executor } = bench(t, {
     registered: {
       spin: () => {

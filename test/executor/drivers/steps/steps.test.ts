@@ -203,7 +203,7 @@ for (const [kind, action] of [
   ['a command', (run: string) => `run: '${run}'`],
   ['steps', (run: string) => `steps: [{ run: '${run}' }]`],
 ] as const)
-  test(`the supervisor runs the services of ${kind} for an item that --only selects [full]`, async (t) => {
+  test(`the supervisor runs services for ${kind} when --only selects a foreach item [full]`, async (t) => {
     const pipeline = await load(`
 modules:
   m:
