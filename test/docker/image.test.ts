@@ -76,7 +76,7 @@ async function runNpm(command: string, stage: string): Promise<void> {
 }
 
 test(
-  'the files that the Dockerfile copies are enough to build a working program [full]',
+  'the Dockerfile copies all files that are needed to build a working program [full]',
   { skip: process.platform === 'win32' && 'the image is built on Linux' },
   async (t) => {
     const root = mkdtempSync(path.join(tmpdir(), 'skein-image-'));

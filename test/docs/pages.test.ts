@@ -42,7 +42,7 @@ test('the main documentation pages exist, and each code block has a known langua
       );
 });
 
-test('every link and anchor in the docs resolves', () => {
+test('every internal link and anchor in the docs resolves', () => {
   for (const { file, prose } of pages) {
     for (const [, target = ''] of prose.matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(target)) continue;

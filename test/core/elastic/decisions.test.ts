@@ -57,7 +57,7 @@ function steps(nodes: Record<string, Partial<SleepNode>>, facts: Partial<SleepFa
     .join(', ');
 }
 
-test('idle nodes are put to sleep one at a time, except voters and sole holders of a file', () => {
+test('idle nodes go to sleep one at a time, after giving up their vote and replicating their files', () => {
   const alone = { voters: new Set([a]) };
   const preparing = { b: { phase: 'preparing' } } as const;
   assert.equal(steps({}), 'prepare b');

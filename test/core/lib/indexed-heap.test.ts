@@ -49,7 +49,7 @@ test('an indexed heap keeps its minimum on top through inserts, updates and remo
   );
 });
 
-test('a heap element belongs to one heap at a time and cannot be updated through another', () => {
+test('an element can be in only one heap, and cannot be updated after its removal', () => {
   const [one, other] = [new IndexedHeap<Item>(before), new IndexedHeap<Item>(before)];
   const item: Item = { id: 1, key: 1, position: -1 };
   one.push(item);

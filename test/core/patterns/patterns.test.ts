@@ -54,7 +54,7 @@ async function search(root: string, pattern: string): Promise<string[]> {
   return found.toSorted();
 }
 
-test('source patterns, exclusions, hashFiles and file watches pass the shared glob tests', async () => {
+test('source patterns, exclusions, hashFiles and file watches follow the shared glob rules', async () => {
   await checkTable({ dot: true }, (pattern) => selectedBy(watchMatcher([pattern])));
   await checkTable({ dot: true }, (pattern) => selectedBy(patternFrom(pattern, '')));
   await checkTable({ dot: true }, (pattern) => selectedBy(hashFilesMatcher([pattern])));
@@ -64,7 +64,7 @@ test('source patterns, exclusions, hashFiles and file watches pass the shared gl
   });
 });
 
-test('output patterns pass the shared glob tests, both in memory and on disk', async (t) => {
+test('output patterns follow the shared glob rules, both in memory and on disk', async (t) => {
   const finder = new OutputFinder(treeOf(t, table.files));
   await checkTable({ dot: false }, (pattern) => selectedBy(globMatcher(globOf(pattern))));
   await checkTable({ dot: false }, async (pattern) => {
@@ -75,7 +75,7 @@ test('output patterns pass the shared glob tests, both in memory and on disk', a
   });
 });
 
-test('the Python client passes the shared glob tests', async (t) => {
+test('the Python client follows the shared glob rules', async (t) => {
   if (spawnSync('python3', ['-c', 'import graphlib']).status !== 0)
     return t.skip('Python 3.9 or later is not installed');
   const printed = execFileSync('python3', ['-B', join(import.meta.dirname, 'run_cases.py')], {
@@ -119,14 +119,14 @@ test('hashFiles accepts whole directories and treats parentheses literally', () 
   assert.equal(hashFilesMatcher(['{a,b}/*'])('{a,b}/c'), true);
 });
 
-test('patterns with many wildcards match quickly, and huge expansions are rejected', () => {
+test('matching does not hang on many wildcards, and huge brace expansions are rejected', () => {
   assert.equal(hashFilesMatcher([`${'*a'.repeat(50)}b`])('a'.repeat(255)), false);
   assert.equal(globMatcher(`${'**/a/'.repeat(30)}b/*`)(`${'a/'.repeat(100)}c`), false);
   for (const pattern of ['{1..99999999999}', '{a,b}'.repeat(40)])
     assert.throws(() => expandBraces(pattern), /stand for more than 100000 patterns/);
 });
 
-test('the expansion counts of nested brace alternatives are added, not multiplied', () => {
+test('nested braces are not rejected if their total expansion is within the limit', () => {
   assert.equal(expandBraces('{a{1..999},b{1..999},c{1..999}}').length, 2997);
 });
 

@@ -36,7 +36,7 @@ test('predicts how long it takes for enough capacity to become free', () => {
     );
 });
 
-test('a module that is late by some duration is predicted to run for that long again', () => {
+test("an overdue module's predicted remaining time equals its delay so far", () => {
   assert.deepEqual(
     [0, 600, 1_000, 1_400, 5_000].map((now) => remainingMs(now, 0, 1_000)),
     [1_000, 400, 0, 400, 4_000],

@@ -36,7 +36,7 @@ test("a run's time estimate is the larger of the critical path and the total wor
   );
 });
 
-test('the time estimate uses reported progress, and is omitted for overdue modules', () => {
+test("a module's time estimate uses reported progress, and is omitted if it is overdue and reports none", () => {
   const { cell, session, run } = learned(4);
   const fence = cell.claim(run.number, 0, session);
   cell.now += 3_000;
@@ -61,7 +61,7 @@ test('the time estimate uses reported progress, and is omitted for overdue modul
   assert.equal(eta(0.5), 23_000);
 });
 
-test('a run has no time estimate once it has stalled for longer than its predicted remaining time', () => {
+test('a run has no time estimate once its delay exceeds its predicted remaining time', () => {
   const { cell, session, run } = learned(4);
   const eta = (): number | null => runEtaMs(cell.state, run, cell.now, () => undefined);
   cell.now += 15_000;

@@ -301,7 +301,7 @@ test('`skein explain` reports that a run has reached its max-parallel limit', ()
   assert.equal(at.why(2), 'the run has reached its max-parallel limit of 2');
 });
 
-test('`skein explain` shows the blocked wave and the modules that its barrier is waiting for', () => {
+test('`skein explain` shows which wave is blocked and how many modules its barrier is waiting for', () => {
   const at = new Case([module('a'), module('b'), module('c', [0]), module('d', [2])], {
     barrier: 'wave',
   });
@@ -371,7 +371,7 @@ test('`skein explain` reports that a module is too large for every node', () => 
   ]);
 });
 
-test('`skein explain` reports that a module is waiting for CPU, memory or earlier modules', () => {
+test('`skein explain` reports that a module is waiting for CPU, memory or higher-priority modules', () => {
   const at = new Case([
     module('a', [], { requires: { cpu: 3, memory: 6_000 } }),
     module('b', [], { requires: { cpu: 2 } }),
@@ -571,7 +571,7 @@ test('`skein explain` suggests rejoining if an offline node rejects the handshak
   }
 });
 
-test('commands suggested by `skein explain` are valid for any node name', () => {
+test('`skein explain` quotes node names in the commands that it suggests', () => {
   const test = new Case([module('mail', [], { effectful: true })]);
   const { cell } = test;
   cell.open('a');

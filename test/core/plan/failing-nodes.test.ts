@@ -61,7 +61,7 @@ class Flock extends PlannedCell {
   }
 }
 
-test('a node on which modules fail instantly does not use up the whole queue', () => {
+test('a broken node fails only a few modules before the planner avoids it', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   const run = flock.add('work', 200);
   flock.run(60_000);
@@ -71,7 +71,7 @@ test('a node on which modules fail instantly does not use up the whole queue', (
   assert.deepEqual(flock.failing, ['a']);
 });
 
-test('probes a failing node with one module at a time, backing off until a probe succeeds [full]', () => {
+test('the planner probes a failing node occasionally, and uses it again once it recovers [full]', () => {
   const flock = new Flock({ a: broken, b: well, c: well }, 1);
   flock.add('work', 5_000, 3);
   flock.run(30_000);
@@ -112,7 +112,7 @@ test('a node on which one kind of module fails still receives other kinds', () =
   assert.deepEqual([found?.isWhole, [...(found?.failures.keys() ?? [])]], [false, ['python']]);
 });
 
-test('the planner avoids a node entirely after single-module runs of several pipelines fail on it', () => {
+test('the planner avoids a node entirely after several different pipelines fail on it', () => {
   const flock = new Flock({ a: broken, b: well, c: well });
   for (let i = 0; i < 100; i++) {
     flock.add(`job-${i}`, 1);

@@ -78,7 +78,7 @@ test(
 );
 
 test(
-  'plans real workflows from pipeline files with their recorded durations, cores and memory [full]',
+  'plans for imported real workflows are within 10% of HLFET list scheduling [full]',
   { skip },
   async () => {
     const ratios: number[] = [];

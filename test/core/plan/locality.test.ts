@@ -72,7 +72,7 @@ function lab(): { cell: PlannedCell; sessions: Record<'a' | 'b' | 'c', SessionId
   return { cell, sessions };
 }
 
-test('the planner prefers the node with the most input data, then the most free capacity', () => {
+test('the planner prefers the node with the most input data', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), maker('y'), taker('both', [0, 1]), taker('second', [0, 1])]);
   made(cell, run, 0, sessions.b, 'b', 10 * MIB);
@@ -178,7 +178,7 @@ test('freed capacity goes to the module that was waiting for it, not to later mo
   assert.deepEqual(placed(cell, sessions.c), ['t1']);
 });
 
-test('the planner stops waiting for a busy node once it is late by more than the transfer time', () => {
+test('the planner stops waiting for a busy node once the delay exceeds the transfer time', () => {
   const { cell, sessions } = busy(3_000, [10]);
   const [from] = [cell.now];
   for (const [afterMs, waits] of [
@@ -220,7 +220,7 @@ test('modules go to free nodes when too many are already waiting for data locali
   assert.deepEqual(placed(few.cell, few.sessions.b), []);
 });
 
-test('the planner prefers the node with the faster network, even if no node has the inputs', () => {
+test('the planner prefers the node with the faster network when inputs must be transferred', () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   made(cell, run, 0, sessions.c, 'c', 100 * MIB);
@@ -254,7 +254,7 @@ test('an input counts as local to a node that is already scheduled to fetch it',
   );
 });
 
-test('a module claimed right after its dependency finishes runs on the node that has the output', () => {
+test("a module is placed on the node that has its input, even before the producer's result is committed", () => {
   const { cell, sessions } = lab();
   const run = cell.submit([maker('x'), taker('one', [0])]);
   const item: ResultItem = {

@@ -65,7 +65,7 @@ test('predicts that losing a node restarts only its own modules and delays effec
   assert.deepEqual(counts(cell.loss('nobody')), {});
 });
 
-test("the predicted rebuild of single-replica artifacts matches the reducer's behaviour", () => {
+test('correctly predicts which artifacts are rebuilt after a node is lost', () => {
   const cell = new Cluster(['a', 'b']);
   const run = cell.submit([
     module('first', [], makes),
@@ -112,7 +112,7 @@ test('predicts the failures, delays and lost artifacts that losing a node would 
   assert.deepEqual(counts(cell.loss('a')), { failing: 1, gone: 1, stranded: 1 });
 });
 
-test("the cost of predicting a node failure's impact scales with modules, not dependencies", () => {
+test('predicting the impact of a node failure takes a linear number of steps', () => {
   const steps = (width: number): number => {
     const cell = new Cluster(['a', 'b']);
     const inputs = Array.from({ length: width }, (_, at) => at);

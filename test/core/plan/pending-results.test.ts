@@ -116,7 +116,7 @@ test('an uncommitted failure only frees a slot, and the planner ignores invalid 
   assert.deepEqual(cell.names(cell.plan()), ['c']);
 });
 
-test('a rejected result invalidates the claims that depend on it, and scheduling continues', () => {
+test('losing a proposed result invalidates the claims that depend on it, and scheduling continues', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b', [0])]);
   cell.grant(cell.plan());
@@ -132,7 +132,7 @@ test('a rejected result invalidates the claims that depend on it, and scheduling
   assert.deepEqual(cell.names(cell.plan()), ['b']);
 });
 
-test('a slot is freed only once if its claim is released before the result is committed', () => {
+test('a slot is freed only once if a module is committing and its result is also proposed', () => {
   const cell = new Foreseen(1);
   const run = cell.submit([module('a'), module('b'), module('c')]);
   cell.grant(cell.plan());
@@ -274,7 +274,7 @@ test("the leader claims a run's first modules immediately on submission and rese
   );
 });
 
-test('a run is not scheduled on submission if it is large, rejected, a duplicate or short of capacity', () => {
+test('a run is not scheduled on submission if it is large, invalid, a duplicate or behind waiting work', () => {
   const cell = new Foreseen(1);
   assert.equal(
     submitWithClaims(
@@ -313,7 +313,7 @@ test('a new run is scheduled on submission if the other runs are unschedulable',
   );
 });
 
-test('claims made on submission respect cell limits, run limits and a paused queue', () => {
+test('scheduling on submission respects concurrency limits and a paused queue', () => {
   const cell = new Foreseen(8);
   const nas = { policy: { limits: [{ key: 'nas', max: 2 }] } };
   const { command, claims } = submitWithClaims(cell, [

@@ -77,7 +77,7 @@ test('the planner ranks nodes by slot usage, then load, then session age', () =>
   );
 });
 
-test('the planner respects node capacity, and skips unresponsive, stopping and draining nodes', () => {
+test('the planner respects the slots that nodes offer, and skips absent and drained nodes', () => {
   const cell = new PlannedCell();
   const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((node) =>
     cell.open(node, { capabilities: { slots: 4 } }),
@@ -145,7 +145,7 @@ test('the planner skips a queued module that is already claimed or whose run has
   assert.deepEqual([cell.plan(), cell.planner.queuedCount], [[], 0]);
 });
 
-test('a retry delay is not extended when the node reconnects and is lost again', () => {
+test('a declined module is rescheduled without delay if its node regains the claim and is then lost', () => {
   const cell = new PlannedCell();
   const session = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -365,7 +365,7 @@ test('the planner drops a run that finishes while it is being scanned', () => {
   assert.deepEqual([cell.planner.busy, cell.planner.queuedCount, cell.plan()], [false, 0, []]);
 });
 
-test('a module waiting for memory on a drained node is scheduled on another node', () => {
+test('a retry that needs more memory falls back to a smaller node when the large one is drained', () => {
   const GIB = 2 ** 30;
   const cell = new PlannedCell();
   cell.apply({ type: 'level', level: LEVEL });

@@ -96,7 +96,7 @@ test('a starved run gains one priority level every 30 s until it is scheduled', 
   assert.deepEqual(names(cell, cell.plan()), ['high0'], 'it was served, so it waits anew');
 });
 
-test("priority aging does not reorder a run's modules when no other run is competing", () => {
+test('priority aging does not reorder modules of equal priority unless another run is competing', () => {
   const firstOf = (others: readonly ModuleSpec[], policy = { priority: 0 }): string[] => {
     const cell = new PlannedCell();
     cell.open('a', { capabilities: { slots: 1 } });
@@ -176,7 +176,7 @@ test('priority aging starts a low-priority run in bounded time despite constant 
   }
 });
 
-test('starved queues are served in the order in which they reached their wait limit', () => {
+test('starved runs are served first, starting with the one that has waited longest', () => {
   const arrivals = fc.array(
     fc.record({
       priority: fc.integer({ min: 1, max: 10 }),

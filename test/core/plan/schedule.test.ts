@@ -246,7 +246,7 @@ test('the schedule avoids moving large files, and models transfers as sequential
   );
 });
 
-test('a simulated module waits a limited time for the node that has its input', () => {
+test('a simulated module waits for the node that has its input unless a transfer is faster', () => {
   const MB = 1e6;
   const modules = [
     module('make', [], { durationMs: 100 }),

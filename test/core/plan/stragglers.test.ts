@@ -70,7 +70,7 @@ test('hedging needs a declared or learned duration, and at least one second of r
   assert.equal(unasked.planner.nextWakeAt(unasked.now), Infinity);
 });
 
-test('hedging uses only other eligible nodes that would otherwise be idle', () => {
+test('hedging needs another eligible node, and stops while the queue or the run is paused', () => {
   const { cell, run } = started({ ...slow, requires: { labels: ['gpu'] } });
   cell.now += 60_000;
   assert.deepEqual(cell.hedges(), [], 'the other node does not fit');
@@ -84,7 +84,7 @@ test('hedging uses only other eligible nodes that would otherwise be idle', () =
   assert.equal(cell.hedgeAll().length, 1);
 });
 
-test('a module is hedged at most once, and never while finishing or after it has finished', () => {
+test('a module is hedged at most once, and not while its result is being committed', () => {
   const { cell, run } = started();
   cell.now += 60_000;
   const end = {
@@ -109,7 +109,7 @@ test('a module is hedged at most once, and never while finishing or after it has
   assert.deepEqual(cell.hedges(), []);
 });
 
-test('both executions of a hedged module count towards max-parallel and capacity', () => {
+test('a hedged execution counts towards max-parallel, and takes over if the original fails', () => {
   const cell = new Hedged();
   cell.open('a', { capabilities: { slots: 1 } });
   const tight = cell.submit([module('x', [], slow), module('z')], undefined, 'pipeline', {
@@ -140,7 +140,7 @@ test('a new leader monitors running modules for stragglers', () => {
   assert.deepEqual(cell.hedges(fresh), cell.hedges());
 });
 
-test('straggler detection stops monitoring a module as soon as it finishes', () => {
+test('straggler detection does not accumulate finished modules', () => {
   const cell = new PlannedCell();
   const session = cell.open('a');
   const unapplied = new Unapplied();

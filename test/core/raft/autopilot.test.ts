@@ -145,7 +145,7 @@ test('does not replace a voter that has been dead for less than 10 s', () => {
   assert.equal(step({ live: 'AB', voters: 'ABC', dead: { C: 9999 } }), '-');
 });
 
-test('a voter dead for 10 s is replaced by a standby that is stable and caught up', () => {
+test('a stable, up-to-date standby replaces a voter that has been dead for 10 s', () => {
   const dead = { C: 10_000 };
   assert.equal(step({ live: 'ABD', voters: 'ABC', standbys: 'D', dead }), 'ABD//');
   assert.equal(
@@ -370,7 +370,7 @@ test('every membership change is valid and preserves a live majority', () => {
   );
 });
 
-test('a member marked as `roaming` is a voter only if all members are marked that way', () => {
+test('a roaming member is a voter only if all members are roaming', () => {
   const cases: readonly (readonly [string, Situation, string])[] = [
     ['A', { live: 'AB', voters: 'A', standbys: 'B' }, 'B/A/'],
     ['A', { live: 'AB', voters: 'A', standbys: 'B', behind: 'B' }, '-'],

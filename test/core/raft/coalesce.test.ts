@@ -34,7 +34,7 @@ function kept(...messages: RaftMessage[]): number[] {
   return coalesce(messages).map((message) => messages.indexOf(message));
 }
 
-test('Raft message batching drops an empty append request followed by another of the same term', () => {
+test('Raft message batching drops an empty append request if another follows in the same term', () => {
   assert.deepEqual(kept(append(1, 0), append(2, 0), append(3, 1)), [2]);
   assert.deepEqual(kept(append(1, 1), append(2, 0)), [0, 1]);
   assert.deepEqual(kept(append(1, 0, 1), append(2, 0, 2)), [0, 1]);

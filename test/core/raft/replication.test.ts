@@ -166,7 +166,7 @@ test('the leader limits pending reads and confirms several with one round of hea
   assert.equal(ready, READS_PENDING_MAX);
 });
 
-test('the leader resends a snapshot that has not arrived within an election timeout', () => {
+test('the leader resends a snapshot if it does not arrive within an election timeout', () => {
   const cell = new Cell({ voters: 'A', others: 'D' });
   cell.elect('A');
   cell.propose('A', 'x');
@@ -235,7 +235,7 @@ test('compaction keeps the entries after an in-flight snapshot until the followe
   assert.equal(cell.raft('A').entry(before), undefined);
 });
 
-test('a single voter commits entries and serves reads without other members', () => {
+test('a single voter can plan and commit entries without other members', () => {
   const cell = led('A');
   assert.ok(cell.raft('A').mayPlan(cell.now + 1e9));
   cell.propose('A', 'x');
@@ -253,7 +253,7 @@ test('a member that stepped down waits two election timeouts before campaigning'
   assert.equal(cell.raft('A').role, 'preCandidate');
 });
 
-test('a former leader that becomes eligible again starts an election only if no other member does', () => {
+test('a former leader that becomes eligible again waits an election timeout before campaigning', () => {
   const cell = led();
   cell.step('A', { type: 'stepDown', reason: 'test' });
   cell.step('A', { type: 'resume' });

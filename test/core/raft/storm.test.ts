@@ -25,7 +25,7 @@ function run(seed: number): StormReport {
 }
 
 test(
-  'the Raft stress test passes with seeds that previously failed',
+  'Raft survives the random faults of seeds that once exposed bugs',
   { skip: process.env['STORM_SEED'] === undefined ? false : 'STORM_SEED is set' },
   () => {
     for (const seed of CORPUS) run(seed);

@@ -73,7 +73,7 @@ test('the health report does not suggest a second node if one is offline, joinin
   assert.equal(safetyOf({ ...alone, machines: 2 }).safer, '');
 });
 
-test('the health report never suggests confirming that a node is off if it is rejecting connections', () => {
+test('the health report suggests `skein join` instead of vouching for a node that rejects connections', () => {
   for (const side of [
     { apart: { names: ['c'], yields: false } },
     { apart: { names: ['c'], yields: true } },

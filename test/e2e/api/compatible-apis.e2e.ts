@@ -367,7 +367,7 @@ async function executionOnWorkers(shell: Shell): Promise<void> {
 }
 
 scenario(
-  'scripts that use third-party-compatible APIs succeed even if the leader is killed',
+  'scripts that use the compatibility APIs succeed even if the leader is killed',
   { skip },
   async (cluster, step) => {
     const first = await cluster.launch('n0', { args, bootstrap: [] });
@@ -385,7 +385,7 @@ scenario(
 );
 
 scenario(
-  'pipelines started through a compatibility API run with their own files',
+  'a compatibility API can start a pipeline together with its source files',
   { size: 2, skip },
   (cluster) => mappedPipelines(cluster, new Shell(cluster)),
 );

@@ -91,7 +91,7 @@ describe('schedules', { concurrency: true }, () => {
   );
 
   test(
-    'an effectful module runs only once when two nodes are partitioned',
+    'a scheduled effectful module runs once even if both sides of a partition fire the schedule',
     { skip: lanProblem(), timeout: TEST_MS_MAX },
     () =>
       play({

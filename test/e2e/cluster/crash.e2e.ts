@@ -172,7 +172,7 @@ async function leaderAtWork(cluster: Cluster): Promise<{ leader: TestNode; runId
 }
 
 scenario(
-  'effectful modules never run twice at once when the leader is suspended or killed',
+  'an effectful module never runs twice at once, even if the leader is suspended or killed',
   { size: 3 },
   async (cluster, step) => {
     await step(

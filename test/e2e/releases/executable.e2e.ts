@@ -108,7 +108,7 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     });
 
     await t.test(
-      'runs a function and a command submitted over HTTPS with a pinned certificate',
+      'the executable runs a pipeline that is submitted over HTTPS with a pinned certificate',
       async () => {
         const pin = ['--tls-fingerprint', String(started['tlsFingerprint'])];
         const { stdout } = await skein(['run', '--logs', 'pipeline.yaml', ...api, ...pin]);

@@ -83,7 +83,7 @@ test('the package installs and works outside the repository', { skip }, async (t
     assert.ok(bytes < MAX_BYTES, `${bytes} bytes`);
   });
 
-  await t.test('a node runs a pipeline with a TypeScript function from any directory', async () => {
+  await t.test('an installed node runs a TypeScript function outside the repository', async () => {
     const folder = path.join(home, 'work');
     mkdirSync(folder);
     writeFileSync(

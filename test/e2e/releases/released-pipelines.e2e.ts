@@ -52,26 +52,30 @@ function differences(before: Result, now: Result): string[] {
 }
 
 for (const [commit, successesMin] of Object.entries(SUCCESSES_MIN))
-  test(`the pipelines of ${commit} give the same results on this build`, options, async (t) => {
-    const { program, skip } = released(commit);
-    if (skip !== undefined) return t.skip(skip);
-    const { samples, leftOut } = samplesOf(resolve(program, '../..'));
-    const [earlier, current] = await Promise.all([
-      runInSandbox(program, samples),
-      runOnThisBuild(samples),
-    ]);
-    const successes = earlier.filter(({ phase }) => phase === 'succeeded').length;
-    t.diagnostic(`compared ${samples.length} pipelines, of which ${successes} succeed`);
-    for (const text of leftOut) t.diagnostic(`not compared: ${text}`);
-    const problems = samples.flatMap(({ name }, index) => {
-      const before = earlier[index]!;
-      if (before.phase !== 'succeeded' && !FAULTY.test(name))
-        return [`${name}: ${before.phase} on its own release: ${before.errors}`];
-      return differences(before, current[index]!).map((text) => `${name}: ${text}`);
-    });
-    assert.ok(problems.length === 0, problems.join('\n'));
-    assert.ok(successes >= successesMin, `only ${successes} pipelines succeeded`);
-  });
+  test(
+    `pipelines from release ${commit} give the same results on this build`,
+    options,
+    async (t) => {
+      const { program, skip } = released(commit);
+      if (skip !== undefined) return t.skip(skip);
+      const { samples, leftOut } = samplesOf(resolve(program, '../..'));
+      const [earlier, current] = await Promise.all([
+        runInSandbox(program, samples),
+        runOnThisBuild(samples),
+      ]);
+      const successes = earlier.filter(({ phase }) => phase === 'succeeded').length;
+      t.diagnostic(`compared ${samples.length} pipelines, of which ${successes} succeed`);
+      for (const text of leftOut) t.diagnostic(`not compared: ${text}`);
+      const problems = samples.flatMap(({ name }, index) => {
+        const before = earlier[index]!;
+        if (before.phase !== 'succeeded' && !FAULTY.test(name))
+          return [`${name}: ${before.phase} on its own release: ${before.errors}`];
+        return differences(before, current[index]!).map((text) => `${name}: ${text}`);
+      });
+      assert.ok(problems.length === 0, problems.join('\n'));
+      assert.ok(successes >= successesMin, `only ${successes} pipelines succeeded`);
+    },
+  );
 
 test(
   'comparing runs across releases detects a changed phase, name, value, log or artifact',

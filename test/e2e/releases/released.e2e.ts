@@ -11,7 +11,7 @@ if (flag === '--record') await record(commit!);
 
 for (const release of flag === '--record' ? [] : recordings()) {
   scenario(
-    `loads all data from ${release} and continues its unfinished runs`,
+    `loads all data from release ${release} and continues its unfinished runs`,
     {},
     async (cluster) => {
       const expected = unpack(release, cluster.dataDir('n0'));

@@ -51,7 +51,7 @@ function again(executions: readonly Execution[]): Execution[] {
 for (const release of [oldest, latest]) {
   const { commit, program } = release;
   scenario(
-    `a three-node cluster survives a rolling upgrade from ${commit} using SIGTERM`,
+    `a three-node cluster survives a graceful rolling upgrade from release ${commit}`,
     release,
     async (cluster, step) => {
       await step('every module runs once despite long modules and active clients', async () => {
@@ -95,7 +95,7 @@ for (const release of [oldest, latest]) {
 }
 
 scenario(
-  'a three-node cluster survives a rolling upgrade from 64ead81 using SIGKILL',
+  'a cluster survives a rolling upgrade from release 64ead81 in which each node is killed',
   oldest,
   async (cluster, step) => {
     await step('only killed modules run again', async () => {
@@ -119,7 +119,7 @@ scenario(
 );
 
 scenario(
-  'a run in progress survives a three-node upgrade from 97e97275',
+  'a run in progress survives a rolling upgrade from release 97e97275',
   level4,
   async (cluster, step) => {
     const keys = join(dirname(cluster.ledger), 'keys');
@@ -167,7 +167,7 @@ const checkAndPublish = {
 };
 
 scenario(
-  'a run and a schedule survive a three-node upgrade from e8a103da',
+  'a run and a schedule survive a rolling upgrade from release e8a103da',
   latest,
   async (cluster, step) => {
     const ticks = join(cluster.root, 'ticks');

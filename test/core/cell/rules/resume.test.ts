@@ -83,7 +83,7 @@ test('an effectful module whose result cannot be reused fails instead of running
   assert.deepEqual(resume(succeeded({ v: 1 }), { run: 'gone-cell' }), ['failed']);
 });
 
-test('resuming matches dynamically generated items by value, and also by index if they use `item.index`', () => {
+test('resuming matches generated items by value, and also by index if the module uses `item.index`', () => {
   const listed = (...list: Json[]): Outcome => succeeded({ list });
   const each = over(valueOf(0));
   const resume = earlier([module('a'), module('b', [0], each)], listed('x', 'y'));

@@ -262,7 +262,7 @@ test('run retention removes only finished runs', () => {
   assert.equal(cell.state.finishedModules, 0);
 });
 
-test('run retention selects runs by age and count, oldest first', () => {
+test('run retention selects the oldest runs when the age or module count limit is exceeded', () => {
   const cell = new TestCell();
   const runs: number[] = [];
   for (let i = 0; i < 3; i++) {
@@ -346,7 +346,7 @@ test('rejects new runs while there are too many modules in active runs', () => {
   );
 });
 
-test('a closed cell rejects all later commands, and a cell with unmerged runs cannot be closed', () => {
+test('a closed cell rejects new runs and claims, and a cell with unmerged runs cannot be closed', () => {
   const established = new TestCell();
   established.submit([module0]);
   assert.equal(established.refusal({ type: 'close', senior: cellId('bb') }), 'REQUEST_INVALID');

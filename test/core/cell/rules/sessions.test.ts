@@ -21,7 +21,7 @@ test("a restarted node's new session replaces its old session, whose claims are 
   );
 });
 
-test('a reconnecting node regains its claims with the same fences unless the modules were reassigned', () => {
+test('a reconnecting node regains its claim with the same fence', () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);
@@ -36,7 +36,7 @@ test('a reconnecting node regains its claims with the same fences unless the mod
   assert.equal(cell.result(run, 0, fence, succeeded()), 'accepted');
 });
 
-test("regaining a claim after session expiry decrements the module's node loss count", () => {
+test("a module's node loss is no longer counted once the node regains its claim", () => {
   const cell = new TestCell();
   const old = cell.open('a');
   const run = cell.submit([module('x')]);

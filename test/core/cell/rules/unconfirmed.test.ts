@@ -97,7 +97,7 @@ test('rebuilds missing cached artifacts in the same run, even if their consumers
   assert.deepEqual([cell.phases(run), cell.phase(run)], ['succeeded succeeded', 'succeeded']);
 });
 
-test('a result with lost artifacts is not reused while its run is still verifying artifacts', () => {
+test('a result with lost artifacts is not reused until another run confirms that they exist', () => {
   const cell = new Cached('a');
   cell.first([work]);
   const [one, other] = [cell.again([work]), cell.again([work])];
@@ -140,7 +140,7 @@ test('a paused run finishes once its cached artifacts are verified, but rebuilds
   assert.equal(cell.phase(other), 'succeeded');
 });
 
-test('in a serial run with `barrier: wave`, losing an artifact reopens the wave that produced it', () => {
+test('with `barrier: wave`, losing an artifact reopens the wave that produced it', () => {
   const cell = new Cached('a');
   cell.first();
   const run = cell.again(both, undefined, 'waves', { parallelMax: 1, barrier: 'wave' });

@@ -26,7 +26,7 @@ test('a short run ID decodes to its log index', () => {
   );
 });
 
-test('short run IDs are unique, non-sequential and 4 characters long for the first million entries', () => {
+test('short run IDs are unique and non-sequential, and grow from 4 to 5 characters', () => {
   const seen = new Set<string>();
   let alike = 0;
   for (let i = 1; i <= 50_000; i++) {

@@ -56,7 +56,7 @@ test('failure handlers run after a failure, and the run stays failed', () => {
   assert.equal(story.phases, 'failed failed skipped succeeded succeeded');
 });
 
-test("a module's skip reason names the failed dependency unless the module's own `if` is false", () => {
+test("a skip reason names the failed dependency unless the module's `if` can never be true", () => {
   const story = new Story(
     module('build', [], once),
     module('release', [0], when(SUCCESS)),

@@ -101,7 +101,7 @@ test('the node that produced an artifact counts as a holder only while it has a 
   assert.equal(cell.deliver(run, 0, fence, left('o'), 'a'), 'accepted');
 });
 
-test('the artifacts of a late result with an older fence must also be replicated', () => {
+test('a late result is accepted only after its artifacts are replicated', () => {
   const cell = new Files('abc');
   const run = cell.submit([module('a', [], makes([], 'o'))]);
   const late = cell.claim(run, 0, cell.sessions['a']!);
@@ -286,7 +286,7 @@ test('a failed artifact rebuild ends the dependent modules, including running on
   assert.equal(cell.restored().phase(run), 'failed');
 });
 
-test("a run does not hang if a lost artifact's dependency has since failed", () => {
+test('a run fails if a lost artifact cannot be rebuilt because a dependency has failed', () => {
   const cell = new Files('abcd');
   const run = cell.submit([chain[0]!, chain[1]!, chain[2]!, module('d', [0], makes([takes(0)]))]);
   cell.done(run, 0, 'a', left('o'));

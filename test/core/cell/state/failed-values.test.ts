@@ -73,7 +73,7 @@ test('a failed module keeps only the output values of the last attempt', () => {
   }
 });
 
-test("a failed module's oversized output values are dropped, and its error says so", () => {
+test("a failed module's oversized output value is dropped and named in the error", () => {
   const { cell, run, end, values } = started(rentAndTidy);
   end(0, failedWith({ big: 'x'.repeat(VALUE_BYTES_MAX) }));
   assert.deepEqual(values(), {});

@@ -139,7 +139,7 @@ test('a failed module keeps its valid output files only with `outputsOnFailure`'
   assert.equal(keptBy({}), undefined);
 });
 
-test("a module's input hash depends on file content, not on the producing node", () => {
+test("a module's input hash depends on file content and metadata, but not on timestamps", () => {
   const hashOf = (ref: FilesRef): string => {
     const cell = new TestCell();
     const run = cell.submit([source, sink]);
@@ -188,7 +188,7 @@ test("a module's input hash depends on a submitted file's content and mode, not 
   assert.notEqual(hashOf(film), hashOf({ ...film, cid: other }));
 });
 
-test('submitted files stay referenced for the lifetime of the run', () => {
+test('a run references its submitted files, and keeps them after it finishes', () => {
   const cell = new TestCell();
   const run = submitWith(cell, {
     src: { ...film, marks: { mode: 0o600, changedUs: 5 } },

@@ -177,7 +177,7 @@ test('a foreach module fails if its rebuilt list differs from the original', () 
   check();
 });
 
-test('all items are terminated if their foreach list cannot be rebuilt', () => {
+test('all items are skipped if their foreach list cannot be rebuilt', () => {
   const { cell, run, lose, b, c, check } = overLost();
   cell.claim(run, 3, b);
   lose('a', 0);

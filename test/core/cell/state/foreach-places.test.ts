@@ -120,7 +120,7 @@ test("limits a run's module count so that the finished run can be stored [full]"
   assert.deepEqual(retirable(cell.state, agesAt(cell.now)), []);
 });
 
-test('rejects a snapshot with an inflated item count without allocating records', () => {
+test('rejects a snapshot with inconsistent foreach item counts', () => {
   const cell = new TestCell();
   cell.submit([module('a', [], over(list(1, 2))), module('b', [], over(list(1)))]);
   const { header, runs } = toSections(cell.state);

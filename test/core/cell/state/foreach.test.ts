@@ -237,7 +237,7 @@ test('max-parallel limits how many items of a module run at once', () => {
   assert.ok(cell.claim(run, 3, session) > 0);
 });
 
-test('a claim restored when its node reconnects may exceed max-parallel', () => {
+test('max-parallel does not stop a reconnecting node from regaining its claim', () => {
   const { cell, run, session } = listed([1, 2], over(valueOf(0), { parallelMax: 1 }));
   const fence = cell.claim(run, 2, session);
   cell.apply({ type: 'release', claims: [{ run, module: 2, fence }], reason: 'lost' });
@@ -778,7 +778,7 @@ test('validates reported outputs that are named after Object.prototype propertie
   }
 });
 
-test('with a barrier, the items of a rerun wait for the previous wave', () => {
+test('a rerun with a barrier makes items wait for the previous wave', () => {
   const cell = new TestCell();
   const session = cell.open('a', { capabilities: { slots: 64 } });
   const run = cell.submit(

@@ -11,7 +11,7 @@ import { failed, hooks, module, spec, TestCell } from '../support/cells.ts';
 import { end } from '../support/foreach-cells.ts';
 
 for (const level of [5, 6])
-  test(`at level ${level}, a rerun does not repeat an effectful module that a resumed run refused to run`, () => {
+  test(`at level ${level}, a rerun is rejected if a resumed run could not reuse an effectful result`, () => {
     const cell = new TestCell();
     cell.apply({ type: 'level', level });
     const session = cell.open('a');

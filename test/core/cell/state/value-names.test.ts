@@ -40,7 +40,7 @@ test('an item name includes scalar fields and the distinguishing fields of a map
   for (const [values, names] of cases) assert.deepEqual(valueNames(values), names);
 });
 
-test('generates item names in linear time for maps with different keys', () => {
+test('generates unique item names for 10,000 maps with different keys', () => {
   const values = Array.from({ length: 10_000 }, (_, at) => ({ v: { [`k${at}`]: true } }));
   assert.equal(new Set(valueNames(values)).size, values.length);
 });

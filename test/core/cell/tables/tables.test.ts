@@ -129,7 +129,7 @@ test('a resumed queue stays resumed after a merge unless the other cell was paus
     }
 });
 
-test('a merge does not bring back cleared pauses or drains that were migrated from level 4', () => {
+test('a pause or drain from level 4 stays cleared after a merge', () => {
   const [first, second] = pausedSides(4);
   second.apply({ type: 'level', level: LEVEL });
   assert.deepEqual(flags(second), [true, true, true]);

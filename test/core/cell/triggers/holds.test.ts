@@ -58,7 +58,7 @@ function restored(
   return { bed, state, triggers, offer };
 }
 
-test('after a restore, a missed scheduled run is paused without blocking the next one', () => {
+test('after a restore, a catch-up run is paused and does not block the next scheduled run', () => {
   const groups = [false, true].map((cancelInProgress) => ({
     concurrency: { group: 'g', cancelInProgress, queue: 'single' } as const,
   }));
@@ -104,7 +104,7 @@ test('a file-triggered run is paused if its file predates a restore or is copied
     );
 });
 
-test('file-triggered runs paused by a restore do not replace other runs or count towards the limit', () => {
+test("runs that a restore pauses neither replace other runs nor count towards their trigger's limit", () => {
   const concurrency = { group: 'g', cancelInProgress: true, queue: 'single' } as const;
   const { bed, state, offer } = restored(
     { files, overlap: 'replace' },
@@ -117,14 +117,14 @@ test('file-triggered runs paused by a restore do not replace other runs or count
   assert.equal(fileAdmission(state, { trigger: bed.view().id, digests: [] }).capacity, 99);
 });
 
-test('cancelling a run that a restore paused does not repeat its clean-up module', () => {
+test('cancelling a run skips its clean-up module if the run was paused by a restore', () => {
   const { bed, state, offer } = restored({ files }, withCleanUp);
   const { number: run } = offer();
   bed.cell.apply({ type: 'cancel', run, reason: '' });
   assert.equal(state.runs.get(run)!.phase, 'cancelled');
 });
 
-test('a trial restore pauses runs, but cancels runs that have a clean-up module', () => {
+test('a trial restore cancels runs that have a clean-up module, and pauses the others', () => {
   for (const [run, phase] of [
     [effectful, 'paused'],
     [withCleanUp, 'cancelled'],

@@ -72,7 +72,7 @@ function fire(cell: TestCell, path: string, place = HERE, digest = digestOf(path
   return reply.type === 'skipped' ? reply.reason : reply.type;
 }
 
-test('a trigger remembers processed files across edits, restores and loss of history', () => {
+test('a trigger remembers processed files after an edit, a snapshot and the loss of its history', () => {
   const { cell } = withTrigger();
   assert.deepEqual([fire(cell, 'a'), fire(cell, 'a', THERE)], ['fired', 'duplicate']);
   put(cell, { path: '/elsewhere' });
@@ -171,7 +171,7 @@ test("a trigger's status shows which nodes watch for files and why the others do
   assert.deepEqual(watchedTriggers(cell.state, 'd'), []);
 });
 
-test('the file watch revision number changes with a trigger or its watchers, not with each new file', () => {
+test('the watch revision changes when a trigger or watcher changes, but not when a file arrives', () => {
   const { cell, row } = withTrigger();
   const changes = (act: () => unknown): boolean => {
     const before = watchRevision(cell.state);

@@ -139,7 +139,7 @@ test('a wait module expires only if it has a duration or a timeout', () => {
   assert.match(answer(cell, run, 'approve'), /^WAIT_NOT_OPEN .* cancelled/);
 });
 
-test('a wait module does not start while paused, before its wave, or if its condition is false', () => {
+test('a wait module does not start in a paused run, before its wave, or if its condition is false', () => {
   const cell = newCell();
   const never = { condition: { text: 'false', under: 0, open: false } };
   const modules = [module('slow'), ...release.slice(0, 1), waitModule('gate', [1])];
@@ -220,7 +220,7 @@ test('a run fails if rebuilt inputs would bypass its approval', () => {
   assert.match(cell.state.runs.get(run)!.reason, /would bypass the approval gate/);
 });
 
-test('rebuilding an artifact reports a bypassed approval only if a retry would skip the approval', () => {
+test('an artifact rebuild is reported as bypassing an approval only for indirect dependents of the approval', () => {
   for (const needs of [
     [0, 2],
     [0, 1],
@@ -316,7 +316,7 @@ test('a merge fails a run that would pass unapproved results downstream', () => 
   }
 });
 
-test('a merge imports a buffered event, but not an approval given for different inputs', () => {
+test('a merge imports a buffered event, but drops an approval if the inputs differ', () => {
   const cell = newCell();
   const run = submit(cell, [
     module('build'),
