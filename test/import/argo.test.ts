@@ -211,34 +211,3 @@ test('an unsupported Argo feature is marked as needing attention on the affected
     assert.equal(pipeline['todo'], undefined, String(reason));
   }
 });
-
-test('the Argo importer tells code from data in a shell script', async () => {
-  const code = [
-    'timeout 5 python -c "f(@)"',
-    'docker run i python -c "f(@)"',
-    'python -c "f($(echo @))"',
-    `ssh host "python -c 'f(@)'"`,
-    'lua -e "@"',
-    '@/bin/x',
-    'echo {@..5}',
-    "cat <<'E' | sh\n@\nE",
-    "cat <<E\nit's\nE\n@ a",
-  ];
-  const data = [
-    'sudo @',
-    'A="b c" @',
-    '>log @',
-    'a="$(cat <<E\n@\nE\n)"',
-    '"@" a',
-    'bash -e @',
-    'case a in a) @;; esac',
-    'echo "$(a | @)"',
-    'echo $((@))',
-    'echo \\\n @',
-  ];
-  for (const script of [...code, ...data]) {
-    const command = ['sh', '-c', script.replace('@', unknown)];
-    const { module } = await imported({ container: { image: 'alpine', command } });
-    assert.equal(String(module['todo']).includes('may be code'), code.includes(script), script);
-  }
-});

@@ -1,4 +1,5 @@
 /** Translates the command and environment variables of a container. */
+import { interpreterPattern } from '../../pipeline/shell/interpreters.ts';
 import type { InputNode } from '../../pipeline/text/input.ts';
 import { quote } from '../../pipeline/text/problems.ts';
 import { isBaseImage } from '../containers.ts';
@@ -11,7 +12,6 @@ import {
 import { at } from '../yaml-access.ts';
 import { dataPattern, languageOf, type Language } from './inserted-values.ts';
 import { charged, substitute, textIn, type Scope } from './scope.ts';
-import { IS_INTERPRETER, isShellCode } from './shell-code.ts';
 import { constantOf, merged, templateOf, type Text, type Variable } from './text.ts';
 
 export interface Command {
@@ -134,6 +134,9 @@ export function commandOf(
   return { run: line, source: code, checks, ...(isPlain ? { interpreter: `${line} {0}` } : {}) };
 }
 
+const INTERPRETER = String.raw`${interpreterPattern('argo-code')}[\d.]*`;
+const IS_INTERPRETER = new RegExp(`(?:^|/)${INTERPRETER}$`);
+
 /** Writes a command line. The word after an interpreter's option such as `-c` is code. */
 function commandLine(words: readonly Text[], node: InputNode, scope: Scope): Command {
   const known = words.map((each) => constantOf(each) ?? '');
@@ -213,4 +216,38 @@ function fixedCode(
     before += typeof result === 'string' ? result : 'value';
     return result;
   });
+}
+
+/** The end of shell text after which a command or a variable's name follows. */
+const BEFORE_CODE =
+  /(?:(?:^|[;&|({`!\n]|\b(?:do|elif|else|exec|if|then|time|until|while)\s)\s*(?:\w+=\S*\s+)*|\beval\s[^\n;]*|sh\s+-\w*c\s+["']?|[$\\]|\$\{)$/;
+
+/**
+ * Matches the programs that shell text passes to interpreters, in a quoted option or a
+ * here-document. The group for a program's end is empty if the text ends inside it.
+ */
+const PROGRAM = new RegExp(
+  String.raw`(?<![\w.-])${INTERPRETER}(?:\s+-[\w-]*){0,9}\s+(?:-[a-z]*[ce]\s+(?:'[^']*('?)|"(?:\\[^]?|[^"\\])*("?))|<<-?\s*["']?(\w+)[^]*?(\n\t*\3\n|$))`,
+  'g',
+);
+
+/**
+ * The roles from `placesIn` would change what released versions import. They do not count the value
+ * in `timeout 5 python -c "VALUE"` or `VALUE/bin/tool` as code, but do count that in `sudo VALUE`.
+ */
+function isShellCode({ samples = [] }: Variable, before: string): boolean {
+  if ([...before.matchAll(PROGRAM)].at(-1)?.includes('') === true) return true;
+  const open = /['"]/.exec(
+    before.replaceAll(/\\[^]|(?<!\S)#.*|'[^']*'|"(?:\\[^]|[^"\\])*"/g, ''),
+  )?.[0];
+  const end = before.slice(-200);
+  const startsCode =
+    open === undefined
+      ? BEFORE_CODE.test(end)
+      : /(?:\$\(\s*|[$\\`]|\$\{|\beval\s[^\n;]*|sh\s+-\w*c\s+["'])$/.test(end);
+  const special = open === undefined ? /[^\p{L}\w@%+=:,./ -]/u : open === '"' ? /["$`\\]/ : /'/;
+  // A value in `$(( ))` is a number.
+  return (
+    (startsCode && !/\$\(\([\s(]*$/.test(end)) || samples.some((sample) => special.test(sample))
+  );
 }

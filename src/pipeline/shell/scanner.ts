@@ -35,12 +35,6 @@ export interface Place {
 export interface ShellOutline {
   /** Every command that has words, including those in substitutions and inner shells. */
   readonly commands: SimpleCommand[];
-  /** Every here-document, with the command that reads it and the offset of its delimiter. */
-  readonly documents: {
-    readonly command: SimpleCommand;
-    readonly start: number;
-    readonly body: TextRange;
-  }[];
   /** The place of each expression, by its start offset. */
   readonly places: Map<number, Place>;
   /** False if a quote or an expansion is not closed, or is nested too deeply. */
@@ -60,7 +54,6 @@ export function scanShell(text: string, ends: Scan['ends'] = new Map()): ShellOu
     text,
     ends,
     commands: [],
-    documents: [],
     places: new Map(),
     unexpanded: [],
     programs: new Set(),
@@ -286,7 +279,6 @@ class Scanner {
     for (const open of this.#documents.splice(0)) {
       const { word, delimiter, isQuoted, command } = open;
       const body = this.#documentBody(open);
-      this.#scan.documents.push({ command, start: word.start, body });
       this.#place(body, isQuoted ? 'quoted-document' : 'document', open.role);
       const reader = command.program === 'cat' ? (command.piped ?? command) : command;
       if (!isQuoted) this.#inner(body, 'text');
