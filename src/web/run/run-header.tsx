@@ -6,7 +6,7 @@ import { shortSize } from '../../core/text/size.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { now } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
-import { Badge, Bar, Link, Params, stateOfRun } from '../ui/components.tsx';
+import { Badge, Bar, Fact, Link, Params, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, type IconName } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
@@ -102,15 +102,6 @@ export function RunHeader({
       </dl>
       {children}
     </header>
-  );
-}
-
-function Fact(props: { name: string; class?: string; children: ComponentChildren }) {
-  return (
-    <div class={props.class}>
-      <dt>{props.name}</dt>
-      <dd>{props.children}</dd>
-    </div>
   );
 }
 

@@ -125,3 +125,21 @@ export function InlineCodeText({ text }: { text: string }) {
     </>
   );
 }
+
+/** Renders nothing if `children` is false. */
+export function Fact({
+  name,
+  class: look,
+  children,
+}: {
+  name: string;
+  class?: string;
+  children: ComponentChildren;
+}) {
+  return children === false ? null : (
+    <div class={look}>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </div>
+  );
+}

@@ -1,12 +1,11 @@
 /** The header of the module drawer: the module's name, its result and its key figures. */
-import type { ComponentChildren } from 'preact';
 import { shortDuration } from '../../../core/text/duration.ts';
 import { shortSize } from '../../../core/text/size.ts';
 import type { ModuleJson } from '../../../http/views/runs.ts';
 import { now } from '../../api/cluster.ts';
 import { setQuery } from '../../route.ts';
 import { Button } from '../../ui/button.tsx';
-import { InlineCodeText, Link } from '../../ui/components.tsx';
+import { Fact, InlineCodeText, Link } from '../../ui/components.tsx';
 import { clock } from '../../ui/format.ts';
 import { statuses, StatusIcon } from '../../ui/icon.tsx';
 import { useMatrixKeys } from '../graph/matrix-keys.ts';
@@ -118,24 +117,6 @@ export function DrawerHead({
         </p>
       )}
     </header>
-  );
-}
-
-/** Renders nothing if `children` is false. */
-function Fact({
-  name,
-  class: look,
-  children,
-}: {
-  name: string;
-  class?: string;
-  children: ComponentChildren;
-}) {
-  return children === false ? null : (
-    <div class={look}>
-      <dt>{name}</dt>
-      <dd>{children}</dd>
-    </div>
   );
 }
 
